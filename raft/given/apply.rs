@@ -1,7 +1,8 @@
 //! The apply channel: a rendezvous. A send completes only when the receiver takes the message.
 //!
 //! A queue would hide two mistakes: delivery that deadlocks against `snapshot`, and commands that wait behind a
-//! snapshot which already covers them.
+//! snapshot which already covers them. [`ApplySender::offer`] hands over a batch without waiting; the next batch may
+//! follow only when that one has been taken.
 
 use std::{
     collections::VecDeque,

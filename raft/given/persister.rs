@@ -98,9 +98,14 @@ const FREEING_BYTES_MAX: usize = 64 << 20;
 static INCARNATIONS: AtomicU64 = AtomicU64::new(0);
 
 impl Persister {
-    /// A number for a server that begins, for its events: what has crashed may go on for a while, and be taken for
-    /// the next one.
+    /// The same as [`Persister::next_incarnation`].
+    #[doc(hidden)]
     pub fn next_life() -> u64 {
+        Self::next_incarnation()
+    }
+
+    /// A new number for each start of a server. Traces need it: tasks of a crashed server may still write to them.
+    pub fn next_incarnation() -> u64 {
         INCARNATIONS.fetch_add(1, Ordering::Relaxed) + 1
     }
 

@@ -37,7 +37,7 @@ pub(super) struct Server {
     reads: read_index::Reads,
     under_way: on_disk::UnderWay,
     #[cfg(feature = "disk")]
-    pub(super) membership: rejoin::Membership,
+    pub(super) rejoining: rejoin::Rejoining,
 }
 
 impl Server {
@@ -47,14 +47,14 @@ impl Server {
             reads: read_index::Reads::default(),
             under_way: on_disk::UnderWay::new(peers),
             #[cfg(feature = "disk")]
-            membership: rejoin::Membership::new(persister, peers, me),
+            rejoining: rejoin::Rejoining::new(persister, peers, me),
         }
     }
 
-    /// Whether the others are real servers, too, and not those of a lab.
-    pub(super) fn is_real(&self, persister: &Persister) -> bool {
+    /// Whether this server and its peers save to disks, real or simulated.
+    pub(super) fn has_disk(&self, persister: &Persister) -> bool {
         #[cfg(feature = "disk")]
-        if self.membership.is_asking() {
+        if self.rejoining.is_asking() {
             return true;
         }
         persister.is_on_disk()

@@ -47,8 +47,14 @@ impl Raft {
 }
 
 impl Shared {
+    /// Whether storage has no room for a command. A new leader's first one is accepted all the same: without it, entries of
+    /// older terms could never be committed (§5.4.2).
+    pub(in crate::node) fn is_full(&self, core: &Core, command: &[u8]) -> bool {
+        !self.persister.takes(command.len()) && !core.needs_entry_of_own()
+    }
+
     /// A leader's own disk is like one more follower: it is part of a majority when it has answered.
-    pub(in crate::node) fn count_own(self: &Arc<Self>, core: &Core) {
+    pub(in crate::node) fn count_leader_when_durable(self: &Arc<Self>, core: &Core) {
         let ((term, is_leader), last_index) = (core.state(), core.log().last_index());
         if self.persister.is_on_disk() && is_leader {
             let shared = self.clone();
@@ -78,7 +84,7 @@ impl Shared {
     }
 
     /// Sends one request: votes when the own one is durable, large requests once.
-    pub(in crate::node) async fn send_from_disk(self: Arc<Self>, Message { to, seq, request }: Message) {
+    pub(in crate::node) async fn send_with_disk(self: Arc<Self>, Message { to, seq, request }: Message) {
         let bytes =
             |args: &AppendEntriesArgs| args.entries.iter().map(|entry| entry.command.len()).sum::<usize>();
         match request {

@@ -180,7 +180,7 @@ impl Shared {
 
     async fn take_piece(self: &Arc<Self>, piece: Piece) -> Taken {
         #[cfg(feature = "disk")]
-        if !self.server.membership.listens().await {
+        if !self.server.rejoining.listens().await {
             return Taken::Part(0);
         }
         let mut incoming = self.server.under_way.pieces.incoming.lock().await;

@@ -59,7 +59,7 @@ trait RejoinService {
 
 /// What a server may do, and how it finds out.
 #[derive(Debug)]
-pub(in crate::node) struct Membership {
+pub(in crate::node) struct Rejoining {
     rights: watch::Sender<Rights>,
     /// `None`: its storage never forgets.
     asking: Option<Asking>,
@@ -84,11 +84,11 @@ impl Asking {
     }
 }
 
-impl Membership {
-    pub(super) fn new(persister: &Persister, peers: &[RaftEnd], me: ServerId) -> Membership {
+impl Rejoining {
+    pub(super) fn new(persister: &Persister, peers: &[RaftEnd], me: ServerId) -> Rejoining {
         if !persister.is_replaceable() {
             let rights = watch::Sender::new(Rights { listens: true, votes: true, ..Rights::default() });
-            return Membership { rights, asking: None };
+            return Rejoining { rights, asking: None };
         }
         let note = persister.note();
         let memory = if note.is_empty() {
@@ -101,7 +101,7 @@ impl Membership {
             member: Mutex::new(Member::new(me, memory, persister.accepts_loss())),
             answered: Notify::new(),
         };
-        Membership { rights: watch::Sender::default(), asking: Some(asking) }
+        Rejoining { rights: watch::Sender::default(), asking: Some(asking) }
     }
 
     /// Whether this server may have to ask.
@@ -134,25 +134,25 @@ impl Membership {
 impl Shared {
     /// Begins to ask the others, if this server has to.
     pub(in crate::node) fn rejoin(self: Arc<Self>) {
-        if self.server.membership.is_asking() {
+        if self.server.rejoining.is_asking() {
             tokio::spawn(self.ask_forever());
         }
     }
 
     /// A server that may not vote does not stand for election, either.
-    pub(in crate::node) fn hold_back(&self) {
-        if !self.server.membership.rights.borrow().votes {
+    pub(in crate::node) fn postpone_election_while_rejoining(&self) {
+        if !self.server.rejoining.rights.borrow().votes {
             let now = self.now();
             self.lock().core.reset_election_timer(now);
         }
     }
 
     async fn ask_forever(self: Arc<Self>) {
-        let Some(asking) = &self.server.membership.asking else { return };
+        let Some(asking) = &self.server.rejoining.asking else { return };
         let mut due = Instant::now();
         while !self.is_killed() {
             let has_changed = self.conclude(asking).await;
-            let votes = self.server.membership.rights.borrow().votes;
+            let votes = self.server.rejoining.rights.borrow().votes;
             let interval = if votes { NOTE_INTERVAL } else { ASK_INTERVAL };
             if has_changed {
                 due = if votes { Instant::now() + interval } else { Instant::now() };
@@ -175,7 +175,7 @@ impl Shared {
     }
 
     async fn ask(self: Arc<Self>, server: ServerId) {
-        let Some(asking) = &self.server.membership.asking else { return };
+        let Some(asking) = &self.server.rejoining.asking else { return };
         let question = {
             let guarded = self.lock();
             asking.member().question(&guarded.core)
@@ -204,7 +204,7 @@ impl Shared {
         if loses {
             // At once: what it gains has to wait for the disk.
             self.server
-                .membership
+                .rejoining
                 .rights
                 .send_if_modified(|rights| std::mem::replace(&mut rights.votes, false));
         }
@@ -213,10 +213,10 @@ impl Shared {
             self.save(asking).await;
         }
         let rights = asking.member().rights();
-        if rights.is_lost && !self.server.membership.rights.borrow().is_lost {
+        if rights.is_lost && !self.server.rejoining.rights.borrow().is_lost {
             tracing::error!("{LOST}");
         }
-        self.server.membership.rights.send_if_modified(|known| std::mem::replace(known, rights) != rights);
+        self.server.rejoining.rights.send_if_modified(|known| std::mem::replace(known, rights) != rights);
         has_changed
     }
 
@@ -257,7 +257,7 @@ impl Raft {
     }
 
     /// [`Raft::service`] of a server that may have to wait until it takes part.
-    pub(in crate::node) fn service_of_a_member(&self) -> Service {
+    pub(in crate::node) fn service_while_rejoining(&self) -> Service {
         let raft = self.clone();
         Service::new("RaftService", move |ctx, request| {
             let raft = raft.clone();
@@ -272,9 +272,9 @@ impl Raft {
 
     /// What a server answers that takes no part. A term of 0 is older than any leader's, who takes it for no answer.
     async fn refusal(&self, request: &RaftServiceRequest) -> Option<RaftServiceResponse> {
-        let membership = &self.shared.server.membership;
-        let listens = membership.listens().await;
-        let rights = *membership.rights.borrow();
+        let rejoining = &self.shared.server.rejoining;
+        let listens = rejoining.listens().await;
+        let rights = *rejoining.rights.borrow();
         match request {
             RaftServiceRequest::RequestVote { args } if !rights.may_elect(args) => {
                 Some(RaftServiceResponse::RequestVote(RequestVoteReply { term: 0, vote_granted: false }))
@@ -294,7 +294,7 @@ impl Raft {
 impl RejoinService for Raft {
     async fn rejoin(self, _: context::Context, question: Question) -> Answer {
         let mut answer = Answer { standing: Standing::Whole, ..Answer::default() };
-        if let Some(asking) = &self.shared.server.membership.asking {
+        if let Some(asking) = &self.shared.server.rejoining.asking {
             let saved = {
                 let mut member = asking.member();
                 let is_new;

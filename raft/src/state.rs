@@ -33,9 +33,9 @@ pub struct Core {
 
     // --- Identity and timer ---
     pub(crate) me: ServerId,
-    /// Its name in events: on a network with several groups, a number says too little.
+    /// Its name in traces, which may show several groups.
     pub(crate) name: String,
-    /// Tells this start of the server from earlier ones: a server that has crashed may still write events.
+    /// Distinguishes this start of the server from earlier ones, whose tasks may still write to the trace.
     pub(crate) incarnation: u64,
     pub(crate) servers: usize,
     pub(crate) election_deadline: Time,
@@ -76,7 +76,7 @@ pub(crate) enum Role {
 pub(crate) struct LeaderState {
     /// What the leader knows of each server, itself included.
     pub(crate) progress: Vec<Progress>,
-    /// The latest `commit_index`, and since when.
+    /// The latest `commit_index`, and the time at which it was reached.
     pub(crate) last_commit: (Index, Time),
 }
 
@@ -97,7 +97,7 @@ pub(crate) struct Progress {
 }
 
 impl LeaderState {
-    /// A new leader's, which owes a heartbeat to each of `servers`.
+    /// The state of a new leader: every heartbeat is due now.
     pub(crate) fn new(servers: usize, last_log_index: Index, commit_index: Index, now: Time) -> Self {
         let progress = Progress {
             next_index: last_log_index + 1,
@@ -163,7 +163,7 @@ impl Core {
         core
     }
 
-    /// Gives it a name for events, and a number that no other server has, nor this one after a restart.
+    /// Sets its name in traces, and a number that is unique to this start of this server.
     pub fn named(mut self, name: String, incarnation: u64) -> Self {
         self.name = name;
         self.incarnation = incarnation;

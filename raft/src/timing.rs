@@ -1,4 +1,4 @@
-//! When servers speak, and how much they say at once. Wide ranges work (§5.6): broadcast time ≪ election timeout ≪ time between failures.
+//! When requests are sent, and how large they are. Wide ranges work (§5.6): broadcast time ≪ election timeout ≪ time between failures.
 
 use std::{ops::Range, time::Duration};
 
@@ -11,8 +11,8 @@ pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// paper's 150–300 ms, because of the slow heartbeat; short enough for several elections in the five seconds that the labs allow.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(400)..Duration::from_millis(700);
 
-/// Followers learn of a commit from the next request, or so much later from an empty one, if no other request is under way. That
-/// is much sooner than the next heartbeat, but not so soon that it would delay new entries.
+/// How long after a commit the leader waits before it announces that in an empty AppendEntries: much less than a heartbeat
+/// interval, but long enough for new entries to carry the news instead.
 pub const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(10);
 
 /// One AppendEntries carries at most this many bytes of commands (but always one entry).
@@ -25,7 +25,7 @@ pub const APPEND_ENTRIES_MAX: usize = 4096;
 pub const PROBE_ENTRIES_MAX: usize = 64;
 
 impl LeaderState {
-    /// **Lab 2A, helper.** Notes since when followers wait to hear of a new `commit_index`.
+    /// **Lab 2A, helper.** Records when `commit_index` last advanced.
     pub(crate) fn note_commit(&mut self, commit_index: Index, now: Time) {
         if commit_index > self.last_commit.0 {
             self.last_commit = (commit_index, now);
@@ -37,7 +37,8 @@ impl LeaderState {
     pub(crate) fn due(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
         let is_behind = progress.awaiting.is_none() && progress.commit_sent < commit_index;
-        let commit_due = if is_behind { self.last_commit.1 + COMMIT_NOTICE_DELAY } else { Time::MAX };
+        let (_, committed_at) = self.last_commit;
+        let commit_due = if is_behind { committed_at + COMMIT_NOTICE_DELAY } else { Time::MAX };
         commit_due.min(progress.heartbeat_due)
     }
 

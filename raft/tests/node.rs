@@ -49,6 +49,7 @@ async fn a_killed_leader_leads_no_more() {
 }
 
 /// A command that does not fit leaves no trace: the next one has its index. One that may free some room is taken all the same.
+#[cfg(feature = "server")]
 #[tokio::test(start_paused = true)]
 async fn a_leader_takes_no_command_for_which_there_is_no_room() {
     let persister = Persister::new().limited(1000);
@@ -62,6 +63,7 @@ async fn a_leader_takes_no_command_for_which_there_is_no_room() {
 }
 
 /// Goal: what an older leader has left in the log is committed even if the store is full. Method: the same server once more, with no room.
+#[cfg(feature = "server")]
 #[tokio::test(start_paused = true)]
 async fn a_full_store_takes_the_entry_that_others_wait_for() {
     let persister = Persister::new();
