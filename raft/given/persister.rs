@@ -198,8 +198,8 @@ impl Persister {
         }
     }
 
-    /// The same without waiting for a disk: **no message may depend on the change before [`Persister::flushed`] has
-    /// returned.** In memory there is nothing to wait for.
+    /// Like [`Persister::save`], but does not wait for a disk: **no message may depend on the change before
+    /// [`Persister::flushed`] has returned.** In memory there is nothing to wait for.
     ///
     /// # Panics
     /// As [`Persister::save`].
@@ -208,8 +208,8 @@ impl Persister {
             let mut stored = self.lock();
             stored.saves += 1;
             stored.apply(&change);
-            if let Some(Watcher(tell)) = &stored.listener {
-                tell(&change);
+            if let Some(Watcher(notify)) = &stored.listener {
+                notify(&change);
             }
             #[cfg(feature = "disk")]
             if let Some(disk) = &self.disk {
@@ -218,8 +218,8 @@ impl Persister {
             stored.watcher.clone()
         };
         // After the lock: the watcher may read what there is.
-        if let Some(Watcher(tell)) = watcher {
-            tell(self);
+        if let Some(Watcher(notify)) = watcher {
+            notify(self);
         }
     }
 

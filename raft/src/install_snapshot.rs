@@ -99,7 +99,7 @@ impl Core {
             return;
         }
         self.request_ended(from, sent.seq);
-        self.matched(from, sent.last_included_index);
+        self.advance_match_index(from, sent.last_included_index);
     }
 }
 

@@ -87,9 +87,8 @@ pub(crate) struct Progress {
     pub(crate) next_index: Index,
     /// Highest log entry known to be replicated on it.
     pub(crate) match_index: Index,
-    /// The latest request to it, while no reply has come. New entries wait for that reply, or for the next heartbeat, and then
-    /// travel together.
-    pub(crate) awaiting: Option<u64>,
+    /// Sequence number of the latest request to it, until that ends. New entries wait for the reply or the next heartbeat.
+    pub(crate) in_flight: Option<u64>,
     /// When its next heartbeat is due.
     pub(crate) heartbeat_due: Time,
     /// Our `commit_index` when the latest request to it was sent.
@@ -102,7 +101,7 @@ impl LeaderState {
         let progress = Progress {
             next_index: last_log_index + 1,
             match_index: 0,
-            awaiting: None,
+            in_flight: None,
             heartbeat_due: now,
             commit_sent: 0,
         };
@@ -244,7 +243,7 @@ impl Core {
         }
     }
 
-    /// How much of its own log a leader counts: in the labs all of it, on a disk what is durable.
+    /// The leader's own `match_index`: its last index in the labs, its last durable index on a disk.
     pub(crate) fn last_durable_index(&self) -> Index {
         match self.durable {
             None => self.log.last_index(),

@@ -16,13 +16,14 @@ use crate::{
 const HEAD: Tag = Tag::new("raft::ready::Head");
 const ENTRY: Tag = Tag::new("raft::log::Entry");
 
-/// **Lab 2C.** Saves what has changed, as one atomic step: Figure 2's *Persistent state* and the snapshot. Until then,
-/// `persister.save_later(Change::default());` will do. In memory, that has saved when it returns; for a disk, `when_saved` waits.
+/// **Lab 2C.** Saves what has changed, as one atomic step: Figure 2's *Persistent state* and the snapshot. It is first
+/// needed in Lab 2C. Until then, `persister.save_later(Change::default());` will do.
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
     persister.save_later(Change {
         head: HEAD.encode(&head).expect("a head can be encoded").into(),
+        // Stored entries outside this range are dropped.
         keep: head.last_included_index + 1..from,
         append: records(&entries),
         snapshot,

@@ -26,7 +26,7 @@ pub const PROBE_ENTRIES_MAX: usize = 64;
 
 impl LeaderState {
     /// **Lab 2A, helper.** Records when `commit_index` last advanced.
-    pub(crate) fn note_commit(&mut self, commit_index: Index, now: Time) {
+    pub(crate) fn record_commit_time(&mut self, commit_index: Index, now: Time) {
         if commit_index > self.last_commit.0 {
             self.last_commit = (commit_index, now);
         }
@@ -36,9 +36,9 @@ impl LeaderState {
     /// or soon after a commit that it does not know of.
     pub(crate) fn due(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
-        let is_behind = progress.awaiting.is_none() && progress.commit_sent < commit_index;
+        let needs_commit_notice = progress.in_flight.is_none() && progress.commit_sent < commit_index;
         let (_, committed_at) = self.last_commit;
-        let commit_due = if is_behind { committed_at + COMMIT_NOTICE_DELAY } else { Time::MAX };
+        let commit_due = if needs_commit_notice { committed_at + COMMIT_NOTICE_DELAY } else { Time::MAX };
         commit_due.min(progress.heartbeat_due)
     }
 
