@@ -10,8 +10,9 @@ use std::{
 
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum, builder::PossibleValuesParser};
 use help::{DEBUGGING, DOCTOR, EXIT_CODES, HINTS, LOGS, PATTERNS, SCENARIOS, VIEW_HELP, WHY};
-use protocol::{Clock, trace::TOPICS};
+use protocol::Clock;
 use runner::usage;
+use trace::TOPICS;
 
 use crate::beside;
 

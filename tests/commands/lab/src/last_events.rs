@@ -2,16 +2,9 @@
 
 use std::{ops::RangeInclusive, path::Path};
 
-use history::{Line, words};
-use invariants::suspect;
-use protocol::{
-    shell,
-    trace::{
-        Name,
-        read::{Event, Trace},
-    },
-};
+use protocol::shell;
 use runner::output::indented;
+use trace::{Event, Name, Trace, history::Line, invariants::suspect, words};
 
 /// How the tests of Lab 2 say that nobody leads.
 const NO_LEADER: &str = "expected one leader, got none";
@@ -38,7 +31,7 @@ const WIDTH: usize = 120;
 pub(super) fn of(file: &Path, report: &str) -> String {
     let Ok(trace) = Trace::read(file) else { return String::new() };
     let servers = trace.servers();
-    let cause = why(&trace, file, report) + &indented(&history::cause(&trace), 4);
+    let cause = why(&trace, file, report) + &indented(&trace::history::cause(&trace), 4);
     let around = LINES_AROUND + report.lines().count() + cause.lines().count();
     let left = REPORT_LINES_MAX.saturating_sub(around);
     let each = (left.saturating_sub(servers.len()) / servers.len().max(1)).min(PER_SERVER_MAX);
@@ -62,7 +55,7 @@ fn why(trace: &Trace, file: &Path, report: &str) -> String {
 
 /// Where shards move, the last events of nine or more servers say less than what has happened to the one key that the failure is about.
 fn of_key(trace: &Trace, room: usize) -> Option<String> {
-    let way = history::way(trace, room.clamp(*HISTORY.start(), *HISTORY.end()))?;
+    let way = trace::history::way(trace, room.clamp(*HISTORY.start(), *HISTORY.end()))?;
     let cut = |line: &Line| {
         format!("      {}", line.told().trim_end()).chars().take(WIDTH).chain(['\n']).collect::<String>()
     };

@@ -10,8 +10,7 @@ use std::{
     time::Duration,
 };
 
-use ::schedule::Schedule;
-use protocol::{Clock, Kind, Play, RunSpec, TestCase, TraceMode};
+use protocol::{Clock, Kind, Play, RunSpec, TestCase, TraceMode, schedule::Schedule};
 use runner::{
     exit::{NOTHING_MATCHED, USAGE},
     order::order,

@@ -3,7 +3,6 @@
 use protocol::{
     Clock, Failure, FailureKind, Kind, TestCase, TraceMode,
     shell::{self, other_solutions},
-    trace,
 };
 use runner::{child::Ended, failure::is_to_be_written};
 

@@ -6,7 +6,6 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering},
 };
 
-use protocol::trace;
 use runner::replace::{TRACE, may_replace};
 
 use super::plan::Job;

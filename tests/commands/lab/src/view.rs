@@ -6,12 +6,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::trace::{self, history_page, read::Trace, view_page};
 use runner::{
     exit::{PASSED, USAGE},
     output,
     replace::{VIEW_PAGE, may_replace},
 };
+use trace::{Trace, history_page, view_page};
 
 use super::cli;
 
@@ -30,7 +30,7 @@ pub(super) fn view(question: &cli::View) -> io::Result<u8> {
 pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> Result<(), String> {
     let history = history.map(|history| seen_from(page, history));
     may_replace(page, VIEW_PAGE)?;
-    let text = diagram::page(trace, history).map_err(|error| error.to_string())?;
+    let text = trace::diagram::page(trace, history).map_err(|error| error.to_string())?;
     fs::write(page, text).map_err(|error| format!("{} cannot be written: {error}", page.display()))
 }
 
@@ -76,7 +76,7 @@ fn smallest(question: &cli::View) -> PathBuf {
 /// The page about the clients' history that belongs to this trace: one that an earlier run has left there is of something else.
 fn history_of(file: &Path, trace: &Trace) -> Option<PathBuf> {
     let page = history_page(file);
-    (diagram::not_linearizable(trace).is_some() && page.exists()).then_some(page)
+    (trace::diagram::not_linearizable(trace).is_some() && page.exists()).then_some(page)
 }
 
 /// A path that a link on `page` can have.

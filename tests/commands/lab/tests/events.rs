@@ -1,12 +1,10 @@
-//! Events are a type: whatever a run of the framework and the reference tells is known to `protocol::trace`.
+//! Events are a type: whatever a run of the framework and the reference tells is known to the crate `trace`.
 
 use std::collections::BTreeSet;
 
-use protocol::{
-    Kind,
-    trace::{TOPICS, What, read::Trace},
-};
+use protocol::Kind;
 use rig::{Lab, cases, text};
+use trace::{TOPICS, Trace, What};
 
 /// Goal: no tool meets an event that it does not know. Method: a recorded run of every part; each of its events is decoded, and all topics come up.
 #[test]

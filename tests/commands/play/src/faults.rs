@@ -2,10 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use protocol::trace::{
-    Name,
-    read::{Event, Trace},
-};
+use trace::{Event, Name, Trace};
 
 /// What only repeats is offered again after so many milliseconds.
 const AGAIN_AFTER: u64 = 1000;

@@ -30,8 +30,8 @@ pub(crate) fn page(first: &First, answer: &Answer, chance: usize, runs: &str) ->
         "story": story, "isSaved": !runs.is_empty(),
     });
     let play = play.to_string().replace('<', "\\u003c");
-    let style = format!("{}{STYLE}", diagram::STYLE);
-    let script = format!("{}{SCRIPTS}", diagram::SCRIPT);
+    let style = format!("{}{STYLE}", trace::diagram::STYLE);
+    let script = format!("{}{SCRIPTS}", trace::diagram::SCRIPT);
     let parts = [
         ("/*STYLE*/", &*style),
         ("/*DATA*/", &answer.data),
@@ -39,7 +39,7 @@ pub(crate) fn page(first: &First, answer: &Answer, chance: usize, runs: &str) ->
         ("/*SCRIPT*/", &script),
         ("/*RUNS*/", runs),
     ];
-    Ok(diagram::assemble(TEMPLATE, &parts))
+    Ok(trace::diagram::assemble(TEMPLATE, &parts))
 }
 
 /// What the page gets for another schedule.

@@ -22,13 +22,12 @@ use std::{
 };
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use diagram::Said;
 use flate2::{Compression, write::DeflateEncoder};
 use futures::{StreamExt, stream};
-use protocol::trace::read::Trace;
 use runner::{output::line, replace::may_replace};
 use search::cores;
 use serde_json::{Value, json};
+use trace::{Trace, diagram::Said};
 
 use crate::{
     faults::{Fault, faults},
@@ -127,7 +126,7 @@ impl<'a> Run<'a> {
         };
         let mut faults = if added.left > 0 { faults(&trace, command) } else { Vec::new() };
         faults.retain(is_next);
-        let mut news = json!({ "answer": answer, "data": diagram::one_of_several(&trace, said)? });
+        let mut news = json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
         // The same sources make the same page.
         news["answer"]["milliseconds"] = 0.into();
         let is_told = added.step.is_some_and(|step| !step.text.is_empty());

@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::Path, time::Instant};
 
-use protocol::{Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode, trace::read::Trace};
+use protocol::{Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode, schedule::Schedule};
 use runner::{
     child,
     exit::{NOTHING_MATCHED, USAGE},
@@ -10,8 +10,8 @@ use runner::{
     select::select,
     suites::{self, Suite},
 };
-use schedule::Schedule;
 use serde::{Deserialize, Serialize};
+use trace::Trace;
 
 use crate::{
     cli,
@@ -187,7 +187,7 @@ impl Program {
             return Ok(Answer { mistake: Some((mistake.line, mistake.why)), ..Answer::default() });
         }
         let (answer, trace) = self.traced(wanted).await?;
-        Ok(Answer { data: diagram::json(&trace, None)?, ..answer })
+        Ok(Answer { data: trace::diagram::json(&trace, None)?, ..answer })
     }
 
     /// The same by a schedule that can be read, with the trace in the place of [`Answer::data`].

@@ -7,8 +7,8 @@ use std::{
 };
 
 use nix::{sys::stat::Mode, unistd::mkfifo};
-use protocol::trace::read::{Refusal, Trace};
 use tokio::task::{JoinHandle, spawn_blocking};
+use trace::{Refusal, Trace};
 
 /// A trace that grows.
 pub(crate) struct Reading {

@@ -10,7 +10,7 @@
 //!
 //! The signs say how deep a step is: what follows with one more is a choice after it. To whoever plays the file as a whole, these lines are comments.
 
-use schedule::Schedule;
+use protocol::schedule::Schedule;
 use serde::Serialize;
 
 /// One step, and all that can follow it.

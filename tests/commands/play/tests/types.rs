@@ -15,7 +15,7 @@ use rig::text;
 const TYPESCRIPT: &str = "typescript@5.9.3";
 
 /// The scripts are one, put together in this order: those of the diagram, and those of the stage.
-const FOLDERS: [&str; 2] = ["../diagram/src", "src/page"];
+const FOLDERS: [&str; 2] = ["../../framework/trace/src/diagram", "src/page"];
 
 #[test]
 fn scripts_keep_to_their_types() {

@@ -7,17 +7,17 @@ use std::{
 
 use protocol::{
     FailureKind, Play, TestCase, TraceMode,
+    schedule::{Schedule, Verb},
     shell::{self, other_solutions},
-    trace::{self, read::Trace},
 };
 use runner::{
     child::Ended,
     output::{grouped, indented, note},
     select, suites,
 };
-use schedule::{Schedule, Verb};
 use search::{Found, Limits};
 use serde::Serialize;
+use trace::Trace;
 
 use crate::{headline::shape, story::story};
 
@@ -74,7 +74,7 @@ pub(crate) async fn play(
     let otherwise =
         again.map_or_else(|| "it passes".to_owned(), |again| first_line(&again.message).to_owned());
     let trace = Trace::read(&events).ok();
-    let cause = trace.as_ref().map(history::cause).unwrap_or_default();
+    let cause = trace.as_ref().map(trace::history::cause).unwrap_or_default();
     // Whoever has found it has written it.
     let listed = Schedule::read(&found.schedule).unwrap_or_default();
     let (decisions, delays) = worth_reading(&listed);

@@ -12,7 +12,7 @@
 //! | `answer` | who is told: people, or a program? |
 //!
 //! A program of its own, beside `lab`. Which schedules are tried, the library of this crate knows; how a search is done inside a run, the crate
-//! `simulator`; how a list becomes short, the crate `schedule`. Start reading at `explore::explore`.
+//! `simulator`; how a list becomes short, `protocol::schedule`. Start reading at `explore::explore`.
 
 mod answer;
 mod cli;

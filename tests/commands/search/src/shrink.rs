@@ -7,14 +7,16 @@ use std::{
 };
 
 use futures::future::join_all;
-use protocol::{Failure, FailureKind, Play, TestCase, TraceMode};
+use protocol::{
+    Failure, FailureKind, Play, TestCase, TraceMode,
+    schedule::{Decision, Schedule, Shrinking, Verb},
+};
 use runner::{
     exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE},
     output::note,
     select::select,
     suites,
 };
-use schedule::{Decision, Schedule, Shrinking, Verb};
 use search::{Found, Limits};
 
 use crate::{

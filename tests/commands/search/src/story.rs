@@ -5,11 +5,8 @@ use std::{
     collections::{BTreeSet, HashMap},
 };
 
-use protocol::trace::{
-    Name, Vote, What,
-    read::{Event, Trace},
-};
-use schedule::{Decision, Schedule, Verb};
+use protocol::schedule::{Decision, Schedule, Verb};
+use trace::{Event, Name, Trace, Vote, What};
 
 /// A story has no more lines than this.
 const LINES_MAX: usize = 25;
@@ -43,7 +40,7 @@ pub(crate) fn story(trace: &Trace) -> Vec<String> {
             break;
         }
     }
-    let lines = match history::way(trace, OF_A_KEY) {
+    let lines = match trace::history::way(trace, OF_A_KEY) {
         None => shorten(joined(lines), LINES_MAX),
         Some(way) => {
             lines.retain(|line| line.weight >= FAULT);
@@ -286,11 +283,9 @@ fn of_raft(event: &Event, what: &What<'_>) -> Option<(u8, String)> {
 
 #[cfg(test)]
 mod tests {
-    use protocol::{
-        Clock,
-        trace::{Header, VERSION},
-    };
+    use protocol::Clock;
     use serde_json::{Value, json};
+    use trace::{Header, VERSION};
 
     use super::*;
 

@@ -7,8 +7,9 @@ use linearizability::{
     kv::{Input, KvModel, Op},
     write_html,
 };
-use protocol::{FailureKind, trace::view_page};
+use protocol::FailureKind;
 use simulator::{Lock, Sim};
+use trace::view_page;
 
 use super::moments::Moments;
 

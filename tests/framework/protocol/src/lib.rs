@@ -1,4 +1,4 @@
-//! What everybody who has to do with a test must agree on: how one is described, run and reported, and what stands in a trace.
+//! What everybody who has to do with a test must agree on: how one is described, run and reported.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -7,8 +7,8 @@
 //! | `line` | how does that stand in a line? |
 //! | `listing` | which tests does a program have? |
 //! | `run` | what do the one who starts a run, and the run, say to each other? |
+//! | [`schedule`] | which faults does a run have, as a list? |
 //! | [`shell`] | how does a path stand in a command that is printed to be typed? |
-//! | [`trace`] | what stands in a trace, and how is it read back? |
 //!
 //! Two kinds of programs speak this language. A **suite** (`raft-suite` …) holds the tests of one lab together with the lab's code. Asked for
 //! with [`LIST_ARGUMENT`], it says which tests it has ([`Listing`]); with [`RUN_ARGUMENT`], it does one run. A
@@ -21,8 +21,8 @@ pub mod course;
 mod line;
 mod listing;
 mod run;
+pub mod schedule;
 pub mod shell;
-pub mod trace;
 
 pub use case::{Kind, TestCase, package};
 pub use line::Line;

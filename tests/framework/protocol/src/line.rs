@@ -1,6 +1,6 @@
 //! What goes from one program to another as one line of JSON. The code for that is generic: here it is compiled once for all of them.
 
-use crate::{Message, RunSpec, Searched, trace::Header};
+use crate::{Message, RunSpec, Searched};
 
 /// Anything that is written as one line.
 pub trait Line: Sized {
@@ -30,4 +30,4 @@ macro_rules! lines {
     )*};
 }
 
-lines!(RunSpec, Message, Searched, Header);
+lines!(RunSpec, Message, Searched);

@@ -5,9 +5,12 @@ use std::{
     time::Duration,
 };
 
-use invariants::{Invariants, Saves, Seen, Violation};
-use protocol::{Sentence, trace::Fields};
+use protocol::Sentence;
 use tokio::sync::Notify;
+use trace::{
+    Fields,
+    invariants::{Invariants, Saves, Seen, Violation},
+};
 
 /// The checks of one run. Clones are the same checks.
 ///
@@ -150,8 +153,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 mod tests {
     use std::time::Duration;
 
-    use protocol::trace::read::Event;
     use serde_json::json;
+    use trace::Event;
 
     use super::*;
 

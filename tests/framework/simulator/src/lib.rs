@@ -28,7 +28,7 @@
 //!
 //! # How a test fails
 //!
-//! A promise of Raft or of a service is broken (crate `invariants`, always on): that is the headline, whatever comes of it. Or it calls
+//! A promise of Raft or of a service is broken (`trace::invariants`, always on): that is the headline, whatever comes of it. Or it calls
 //! [`Sim::check`] or [`Sim::fail`], or code under test panics in any task, or 120 seconds
 //! pass on the run's own clock, or no event is left, or nothing gets on, or it is too slow. The first of these is the run's failure. Its
 //! report names the file and line of the tester, the step that was under way, and what every server was doing.
@@ -65,10 +65,10 @@ mod wire;
 pub use case::{Body, Case};
 pub use checks::Checks;
 pub use context::{OwnWork, Sim, Step};
-pub use invariants::Seen;
 pub use lock::Lock;
 pub use pilot::{Act, Due, Perils, Trouble};
 pub use program::program;
 pub use system::entropy;
+pub use trace::invariants::Seen;
 // For the macro `case!`.
 pub use protocol::{Kind, TestCase};

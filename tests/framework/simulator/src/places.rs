@@ -19,7 +19,7 @@ const GIVEN: [&str; 2] = ["labgob/", "labrpc/"];
 /// Those of the test framework whose lines say nothing about a test.
 const FRAMEWORK: [&str; 4] = [
     "tests/framework/simulator/",
-    "tests/framework/invariants/",
+    "tests/framework/trace/",
     "tests/framework/protocol/",
     "tests/framework/cluster/",
 ];

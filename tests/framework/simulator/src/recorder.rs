@@ -16,12 +16,10 @@ use std::{
     },
 };
 
-use protocol::{
-    Line, RunSpec, TraceMode,
-    trace::{self, Fields as _, Name},
-};
+use protocol::{RunSpec, TraceMode};
 use serde::Serializer as _;
 use tokio::{tasks, time::Instant};
+use trace::{Fields as _, Name};
 use tracing::{Event, Level, Metadata, Subscriber, span};
 
 use crate::{

@@ -5,9 +5,9 @@ use std::{
     fmt::{self, Write as _},
 };
 
-use protocol::trace::{Fields, Name};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
+use trace::{Fields, Name};
 use tracing::{
     Event,
     callsite::Identifier,
@@ -225,7 +225,7 @@ impl Visit for Row {
     fn record_str(&mut self, field: &Field, value: &str) {
         // The topic comes first.
         if field.name() == "topic" {
-            self.unwanted = !self.taped && !self.is_storm && !invariants::is_checked(value);
+            self.unwanted = !self.taped && !self.is_storm && !trace::invariants::is_checked(value);
             self.is_save = value == "PERSIST";
         }
         if !self.unwanted {

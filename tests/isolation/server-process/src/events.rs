@@ -101,7 +101,7 @@ impl Visit for Row {
     fn record_str(&mut self, field: &Field, value: &str) {
         // The topic comes first.
         if field.name() == "topic" && !self.is_taped {
-            self.unwanted = !invariants::is_checked(value);
+            self.unwanted = !trace::invariants::is_checked(value);
             self.is_save = value == "PERSIST";
         }
         self.put(field, Value::Text(value));

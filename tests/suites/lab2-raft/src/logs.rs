@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, fmt};
 
 use bytes::Bytes;
-use invariants::STATE_MACHINE_SAFETY;
 use raft::{Index, Term};
 use serde::{Deserialize, Serialize};
+use trace::invariants::STATE_MACHINE_SAFETY;
 
 /// A command of the tests.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -4,7 +4,6 @@
 //! What groups say to each other is the solution's business. But whatever it is, clients' keys stand in it as [`labgob`] writes them, and so do
 //! configurations.
 
-use simulator::Lock;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -12,9 +11,10 @@ use std::{
 
 use labrpc::{Message, Network};
 use linearizability::kv::Op;
-use protocol::trace::gid_of;
 use serde::Serialize;
 use shardctrler::{Config as Configuration, ConfigNum, Gid};
+use simulator::Lock;
+use trace::gid_of;
 
 /// Characters of a value by which it is known again.
 const MARK: usize = 32;

@@ -7,10 +7,7 @@
 use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
 use futures::{StreamExt, stream};
-use protocol::{
-    Clock, Failure, FailureKind, Kind, TraceMode,
-    trace::{self, read::Trace},
-};
+use protocol::{Clock, Failure, FailureKind, Kind, TraceMode};
 use runner::{child, family, order::order, suites};
 use serde_json::Value;
 use tokio::{
@@ -18,6 +15,7 @@ use tokio::{
     process::Command,
     time::{Instant, timeout_at},
 };
+use trace::Trace;
 
 use super::{
     conduct::Conductor,
@@ -95,7 +93,7 @@ impl Conductor {
         if file_in(own, name, TRACE_BYTES_MAX).is_none() {
             return Ok(Vec::new());
         }
-        let cause = history::cause(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
+        let cause = trace::history::cause(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
         Ok(cause.lines().map(|line| beginning(line, LINE_BYTES_MAX)).take(LINES_MAX).collect())
     }
 }
@@ -105,7 +103,7 @@ fn drawn(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
     let name = trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK);
     let file = Path::new("lab").join(name);
     file_in(own, &file, TRACE_BYTES_MAX)?;
-    diagram::page(&Trace::read(&own.join(file)).ok()?, None).ok()
+    trace::diagram::page(&Trace::read(&own.join(file)).ok()?, None).ok()
 }
 
 /// The tests that have lost points by a run that can be shown, with its seed, and whether somebody waited until its time was over.

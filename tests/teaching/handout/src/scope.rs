@@ -87,21 +87,18 @@ pub enum Service {
 }
 
 /// Crates that belong to no lab: folder, name, and the first lab whose handout has them. What is not here is about the reference.
-const SHARED: [(&str, &str, Lab); 29] = [
+const SHARED: [(&str, &str, Lab); 26] = [
     ("labgob", "labgob", Lab::One),
     ("labgob/plain-text", "plain-text", Lab::One),
     ("labrpc", "labrpc", Lab::One),
     ("labrpc/known-tokio", "known-tokio", Lab::One),
     ("tests/framework/protocol", "protocol", Lab::One),
-    ("tests/framework/schedule", "schedule", Lab::One),
-    ("tests/framework/invariants", "invariants", Lab::One),
-    ("tests/framework/history", "history", Lab::One),
+    ("tests/framework/trace", "trace", Lab::One),
     ("tests/framework/simulator", "simulator", Lab::One),
     ("tests/commands/runner", "runner", Lab::One),
     ("tests/suites/foundation", "ground-suite", Lab::One),
     ("tests/suites/my-tests", "own-suite", Lab::One),
     ("tests/commands/lab", "lab", Lab::One),
-    ("tests/commands/diagram", "diagram", Lab::One),
     ("tests/commands/play", "play", Lab::One),
     ("tests/commands/watch", "watch", Lab::One),
     ("tests/commands/search", "search", Lab::One),

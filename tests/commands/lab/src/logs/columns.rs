@@ -3,12 +3,7 @@
 use std::collections::HashMap;
 
 use console::{Style, Term};
-use diagram::fold::Row;
-use history::words;
-use protocol::trace::{
-    Name, What,
-    read::{Event, Trace},
-};
+use trace::{Event, Name, Trace, What, fold::Row, words};
 
 use super::cell;
 use crate::cli;

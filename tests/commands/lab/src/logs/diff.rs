@@ -2,12 +2,8 @@
 
 use std::io::{self, Write};
 
-use history::words;
-use protocol::trace::{
-    Name,
-    read::{Event, Trace},
-};
 use runner::exit::PASSED;
+use trace::{Event, Name, Trace, words};
 
 use super::{AFTER, BEFORE, FOUND, cell};
 use crate::cli;

@@ -2,10 +2,9 @@
 
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
-use diagram::fold::{self, Row};
-use protocol::trace::{
-    Name,
-    read::{Event, Trace},
+use trace::{
+    Event, Name, Trace,
+    fold::{self, Row},
 };
 
 use crate::cli;

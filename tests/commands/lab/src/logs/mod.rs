@@ -12,14 +12,13 @@ use std::{
 };
 
 use columns::Sheet;
-use diagram::fold::Row;
 use filter::Filter;
-use invariants::suspect::{self, Finding};
-use protocol::trace::{
-    Name,
-    read::{Event, Trace},
-};
 use runner::{exit, output};
+use trace::{
+    Event, Name, Trace,
+    fold::Row,
+    invariants::suspect::{self, Finding},
+};
 
 use super::cli;
 
@@ -38,7 +37,7 @@ pub(super) fn show(question: &cli::Logs) -> io::Result<u8> {
         return diff::show(&trace, &other, question);
     }
     if question.cause {
-        return io::stdout().write_all(history::cause(&trace).as_bytes()).map(|()| exit::PASSED);
+        return io::stdout().write_all(trace::history::cause(&trace).as_bytes()).map(|()| exit::PASSED);
     }
     if let Some(subject) = subject::of(question) {
         return subject::show(&trace, &subject, &mut io::stdout().lock());
@@ -119,6 +118,6 @@ fn first_bad(trace: &Trace, filter: &Filter, sheet: &Sheet, out: &mut impl Write
     for row in after.iter().filter(|row| row.first() > bad).take(AFTER) {
         write!(out, "{}", sheet.row_of(trace, row))?;
     }
-    write!(out, "{}", history::cause(trace))?;
+    write!(out, "{}", trace::history::cause(trace))?;
     Ok(FOUND)
 }

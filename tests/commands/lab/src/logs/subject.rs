@@ -5,10 +5,12 @@ use std::{
     io::{self, Write},
 };
 
-use history::{History, Line, Subject, concerned, shortened};
-use invariants::suspect::Finding;
-use protocol::trace::{What, read::Trace};
 use runner::exit;
+use trace::{
+    Trace, What,
+    history::{History, Line, Subject, concerned, shortened},
+    invariants::suspect::Finding,
+};
 
 use super::{BEFORE, FOUND, columns::Sheet, usage};
 use crate::cli;

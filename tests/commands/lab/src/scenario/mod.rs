@@ -12,10 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use protocol::{
-    Clock, FailureKind, shell,
-    trace::{self, Name, read::Trace},
-};
+use protocol::{Clock, FailureKind, shell};
 use runner::{
     exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE},
     output::note,
@@ -24,6 +21,7 @@ use runner::{
     suites,
 };
 use tokio::runtime::Builder;
+use trace::{Name, Trace};
 
 use self::questions::{QUESTIONS, Question};
 use super::{
@@ -164,7 +162,7 @@ fn tell(question: &Question, played: &Played, files: &Files) -> (String, u8) {
 /// What the run has said of itself, with the second of its own clock.
 fn scenes(trace: &Trace) -> String {
     let told = trace.events.iter().filter(|event| (event.topic(), event.name()) == ("TEST", "scene"));
-    let line = |event: &protocol::trace::read::Event| {
+    let line = |event: &trace::Event| {
         let seconds = event.micros() as f64 / 1e6;
         format!("{seconds:8.3} s  {}\n", event.text(Name::Text).unwrap_or(""))
     };
@@ -194,7 +192,7 @@ mod tests {
     #[test]
     fn topics_are_those_of_a_trace() {
         for topic in QUESTIONS.iter().flat_map(|question| question.topics.split(',')) {
-            assert!(protocol::trace::TOPICS.contains(&topic), "{topic}");
+            assert!(trace::TOPICS.contains(&topic), "{topic}");
         }
     }
 }

@@ -13,7 +13,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use protocol::{shell, trace};
+use protocol::shell;
 use replay::Replay;
 use runner::exit;
 
@@ -30,7 +30,7 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
         _ => return Ok(logs::usage("which run? --test NAME with --seed N, or a trace")),
     };
     let Some(trace) = logs::read(&file) else { return Ok(exit::USAGE) };
-    let end = trace.events.last().map_or(0, trace::read::Event::micros);
+    let end = trace.events.last().map_or(0, trace::Event::micros);
     let at = question.at.map_or(end, |seconds| (seconds * 1e6).round() as u64);
     if at > end {
         let message = format!("the run has ended at {:.3} s, before {:.3} s", seconds(end), seconds(at));

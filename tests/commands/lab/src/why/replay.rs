@@ -5,11 +5,8 @@ use std::{
     time::Duration,
 };
 
-use protocol::trace::{
-    Name, What,
-    read::{Event, Trace},
-};
 use referee::{Ballot, Referee, Rule, Said, Seen, Standing};
+use trace::{Event, Name, Trace, What};
 
 /// What is known of a group at that moment, and of the server in question.
 pub(super) struct Replay {

@@ -12,8 +12,10 @@ mod timetable;
 use std::{borrow::Cow, collections::HashMap, fs, io, path::PathBuf, sync::Arc, time::Duration};
 
 use labrpc::{Chance, Draw};
-use protocol::{Clock, Failure, Play, RunSpec};
-use schedule::{Decision, Schedule, Verb};
+use protocol::{
+    Clock, Failure, Play, RunSpec,
+    schedule::{Decision, Schedule, Verb},
+};
 
 use crate::lock::Lock;
 

@@ -2,7 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
-use schedule::{Schedule, Verb};
+use protocol::schedule::{Schedule, Verb};
 use tokio::time::Instant;
 
 use crate::lock::Lock;

@@ -27,8 +27,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::{Failure, FailureKind, Line, SearchOrder, Searched};
-use schedule::{Decision, Schedule, Verb};
+use protocol::{
+    Failure, FailureKind, Line, SearchOrder, Searched,
+    schedule::{Decision, Schedule, Verb},
+};
 
 use super::{Perils, played::Played, repeated::Repeated};
 use crate::{

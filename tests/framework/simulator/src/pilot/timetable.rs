@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use schedule::{Decision, Verb};
+use protocol::schedule::{Decision, Verb};
 
 use super::{Trouble, played::Played};
 

@@ -44,7 +44,7 @@ async fn check(sim: Sim) {
     sim.check(1 == 2, "one is not two");
 }
 
-/// A broken invariant of Raft, as the crate `invariants` sees it. The test itself would pass.
+/// A broken invariant of Raft, as `trace::invariants` sees it. The test itself would pass.
 async fn promise(sim: Sim) {
     sim.begin(sim.title());
     for server in ["0", "1"] {

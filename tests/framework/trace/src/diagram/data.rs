@@ -1,0 +1,189 @@
+//! What the page knows: columns of numbers, and every text once. 200,000 objects with names in them would be ten times as long.
+
+use std::thread;
+
+use serde::Serialize;
+
+use super::{
+    label,
+    lanes::{Lane, Lanes},
+    messages::Messages,
+    once::{Once, Strings},
+    spans::{self, Operation, Span},
+    suspects::{self, Suspect},
+};
+use crate::{Event, Name, TOPICS, Trace, fold};
+
+/// What events say: most say what others have said, also those of another run of the same test.
+#[derive(Debug, Default, Serialize)]
+pub struct Said {
+    pub(super) strings: Strings,
+    pub(super) rows: Once<Row>,
+    pub(super) states: Once<State>,
+}
+
+/// Everything in the page besides [`Said`].
+#[derive(Serialize)]
+pub(super) struct Page {
+    pub(super) part: String,
+    pub(super) test: String,
+    /// As text: JavaScript cannot count that far.
+    pub(super) seed: String,
+    pub(super) clock: protocol::Clock,
+    /// Lines that are not in the picture.
+    pub(super) broken: Vec<usize>,
+    pub(super) lanes: Vec<Lane>,
+    pub(super) topics: Vec<String>,
+    pub(super) events: Events,
+    pub(super) messages: Messages,
+    pub(super) spans: Vec<Span>,
+    pub(super) operations: Vec<Operation>,
+    /// The event with which the test failed.
+    pub(super) failure: Option<usize>,
+    pub(super) suspects: Vec<Suspect>,
+    pub(super) folds: Vec<Fold>,
+    /// Where the page about the clients' history is, as seen from this one.
+    pub(super) history: Option<String>,
+}
+
+/// Events that only repeat others, from the first to the last one.
+#[derive(Serialize)]
+pub(super) struct Fold {
+    from: usize,
+    to: usize,
+    text: String,
+}
+
+/// One entry per event in every column.
+#[derive(Default, Serialize)]
+pub(super) struct Events {
+    /// Microseconds since the event before.
+    pub(super) t: Vec<u64>,
+    /// Line in the trace, less that of the event before.
+    pub(super) line: Vec<i64>,
+    /// What it says: a place in [`Said::rows`].
+    pub(super) row: Vec<usize>,
+}
+
+/// What one event says.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
+pub(super) struct Row {
+    topic: usize,
+    /// -1: none.
+    lane: i64,
+    /// -1: the event does not say. Else a place in [`Said::states`].
+    state: i64,
+    /// What happened, in the trace's words, in ours, and all the rest.
+    name: usize,
+    label: usize,
+    detail: usize,
+}
+
+/// Raft's state: term, role, vote (-1: none), commit index, last entries.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
+pub(super) struct State(u64, usize, i64, u64, usize);
+
+impl Page {
+    pub(super) fn new(trace: &Trace, history: Option<String>, said: &mut Said) -> Page {
+        // Threads of a run on the real clock may have written out of order.
+        let mut order: Vec<&Event> = trace.events.iter().collect();
+        order.sort_by_key(|event| event.micros());
+        let lanes = Lanes::new(trace);
+        // The two halves take as long, and somebody waits for both.
+        let page = thread::scope(|scope| {
+            let judged = scope.spawn(|| (judged(trace, &order), spans::spans(order.iter().copied(), &lanes)));
+            let page = Page::told(trace, &order, &lanes, said);
+            let ((suspects, folds), spans) = judged.join().expect("no event is too odd to be looked at");
+            Page { suspects, folds, spans, history, ..page }
+        });
+        Page { lanes: lanes.list, ..page }
+    }
+
+    /// All but what is thought of it.
+    fn told(trace: &Trace, order: &[&Event], lanes: &Lanes, said: &mut Said) -> Page {
+        let (topics, topic) = topics(order);
+        Page {
+            part: trace.header.part.clone(),
+            test: trace.header.test.clone(),
+            seed: trace.header.seed.to_string(),
+            clock: trace.header.clock,
+            broken: trace.broken.iter().map(|(line, _)| *line).collect(),
+            messages: Messages::new(order.iter().copied(), lanes, &mut said.strings),
+            spans: Vec::new(),
+            operations: spans::operations(order.iter().copied(), &mut said.strings),
+            failure: suspects::failed(order),
+            suspects: Vec::new(),
+            folds: Vec::new(),
+            history: None,
+            lanes: Vec::new(),
+            topics,
+            events: columns(order, &topic, lanes, said),
+        }
+    }
+}
+
+/// What is wrong, and what only repeats.
+fn judged(trace: &Trace, order: &[&Event]) -> (Vec<Suspect>, Vec<Fold>) {
+    let suspects = suspects::suspects(trace, order);
+    let folds = folds(order, &suspects.iter().map(|suspect| suspect.at).collect::<Vec<_>>());
+    (suspects, folds)
+}
+
+/// What is shorter than this, in microseconds, needs no fold: the start of the servers, for one.
+const FOLD_MIN: u64 = 20_000;
+
+fn folds(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
+    let folded = fold::rows(order, keys, |_| true).into_iter().filter_map(|row| match row {
+        fold::Row::Folded(folded) => Some(folded),
+        fold::Row::Event(_) => None,
+    });
+    let folds = folded.filter_map(|folded| {
+        let (from, to) = (*folded.events.first()?, *folded.events.last()?);
+        Some(Fold { from, to, text: folded.text })
+    });
+    folds.filter(|fold| order[fold.to].micros() - order[fold.from].micros() >= FOLD_MIN).collect()
+}
+
+/// All of them, the known ones first: a student's own ones are shown too. And the topic of each event.
+fn topics(events: &[&Event]) -> (Vec<String>, Vec<usize>) {
+    let mut topics = Strings::default();
+    for topic in TOPICS {
+        topics.of(topic);
+    }
+    let of_events = events.iter().map(|event| topics.of(event.topic())).collect();
+    (topics.list, of_events)
+}
+
+/// All columns; `topics` has that of each event.
+fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) -> Events {
+    let (mut columns, Said { strings, rows, states }) = (Events::default(), said);
+    let (mut t, mut line, nothing) = (0, 0, strings.of(""));
+    for (event, &topic) in events.iter().zip(topics) {
+        columns.t.push(event.micros() - t);
+        columns.line.push(signed(event.line) - line);
+        (t, line) = (event.micros(), signed(event.line));
+        let name = strings.of(event.name());
+        // What is known of a message stands with the message.
+        let is_message = event.fields.contains_key("call") && event.topic() == "NET";
+        let (label, detail) = if is_message {
+            (name, nothing)
+        } else {
+            (strings.of(&*label::short(event)), strings.of(&*label::detail(event)))
+        };
+        let state = state(event, strings).map_or(-1, |state| signed(states.of(&state)));
+        let lane = lanes.of(event).map_or(-1, signed);
+        columns.row.push(rows.of(&Row { topic, lane, state, name, label, detail }));
+    }
+    columns
+}
+
+fn state(event: &Event, strings: &mut Strings) -> Option<State> {
+    let (term, role) = (event.number(Name::Term)?, event.text(Name::Role)?);
+    let vote = event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).unwrap_or(-1);
+    let (commit, log) = (event.number(Name::Commit).unwrap_or(0), event.text(Name::Log).unwrap_or(""));
+    Some(State(term, strings.of(role), vote, commit, strings.of(log)))
+}
+
+fn signed(number: usize) -> i64 {
+    i64::try_from(number).expect("fewer than that")
+}

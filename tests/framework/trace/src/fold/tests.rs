@@ -1,0 +1,157 @@
+//! Goal: what repeats is counted, what is new is shown, and nothing is lost. Method: small traces, written down here.
+
+use serde_json::{Value, json};
+
+use super::{Folded, Row, rows};
+use crate::Event;
+
+fn events(list: &[Value]) -> Vec<Event> {
+    let fields = |value: &Value| value.as_object().expect("an object").clone().into();
+    list.iter().enumerate().map(|(at, value)| Event { line: at + 2, fields: fields(value) }).collect()
+}
+
+fn folded(list: &[Value]) -> Vec<Row> {
+    rows(&events(list).iter().collect::<Vec<_>>(), &[], |_| true)
+}
+
+/// A failed election: one candidate, one refusal.
+fn election(t: u64, candidate: u64, term: u64, behind_by: u64) -> [Value; 2] {
+    [
+        json!({"t": t, "topic": "VOTE", "event": "candidate", "server": candidate.to_string(), "term": term}),
+        json!({"t": t + 1, "topic": "VOTE", "event": "asked for a vote", "server": "2", "term": term, "candidate": candidate,
+            "candidate_term": term, "vote_granted": false, "candidate_last_index": 9 - behind_by, "last_index": 9}),
+    ]
+}
+
+/// The indices in the order of the rows: every event stands there once.
+fn indices(rows: &[Row]) -> Vec<usize> {
+    rows.iter()
+        .flat_map(|row| match row {
+            Row::Event(index) => vec![*index],
+            Row::Folded(folded) => folded.events.clone(),
+        })
+        .collect()
+}
+
+fn folds(rows: &[Row]) -> Vec<&Folded> {
+    rows.iter()
+        .filter_map(|row| match row {
+            Row::Folded(folded) => Some(folded),
+            Row::Event(_) => None,
+        })
+        .collect()
+}
+
+/// Candidates that take turns are one story; one that fails for another reason is another.
+#[test]
+fn failed_elections_are_counted() {
+    let list: Vec<Value> =
+        (0..10).flat_map(|round| election(round * 300_000, round % 2, round + 1, 1)).collect();
+    let rows = folded(&list);
+    assert_eq!(indices(&rows), (0..20).collect::<Vec<_>>());
+    let text = "2.100 s, 16 events that repeat earlier ones: 8 elections without a winner (candidates 0, 1; terms 3 to 10)";
+    let told: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
+    assert_eq!(told, [text]);
+    let other = [list.as_slice(), &election(9_000_000, 0, 11, 0)].concat();
+    let rows = folded(&other);
+    assert_eq!(rows.last(), Some(&Row::Event(21)), "the reason is new: {rows:?}");
+}
+
+/// Rounds of heartbeats, whose hops come in any order.
+#[test]
+fn heartbeats_are_counted() {
+    let round = |n: u64| {
+        let message = |call: u64, to: &str| {
+            let t = n * 100_000;
+            [
+                json!({"t": t, "topic": "NET", "event": "send", "call": call, "from": "0", "to": to, "method": "m", "bytes": 9}),
+                json!({"t": t + 1, "topic": "NET", "event": "return", "call": call, "bytes": 3}),
+            ]
+        };
+        let [mut one, mut other] = [message(2 * n, "1"), message(2 * n + 1, "2")];
+        if n.is_multiple_of(2) {
+            std::mem::swap(&mut one, &mut other);
+        }
+        [one, other].concat()
+    };
+    let list: Vec<Value> = (0..50).flat_map(round).collect();
+    let rows = folded(&list);
+    assert_eq!(rows[..4], [0, 1, 2, 3].map(Row::Event));
+    let [fold] = folds(&rows)[..] else { panic!("{rows:?}") };
+    assert_eq!((rows.len(), fold.events.len()), (5, 196));
+    assert_eq!(fold.text, "4.800 s, 196 events that repeat earlier ones: 98 × m from 0");
+}
+
+/// After a step forward everything is new again, even if the step itself is not asked for.
+#[test]
+fn a_step_begins_anew() {
+    let step = json!({"t": 5_000_000, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 3});
+    let rounds = |from: u64| (from..from + 4).flat_map(|n| election(n * 300_000, 1, n, 1));
+    let list: Vec<Value> = rounds(0).chain([step]).chain(rounds(20)).collect();
+    let all = events(&list);
+    let shown = rows(&all.iter().collect::<Vec<_>>(), &[], |event| event.topic() == "VOTE");
+    assert_eq!(folds(&shown).len(), 2, "{shown:?}");
+    assert_eq!(shown.iter().filter(|row| matches!(row, Row::Event(_))).count(), 4, "{shown:?}");
+}
+
+/// A leader without a majority goes on appending, and its followers go on storing; but that a log gets shorter is news.
+#[test]
+fn entries_that_nobody_commits_are_counted() {
+    let round = |n: u64| {
+        let t = n * 500_000;
+        [
+            json!({"t": t, "topic": "LOG", "event": "appended as leader", "server": "3", "index": n + 1}),
+            json!({"t": t, "topic": "LOG", "event": "stored", "server": "2", "from": n + 1, "last_log_index": n + 1}),
+        ]
+    };
+    let shorter = json!({"t": 9_000_000, "topic": "LOG", "event": "stored", "server": "2", "from": 1, "last_log_index": 1});
+    let list: Vec<Value> = (0..10).flat_map(round).chain([shorter]).collect();
+    let rows = folded(&list);
+    let told: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
+    assert_eq!(
+        told,
+        ["4.000 s, 18 events that repeat earlier ones: 9 entries appended by 3, none committed"]
+    );
+    assert_eq!(rows.last(), Some(&Row::Event(20)), "{rows:?}");
+}
+
+/// What the reader looks for is shown, however often it was there before.
+#[test]
+fn the_key_is_shown() {
+    let list: Vec<Value> = (0..10).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
+    let all = events(&list);
+    let rows = rows(&all.iter().collect::<Vec<_>>(), &[11], |_| true);
+    assert_eq!(rows.iter().filter(|row| **row == Row::Event(11)).count(), 1, "{rows:?}");
+    assert_eq!(indices(&rows), (0..20).collect::<Vec<_>>());
+}
+
+/// Twice is no repetition worth a count.
+#[test]
+fn a_few_are_shown() {
+    let list: Vec<Value> = (0..3).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
+    assert_eq!(folded(&list), (0..6).map(Row::Event).collect::<Vec<_>>());
+}
+
+/// The start of all servers is one line; what happens to them later is not.
+#[test]
+fn the_start_is_one_line() {
+    let server = |t: u64, topic: &str, event: &str, server: &str| json!({"t": t, "topic": topic, "event": event, "server": server});
+    let list = [
+        server(0, "NET", "disconnect", "0"),
+        server(0, "CRASH", "start", "0"),
+        server(0, "NET", "disconnect", "1"),
+        server(0, "CRASH", "start", "1"),
+        server(0, "NET", "connect", "0"),
+        json!({"t": 0, "topic": "TEST", "event": "begin", "title": "Test"}),
+        server(5, "TIMER", "election timeout", "0"),
+        server(9, "CRASH", "crash", "0"),
+        server(9, "CRASH", "start", "0"),
+        server(9, "NET", "connect", "0"),
+    ];
+    let rows = folded(&list);
+    assert_eq!(folds(&rows)[0].text, "5 events: 0, 1 start, 1 not connected");
+    assert_eq!(rows[1..], [5, 6, 7, 8, 9].map(Row::Event));
+    let all = events(&["0", "1", "2"].map(|name| server(0, "TERM", "comes up", name)));
+    let told = super::rows(&all.iter().collect::<Vec<_>>(), &[], |_| true);
+    assert_eq!(folds(&told)[0].text, "3 events: 0, 1, 2 start");
+}

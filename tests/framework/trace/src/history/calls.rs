@@ -1,0 +1,189 @@
+//! What clients have asked for, whom they have asked, and who has answered.
+
+use std::collections::HashMap;
+
+use crate::{Trace, What, gid_of, history::Line, words};
+
+/// One call of one client, with all its attempts.
+#[derive(Debug)]
+pub(super) struct Call<'a> {
+    pub(super) client: &'a str,
+    /// Which of the client's calls this is, from 1.
+    pub(super) number: usize,
+    pub(super) op: &'a str,
+    pub(super) key: &'a str,
+    pub(super) value: &'a str,
+    pub(super) event: usize,
+    pub(super) since: u64,
+    attempts: Vec<Attempt<'a>>,
+    pub(super) answer: Option<Answer<'a>>,
+}
+
+/// How a call has ended.
+#[derive(Debug)]
+pub(super) struct Answer<'a> {
+    pub(super) output: &'a str,
+    pub(super) event: usize,
+    pub(super) micros: u64,
+}
+
+/// One request to one server.
+#[derive(Debug)]
+struct Attempt<'a> {
+    to: &'a str,
+    event: usize,
+    since: u64,
+    /// Whether the server's reply has reached the client; `None`: not known yet.
+    is_replied: Option<bool>,
+    /// When the reply has left the server: the event, and the time.
+    left: Option<(usize, u64)>,
+}
+
+/// All calls of a trace, in their order.
+pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
+    let mut calls: Vec<Call<'_>> = Vec::new();
+    let (mut open, mut numbers, mut messages) = (HashMap::new(), HashMap::new(), HashMap::new());
+    let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
+    for (index, event) in trace.events.iter().enumerate() {
+        match event.what() {
+            What::Calls { client, op, key, value } => {
+                let number = numbers.entry(client).or_insert(0);
+                *number += 1;
+                open.insert(client, calls.len());
+                let (number, since, attempts) = (*number, event.micros(), Vec::new());
+                calls.push(Call {
+                    client,
+                    number,
+                    op,
+                    key,
+                    value,
+                    event: index,
+                    since,
+                    attempts,
+                    answer: None,
+                });
+            }
+            What::IsAnswered { client, output, .. } => {
+                if let Some(call) = open.remove(client) {
+                    calls[call].answer = Some(Answer { output, event: index, micros: event.micros() });
+                }
+            }
+            // Where there are groups, whoever is in none is a controller.
+            What::Sends { call: message, from, to, .. } if !has_groups || gid_of(to).is_some() => {
+                if let Some(&call) = open.get(from) {
+                    messages.insert(message, (call, calls[call].attempts.len()));
+                    let since = event.micros();
+                    calls[call].attempts.push(Attempt {
+                        to,
+                        event: index,
+                        since,
+                        is_replied: None,
+                        left: None,
+                    });
+                }
+            }
+            What::Replies { call: message } => {
+                if let Some(&(call, attempt)) = messages.get(&message) {
+                    calls[call].attempts[attempt].left = Some((index, event.micros()));
+                }
+            }
+            What::Returns { call: message, .. } => end(&mut calls, messages.remove(&message), true),
+            What::Drops { call: message, .. } => end(&mut calls, messages.remove(&message), false),
+            _ => {}
+        }
+    }
+    calls
+}
+
+fn end(calls: &mut [Call<'_>], place: Option<(usize, usize)>, is_replied: bool) {
+    if let Some((call, attempt)) = place {
+        calls[call].attempts[attempt].is_replied = Some(is_replied);
+    }
+}
+
+impl Call<'_> {
+    /// The server whose reply was the answer.
+    pub(super) fn answered_by(&self) -> Option<&str> {
+        self.answer.as_ref()?;
+        Some(self.replied()?.to)
+    }
+
+    /// When the server was asked that has answered, or else when the call began: the event, and the time.
+    pub(super) fn asked_at(&self) -> (usize, u64) {
+        self.replied().map_or((self.event, self.since), |attempt| (attempt.event, attempt.since))
+    }
+
+    /// When the answer has left the server, which is before the client has it: the event, and the time.
+    pub(super) fn answered_at(&self) -> Option<(usize, u64)> {
+        let answer = self.answer.as_ref()?;
+        Some(self.replied().and_then(|attempt| attempt.left).unwrap_or((answer.event, answer.micros)))
+    }
+
+    /// The attempt whose reply was the answer: the last one that has a reply.
+    fn replied(&self) -> Option<&Attempt<'_>> {
+        self.attempts.iter().rfind(|attempt| attempt.is_replied == Some(true))
+    }
+
+    /// The server whose reply it waits for, and since when: the event, and the time.
+    pub(super) fn still_asks(&self) -> Option<(&str, usize, u64)> {
+        let last = self.attempts.last().filter(|attempt| attempt.is_replied.is_none())?;
+        Some((last.to, last.event, last.since))
+    }
+
+    /// When a group was asked for the first time: the event.
+    pub(super) fn first_asked(&self, gid: u64) -> Option<usize> {
+        self.attempts.iter().find(|attempt| gid_of(attempt.to) == Some(gid)).map(|attempt| attempt.event)
+    }
+
+    /// How many servers were asked that have not said whether they did it.
+    pub(super) fn unanswered(&self) -> usize {
+        self.attempts.iter().filter(|attempt| attempt.is_replied != Some(true)).count()
+    }
+
+    /// The groups that it has asked, each once, in their order.
+    pub(super) fn groups(&self) -> Vec<u64> {
+        let mut groups: Vec<u64> = self.attempts.iter().filter_map(|attempt| gid_of(attempt.to)).collect();
+        groups.dedup();
+        groups
+    }
+
+    /// The call, whom it asked in vain, and its answer.
+    pub(super) fn lines(&self) -> Vec<Line> {
+        let operation = words::operation(self.op, self.key, self.value);
+        let text = format!("{} calls {operation}, its call {}", self.client, self.number);
+        let mut lines = vec![Line { micros: self.since, event: self.event, text, is_step: false }];
+        let answering =
+            self.answer.is_some().then(|| self.attempts.iter().rposition(|one| one.is_replied == Some(true)));
+        let in_vain =
+            self.attempts.iter().enumerate().filter(|(place, _)| answering.flatten() != Some(*place));
+        let in_vain: Vec<&Attempt<'_>> = in_vain.map(|(_, attempt)| attempt).collect();
+        let of_one_group = in_vain.chunk_by(|one, other| gid_of(one.to) == gid_of(other.to));
+        lines.extend(of_one_group.map(|attempts| self.asked(attempts)));
+        lines.extend(self.answer.as_ref().map(|answer| self.answered(answer)));
+        lines
+    }
+
+    /// What has come of attempts at one group that were not the last.
+    fn asked(&self, attempts: &[&Attempt<'_>]) -> Line {
+        let (first, last) = (attempts[0], attempts[attempts.len() - 1]);
+        let whom = gid_of(first.to).map_or("the servers".to_owned(), |gid| format!("group {gid}"));
+        let count = |ended| attempts.iter().filter(|attempt| attempt.is_replied == ended).count();
+        let (refused, lost, open) = (count(Some(true)), count(Some(false)), count(None));
+        let parts = [(refused, "refused"), (lost, "without a reply"), (open, "still open")];
+        let parts = parts.into_iter().filter(|(count, _)| *count > 0);
+        let parts: Vec<String> = parts.map(|(count, what)| format!("{count} {what}")).collect();
+        let until = match attempts.len() {
+            1 => String::new(),
+            _ => format!(" until {:.3} s", last.since as f64 / 1e6),
+        };
+        let text = format!("{} asks {whom}{until}: {}", self.client, parts.join(", "));
+        Line { micros: first.since, event: first.event, text, is_step: false }
+    }
+
+    pub(super) fn answered(&self, answer: &Answer<'_>) -> Line {
+        let by = self.answered_by().map_or(String::new(), |server| format!(" by {server}"));
+        let text =
+            format!("{} is answered{by}: {}", self.client, words::result(self.op, self.key, answer.output));
+        Line { micros: answer.micros, event: answer.event, text, is_step: false }
+    }
+}

@@ -1,0 +1,143 @@
+//! Why nobody answers a client: where the shard is, and what has happened to the group that should serve it.
+
+use crate::{
+    Name, What, gid_of,
+    history::{
+        History,
+        calls::Call,
+        shards::{Move, Passage},
+    },
+    words,
+};
+
+/// A call that is open for so long, in microseconds, is not merely under way.
+const LONG: u64 = 1_000_000;
+
+impl History<'_> {
+    /// Who waits for an answer about this shard, since when, and why, as far as it can be seen. Empty if nobody does.
+    pub(super) fn silence(&self, shard: u64) -> Vec<String> {
+        let Some(call) = self.open(shard) else { return Vec::new() };
+        let Call { since, client, op, key, value, .. } = call;
+        let waits = format!(
+            "{client} waits for {} since {:.3} s",
+            words::operation(op, key, value),
+            *since as f64 / 1e6
+        );
+        if !self.has_shards() {
+            return [Some(waits), self.forgotten(call)].into_iter().flatten().collect();
+        }
+        let last = self.of(shard).filter_map(Call::answered_at).max();
+        let since = last.map_or("ever".to_owned(), |(_, last)| format!("since {:.3} s", last as f64 / 1e6));
+        let mut sentences = vec![format!("{waits}; nobody has answered for shard {shard} {since}")];
+        let astray = self.astray(call, shard);
+        let is_asked = astray.is_none();
+        sentences.extend(astray);
+        sentences.extend(self.shards.newest(shard));
+        if let Some((missing, step)) = self.shards.missing(shard) {
+            sentences.push(missing);
+            sentences.extend(self.kept_back(shard, step));
+        } else if let Some((owner, since)) = self.shards.holder(shard).filter(|_| is_asked) {
+            sentences.push(self.refused(shard, owner, since.as_ref()));
+        }
+        sentences
+    }
+
+    /// The call about this shard that is open longest.
+    fn open(&self, shard: u64) -> Option<&Call<'_>> {
+        let end = self.trace.events.last()?.micros();
+        let open =
+            self.of(shard).filter(|call| call.answer.is_none() && end.saturating_sub(call.since) >= LONG);
+        open.min_by_key(|call| call.since)
+    }
+
+    /// A server that does not lead any more, and still keeps the client waiting.
+    fn forgotten(&self, call: &Call<'_>) -> Option<String> {
+        let (server, asked, since) = call.still_asks()?;
+        let mut later =
+            self.trace.events[asked..].iter().filter(|event| event.text(Name::Server) == Some(server));
+        let newer = later.find(|event| matches!(event.what(), What::SeesNewerTerm))?.micros();
+        let [since, newer] = [since, newer].map(|micros| micros as f64 / 1e6);
+        Some(format!(
+            "{server} was asked at {since:.3} s, has seen a newer term at {newer:.3} s, and never replies: the entry may be lost, so nobody may wait for it for ever"
+        ))
+    }
+
+    /// A client that asks a group whose the shard is not any more.
+    fn astray(&self, call: &Call<'_>, shard: u64) -> Option<String> {
+        let (asked, moves) = (*call.groups().last()?, self.shards.moves(shard));
+        let Move { num, to, .. } = moves.last().filter(|step| step.to != asked)?;
+        Some(format!(
+            "{} still asks group {asked}, and by configuration {num} the shard is group {to}'s: who is refused must ask the controller again",
+            call.client
+        ))
+    }
+
+    /// Why a group may not have sent a shard away: it has never got it whole, or has forgotten it.
+    fn kept_back(&self, shard: u64, Move { num, from, .. }: Move) -> Option<String> {
+        let arrival = self.shards.received(shard, from);
+        if let Some(arrival) = arrival.filter(|arrival| self.served(shard, from, arrival.event).is_none()) {
+            return Some(unserved(from, &sent(Some(&arrival))));
+        }
+        let crashed = self.crashed(Some(from), self.shards.made(num)?, self.trace.events.len())?;
+        Some(format!("{crashed}: is what it still has to send in the log or the snapshot?"))
+    }
+
+    /// A group has the contents, and does not serve them: something else has happened to it.
+    fn refused(&self, shard: u64, owner: u64, arrival: Option<&Passage>) -> String {
+        let sent = sent(arrival);
+        let written = |other: u64| {
+            other != shard && self.of(other).any(|call| call.op != "Get" && call.answer.is_some())
+        };
+        if let Some((other, from)) = self.shards.awaited(owner).into_iter().find(|(other, _)| written(*other))
+        {
+            return format!(
+                "group {owner}{sent} and shard {other} has not come from group {from}: each shard is served as soon as it is there, whatever else is missing"
+            );
+        }
+        let begin = arrival.map_or(0, |arrival| arrival.event);
+        let Some(((last, micros), server)) = self.served(shard, owner, begin) else {
+            return unserved(owner, &sent);
+        };
+        let until = format!("group {owner} has served it until {:.3} s", micros as f64 / 1e6);
+        if let Some(crashed) = self.crashed(Some(owner), last, self.trace.events.len()) {
+            return format!(
+                "{until}; {crashed}: is all that it knows of its shards in the log or the snapshot?"
+            );
+        }
+        let leads = |(name, micros): (&str, u64)| {
+            format!(
+                "{until} by {server}, and {name} leads since {:.3} s: is every change of configuration in the log?",
+                micros as f64 / 1e6
+            )
+        };
+        self.next_leader(owner, server, last).map_or_else(|| until.clone(), leads)
+    }
+
+    /// When a group has answered for a shard last, after that event, and which server.
+    fn served(&self, shard: u64, gid: u64, since: usize) -> Option<((usize, u64), &str)> {
+        let by_group = self.of(shard).filter(|call| call.answered_by().and_then(gid_of) == Some(gid));
+        let answers = by_group.filter_map(|call| Some((call.answered_at()?, call.answered_by()?)));
+        answers.max().filter(|((last, _), _)| *last > since)
+    }
+
+    /// Another server of the group that leads it after that event.
+    fn next_leader(&self, gid: u64, server: &str, since: usize) -> Option<(&str, u64)> {
+        self.trace.events[since..].iter().find_map(|event| {
+            let name =
+                event.text(Name::Server).filter(|name| gid_of(name) == Some(gid) && *name != server)?;
+            matches!(event.what(), What::Leads { .. }).then(|| (name, event.micros()))
+        })
+    }
+}
+
+fn sent(arrival: Option<&Passage>) -> String {
+    arrival.map_or_else(String::new, |Passage { micros, .. }| {
+        format!(" was sent its contents at {:.3} s,", *micros as f64 / 1e6)
+    })
+}
+
+fn unserved(gid: u64, sent: &str) -> String {
+    format!(
+        "group {gid}{sent} and has never served it: they may be forgotten elsewhere only when they are in the log there"
+    )
+}

@@ -1,0 +1,336 @@
+//! What is wrong with a history, where that can be said in a sentence: something done twice or lost, a group that answers without the contents.
+
+use crate::{
+    Event, Name, What, gid_of,
+    history::{
+        History, Subject,
+        calls::Call,
+        shards::{Move, Passage},
+    },
+    words,
+};
+
+/// What a client has read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Read<'a> {
+    /// The value.
+    pub text: &'a str,
+    /// The event that says so.
+    pub event: usize,
+    /// Whether something of it is missing before, and after: of long values, traces have the end only, and failures a piece.
+    pub is_cut: [bool; 2],
+    /// A change of which it is known that it was carried out more than once.
+    pub repeated: Option<&'a str>,
+}
+
+impl History<'_> {
+    /// All that can be said of a key or shard. `read`: what a client has read there, if that is wrong.
+    pub fn verdict(&self, subject: &Subject, read: Option<Read<'_>>) -> String {
+        let (shard, key) = match subject {
+            Subject::Key(key) => (self.shards.of_key(key), Some(key)),
+            Subject::Shard(shard) => (*shard, None),
+            Subject::Client(_) => return String::new(),
+        };
+        let mut sentences = Vec::new();
+        let early = if self.has_shards() { self.too_early(shard) } else { None };
+        if let (Some(key), Some(read)) = (key, read) {
+            sentences.extend(self.doubled(key, &read));
+            sentences.extend(self.lost(key, read, early.is_none()).into_iter().flatten());
+        }
+        if self.has_shards() {
+            sentences.extend(early);
+            sentences.extend(self.too_late(shard));
+        }
+        sentences.extend(self.shards.skipped(shard));
+        // Who reads something wrong has an answer: others may wait by chance.
+        if read.is_none() {
+            sentences.extend(self.silence(shard));
+        }
+        sentences.iter().map(|sentence| format!("{sentence}\n")).collect()
+    }
+
+    /// What stands in a value more often than clients have asked for.
+    fn doubled(&self, key: &str, read: &Read<'_>) -> Option<String> {
+        let written = self.written(key, self.reading(key, read.event)?.event);
+        written.iter().find_map(|call| {
+            let (value, count) = (call.value, read.text.matches(call.value).count());
+            let others: usize = written.iter().map(|other| other.value.matches(value).count()).sum();
+            if count <= others && read.repeated != Some(value) {
+                return None;
+            }
+            let count = count.max(2);
+            // Of several with the same value, the one that may have been repeated.
+            let alike = written.iter().rev().filter(|other| other.value == value);
+            let call = alike.max_by_key(|other| other.unanswered())?;
+            let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
+            let gid = call.answered_by().and_then(gid_of);
+            let asked = match &groups[..] {
+                [_, _, ..] => format!(
+                    ", which has asked {}: has each attempt the same number, and does the session table move with the shard?",
+                    groups.join(" and then ")
+                ),
+                _ if call.unanswered() > 0 => {
+                    ", which was repeated: has each attempt the same number, and does the server look for it?".to_owned()
+                }
+                _ => String::new(),
+            };
+            let crashed = self.crashed(gid, call.event, read.event);
+            let crashed =
+                crashed.map(|crashed| format!("\n{crashed}: is the session table in the snapshot?"));
+            let operation = words::operation(call.op, key, value);
+            Some(format!(
+                "'{value}' is in the value {count} times: {operation} is call {} of {}{asked}{}",
+                call.number,
+                call.client,
+                crashed.unwrap_or_default()
+            ))
+        })
+    }
+
+    /// What a client was told is there, and is not; and what may have taken it away, if `why` is not known yet.
+    fn lost(&self, key: &str, read: Read<'_>, why: bool) -> Option<Vec<String>> {
+        let Read { text, event, is_cut, .. } = read;
+        let read = self.reading(key, event)?;
+        let begin = read.event;
+        let is_answered =
+            |call: &Call<'_>, before: usize| call.answer.as_ref().is_some_and(|answer| answer.event < before);
+        let written = self.written(key, begin);
+        let puts: Vec<_> = written.iter().filter(|call| call.op == "Put" && call.event < event).collect();
+        // Of a long value it must be known that the change belongs into this part: something that is there came before it, or after it.
+        let there = || written.iter().filter(|call| text.contains(call.value));
+        let first = there().filter_map(|call| Some(call.answer.as_ref()?.event)).min().unwrap_or(usize::MAX);
+        let last = there().map(|call| call.event).max().unwrap_or(0);
+        let is_known =
+            |call: &Call<'_>| (!is_cut[0] || first < call.event) && (!is_cut[1] || is_answered(call, last));
+        let is_lost = |call: &&&Call<'_>| {
+            // Any other Put may have come later, and replaced it.
+            let stays = puts.iter().all(|put| put.event == call.event || is_answered(put, call.event));
+            stays && is_answered(call, begin) && !text.contains(call.value) && is_known(call)
+        };
+        let lost = written.iter().find(is_lost)?;
+        let answer = lost.answer.as_ref()?;
+        let missing = format!(
+            "'{}' is missing, which {} has answered {} at {:.3} s",
+            lost.value,
+            lost.answered_by().unwrap_or("a server"),
+            lost.client,
+            answer.micros as f64 / 1e6
+        );
+        let between =
+            |call| self.uncommitted(call).or_else(|| self.deposed(call)).or_else(|| self.outdated(call));
+        let why = match between(lost).or_else(|| between(read)) {
+            _ if !why => Vec::new(),
+            Some(between) => vec![between],
+            None => self.why_lost(lost, answer.event, event),
+        };
+        Some([vec![missing], why].concat())
+    }
+
+    /// The call that has read a key last.
+    fn reading(&self, key: &str, event: usize) -> Option<&Call<'_>> {
+        let is_it = |call: &&Call<'_>| {
+            call.key == key
+                && call.op == "Get"
+                && call.answer.as_ref().is_some_and(|answer| answer.event <= event)
+        };
+        self.calls.iter().rfind(is_it)
+    }
+
+    /// What may stand in a value that is read from the event `begin` on: all that was written since the last Put before it.
+    fn written(&self, key: &str, begin: usize) -> Vec<&Call<'_>> {
+        let is_over = |call: &&Call<'_>| call.answer.as_ref().is_some_and(|answer| answer.event < begin);
+        let puts = self.calls.iter().filter(|call| call.key == key && call.op == "Put").filter(is_over);
+        let since = puts.map(|put| put.event).max().unwrap_or(0);
+        self.writes(key).filter(|call| call.event >= since).collect()
+    }
+
+    /// The server has answered, and has committed nothing since it was asked. Not if an earlier attempt may have changed something.
+    fn uncommitted(&self, call: &Call<'_>) -> Option<String> {
+        let (server, (asked, since), (answered, until)) =
+            (call.answered_by()?, call.asked_at(), call.answered_at()?);
+        let commits = |events: &[Event]| {
+            let mut own = events.iter().filter(|event| event.text(Name::Server) == Some(server));
+            own.any(|event| matches!(event.what(), What::Commits { .. }))
+        };
+        let is_it = (call.op == "Get" || call.unanswered() == 0)
+            && !commits(&self.trace.events[asked..answered])
+            && self.trace.events.iter().any(|event| matches!(event.what(), What::Commits { .. }));
+        let operation = words::operation(call.op, call.key, call.value);
+        let [since, until] = [since, until].map(|micros| micros as f64 / 1e6);
+        is_it.then(|| format!(
+            "{server} was asked for {operation} at {since:.3} s, has answered at {until:.3} s, and has committed nothing in between: does it wait until the entry is committed and applied?"
+        ))
+    }
+
+    /// The server that has answered did not lead any more.
+    fn deposed(&self, call: &Call<'_>) -> Option<String> {
+        let (server, (asked, since), (answered, until)) =
+            (call.answered_by()?, call.asked_at(), call.answered_at()?);
+        let between = self.trace.events[asked..answered].iter();
+        let is_it = |event: &&Event| {
+            matches!(event.what(), What::SeesNewerTerm) && event.text(Name::Server) == Some(server)
+        };
+        let [since, lost, until] =
+            [since, between.clone().find(is_it)?.micros(), until].map(|micros| micros as f64 / 1e6);
+        Some(format!(
+            "{server} was asked at {since:.3} s, has seen a newer term at {lost:.3} s, and has answered at {until:.3} s: what is applied at the index may be another entry"
+        ))
+    }
+
+    /// A group has heard between request and answer that the shard is not its own any more.
+    fn outdated(&self, call: &Call<'_>) -> Option<String> {
+        let (shard, gid) = (self.shards.of_key(call.key), gid_of(call.answered_by()?)?);
+        let ((asked, since), (answered, until)) = (call.asked_at(), call.answered_at()?);
+        let (num, heard) = self.shards.taken_away(shard, gid, asked..answered)?;
+        let [since, heard, until] = [since, heard, until].map(|micros| micros as f64 / 1e6);
+        Some(format!(
+            "group {gid} was asked at {since:.3} s, has heard at {heard:.3} s of configuration {num}, which takes shard {shard} away, and has answered at {until:.3} s: whose it is must be looked at when the entry is applied"
+        ))
+    }
+
+    /// What has happened to a change that is lost, between its answer and the event `until`.
+    fn why_lost(&self, lost: &Call<'_>, answer: usize, until: usize) -> Vec<String> {
+        let shard = self.shards.of_key(lost.key);
+        let gid = lost.answered_by().and_then(gid_of);
+        if let Some(gid) = gid
+            && let Some(Passage { micros, to, .. }) = self.shards.departure(shard, gid, lost.asked_at().0)
+        {
+            let seconds = micros as f64 / 1e6;
+            return vec![format!(
+                "group {gid} had sent the contents of shard {shard} to group {to} at {seconds:.3} s: from then on it must not serve it"
+            )];
+        }
+        let mut sentences = Vec::new();
+        let seen = self.last_seen(lost, answer, until);
+        if let (Some(gid), None) = (gid, seen) {
+            let first = lost.first_asked(gid).unwrap_or(answer);
+            let arrival = self.shards.arrival(shard, gid, first).filter(|(event, _)| *event < answer);
+            sentences.extend(arrival.map(|(_, micros)| {
+                let seconds = micros as f64 / 1e6;
+                format!("group {gid} was asked for that before it got shard {shard}, at {seconds:.3} s: a request that is refused must not count as done")
+            }));
+        }
+        let (gid, since) = seen.unwrap_or((gid, answer));
+        let departure = gid.and_then(|gid| self.shards.next_departure(shard, gid, since));
+        // What was accepted before the configuration was there is among the contents.
+        let is_late = |gone: &Passage| gone.event < until && self.shards.cause_of(shard, gone) < Some(answer);
+        sentences.extend(departure.filter(is_late).map(|Passage { micros, to, .. }| {
+            let seconds = micros as f64 / 1e6;
+            format!("shard {shard} has gone to group {to} at {seconds:.3} s: what is accepted after its contents are copied is lost")
+        }));
+        if sentences.is_empty() {
+            let crashed = || {
+                Some(format!(
+                    "{}: is all of it in the log or the snapshot?",
+                    self.crashed(gid, since, until)?
+                ))
+            };
+            sentences.extend(self.installed(answer, until).or_else(crashed));
+        }
+        sentences
+    }
+
+    /// The server that has answered a wrong read last, if it has got a snapshot from another one after the event `since`.
+    fn installed(&self, since: usize, until: usize) -> Option<String> {
+        let answered = |call: &&Call<'_>| call.answer.as_ref().is_some_and(|answer| answer.event <= until);
+        let reads = self.calls.iter().filter(|call| call.op == "Get").filter(answered);
+        let server =
+            reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
+        let is_it = |event: &&Event| {
+            matches!(event.what(), What::InstallsSnapshot { .. }) && event.text(Name::Server) == Some(server)
+        };
+        let micros = self.trace.events[since..until].iter().rfind(is_it)?.micros();
+        Some(format!(
+            "{server}, which has answered that, has got a snapshot from the leader at {:.3} s: does the service take it over?",
+            micros as f64 / 1e6
+        ))
+    }
+
+    /// Which group has answered last with a value in which that change is, and by which event.
+    fn last_seen(&self, lost: &Call<'_>, answer: usize, until: usize) -> Option<(Option<u64>, usize)> {
+        let reads = self.calls.iter().filter(|call| call.key == lost.key && call.op == "Get");
+        let mut seen = reads.filter_map(|call| {
+            let read = call.answer.as_ref()?;
+            let is_it = (answer..until).contains(&read.event) && read.output.contains(lost.value);
+            is_it.then(|| (call.answered_by().and_then(gid_of), read.event))
+        });
+        seen.next_back()
+    }
+
+    /// All servers of a group, or all that there are, have crashed between two events.
+    pub(super) fn crashed(&self, gid: Option<u64>, since: usize, until: usize) -> Option<String> {
+        if gid.is_none() && self.has_shards() {
+            return None;
+        }
+        let is_of = |server: &str| gid_of(server) == gid;
+        let mut left: Vec<String> = self.trace.servers().into_iter().filter(|server| is_of(server)).collect();
+        let last = self.trace.events[since..until].iter().find(|event| {
+            let is_crash = matches!(event.what(), What::Crashes);
+            left.retain(|server| !is_crash || event.text(Name::Server) != Some(server.as_str()));
+            is_crash && left.is_empty()
+        })?;
+        let whose = gid.map_or("all servers".to_owned(), |gid| format!("all servers of group {gid}"));
+        Some(format!("{whose} have crashed by {:.3} s", last.micros() as f64 / 1e6))
+    }
+
+    fn writes(&self, key: &str) -> impl DoubleEndedIterator<Item = &Call<'_>> {
+        self.calls.iter().filter(move |call| call.key == key && call.op != "Get" && !call.value.is_empty())
+    }
+
+    /// All calls about this shard.
+    pub(super) fn of(&self, shard: u64) -> impl Iterator<Item = &Call<'_>> {
+        self.calls.iter().filter(move |call| self.shards.of_key(call.key) == shard)
+    }
+
+    /// A group that has answered for a shard before its contents were there.
+    fn too_early(&self, shard: u64) -> Option<String> {
+        self.shards.moves(shard).into_iter().find_map(|Move { num, to, .. }| {
+            let made = self.shards.made(num)?;
+            let is_written = |call: &Call<'_>| {
+                call.op != "Get" && call.answer.as_ref().is_some_and(|answer| answer.event < made)
+            };
+            if !self.shards.sees_contents() || !self.of(shard).any(is_written) {
+                return None;
+            }
+            let (arrival, when) = match self.shards.arrival(shard, to, made) {
+                Some((event, micros)) => {
+                    (event, format!("its contents have come at {:.3} s", micros as f64 / 1e6))
+                }
+                None => (usize::MAX, "no message has brought it the contents".to_owned()),
+            };
+            let early = self.of(shard).find_map(|call| {
+                let (event, micros) = call.answered_at()?;
+                let by = call.answered_by().and_then(gid_of);
+                let is_early = by == Some(to) && (made..arrival).contains(&event);
+                // A group may be behind, and still have it from an earlier configuration.
+                (is_early && !self.shards.has(shard, to, call.asked_at().0)).then_some(micros)
+            })?;
+            let seconds = early as f64 / 1e6;
+            Some(format!("group {to} has answered for shard {shard} at {seconds:.3} s, and {when}"))
+        })
+    }
+
+    /// A group that was asked when another one had already answered in its place, and has answered all the same.
+    fn too_late(&self, shard: u64) -> Option<String> {
+        let moves = self.shards.moves(shard);
+        moves.iter().enumerate().find_map(|(place, &Move { num, from, to })| {
+            let made = self.shards.made(num)?;
+            let returned = moves[place + 1..].iter().find(|later| later.to == from);
+            let until = returned.and_then(|later| self.shards.made(later.num)).unwrap_or(usize::MAX);
+            let answers = |gid: u64| {
+                self.of(shard).filter_map(move |call| {
+                    let answer = call.answer.as_ref()?;
+                    (call.answered_by().and_then(gid_of) == Some(gid)).then_some((call, answer))
+                })
+            };
+            let (_, first) = answers(to).find(|(_, answer)| (made..until).contains(&answer.event))?;
+            let (_, late) =
+                answers(from).find(|(call, answer)| call.event > first.event && answer.event < until)?;
+            Some(format!(
+                "group {from} has answered for shard {shard} at {:.3} s, though it is group {to}'s by configuration {num}, which has answered for it since {:.3} s",
+                late.micros as f64 / 1e6,
+                first.micros as f64 / 1e6
+            ))
+        })
+    }
+}

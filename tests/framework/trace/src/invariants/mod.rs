@@ -1,0 +1,218 @@
+//! The invariants of Raft and of the services, as named checks: one file each, always on.
+//!
+//! Each check is a plain value that is fed with events and says which one breaks its invariant. A broken invariant is the first line of the
+//! failure message, whatever else it leads to later. Two sources feed them:
+//!
+//! * **What any solution shows**, by the labs' interface and in the harness: terms and roles ([`Invariants::state`]), what appliers
+//!   deliver, what clients get. These hold for code that emits no event.
+//! * **What the reference reports**, in the events of `raft`, `shardkv` and `tests` that also make up a trace: votes, logs, commits, saves. A
+//!   solution that emits none of them is not checked by them.
+//!
+//! | invariant | file | any solution | events |
+//! | --- | --- | --- | --- |
+//! | Election Safety (Figure 3, §5.2) | `election_safety` | yes | yes, and votes |
+//! | Leader Append-Only (Figure 3, §5.3) | `leader_append_only` | | yes |
+//! | Log Matching (Figure 3, §5.3) | `log_matching` | | yes |
+//! | Leader Completeness (Figure 3, §5.4) | `leader_completeness` | | yes, and votes |
+//! | State Machine Safety (Figure 3, §5.4.3) | `state_machine_safety` | Lab 2: what is applied | yes |
+//! | No commit of an older term by counting (Figure 8, §5.4.2) | `own_term` | | yes |
+//! | A majority decides (§5.2, §5.3) | `persisted` | | yes |
+//! | Persisted before answered (Figure 2, §5.1) | `persisted` | something is saved at all | yes, with the storage itself |
+//! | snapshots cover what is committed, and never go back (§7) | `snapshots` | Lab 2: what is in them | yes |
+//! | terms and commit index never go back (Figure 2) | `monotonic` | terms | yes |
+//! | Exactly once (Lab 3, §8) | `exactly_once` | yes: what clients read | |
+//! | Linearizability (Lab 3, §8) | `fresh_reads` | yes: what clients read while nobody writes | |
+//! | one owner per shard and configuration (Lab 4B) | `one_owner` | | yes |
+//!
+//! A recorded trace is checked by the same files, see [`suspect`].
+//!
+//! This module must not know where events come from: of a run that goes on, `simulator` shows them as it hears them; of a recorded one,
+//! [`Trace`](crate::Trace) reads them. Nor does it know any lab. Start reading at [`Invariants::observe`], then one check: `election_safety`.
+
+mod election_safety;
+mod event;
+mod exactly_once;
+mod fresh_reads;
+mod leader_append_only;
+mod leader_completeness;
+mod log_matching;
+mod monotonic;
+mod one_owner;
+mod own_term;
+mod persisted;
+mod snapshots;
+mod state_machine_safety;
+pub mod suspect;
+mod tables;
+#[cfg(test)]
+mod tests;
+
+use event::{Names, State};
+
+use crate::{Fields, Name, What};
+pub use state_machine_safety::RULE as STATE_MACHINE_SAFETY;
+use tables::PerServer;
+
+/// A broken invariant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Violation {
+    /// The invariant, with the section of the paper that states it.
+    pub rule: &'static str,
+    /// Which servers have broken it, and how.
+    pub why: String,
+    /// The file of the check.
+    pub file: &'static str,
+}
+
+impl Violation {
+    /// The failure message: one line.
+    pub fn message(&self) -> String {
+        format!("{}: {}", self.rule, self.why)
+    }
+}
+
+/// Makes a [`Violation`] of the invariant `RULE` of the file that calls it.
+macro_rules! violation {
+    ($($why:tt)+) => {
+        Some($crate::invariants::Violation { rule: RULE, why: format!($($why)+), file: file!() })
+    };
+}
+use violation;
+
+/// Whether a run that goes on is checked at events of this topic. The others are many and say nothing new about terms, votes, logs or commits;
+/// of a recorded trace they are read all the same.
+pub fn is_checked(topic: &str) -> bool {
+    !matches!(topic, "NET" | "TEST" | "APPLY" | "TIMER")
+}
+
+/// How many saves a server's storage has seen.
+pub type Saves = std::sync::Arc<dyn Fn() -> Seen + Send + Sync>;
+
+/// Saves that a server's storage has seen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Seen {
+    /// How many there have been.
+    pub saves: u64,
+    /// How many of them would survive a power failure. `None`: all, because storage is memory.
+    pub durable: Option<u64>,
+}
+
+impl From<u64> for Seen {
+    fn from(saves: u64) -> Self {
+        Seen { saves, durable: None }
+    }
+}
+
+/// All checks of one run, and what they have seen so far.
+#[derive(Default)]
+pub struct Invariants {
+    names: Names,
+    /// The present life of each server that tells: what an earlier one still does is seen by nobody.
+    lives: PerServer<u64>,
+    election_safety: election_safety::ElectionSafety,
+    leader_append_only: leader_append_only::LeaderAppendOnly,
+    log_matching: log_matching::LogMatching,
+    committed: state_machine_safety::StateMachineSafety,
+    persisted: persisted::Persisted,
+    snapshots: snapshots::Snapshots,
+    monotonic: monotonic::Monotonic,
+    exactly_once: exactly_once::ExactlyOnce,
+    fresh_reads: fresh_reads::FreshReads,
+    one_owner: one_owner::OneOwner,
+}
+
+impl Invariants {
+    /// Takes in one event. `Some`: it breaks an invariant.
+    pub fn observe(&mut self, event: &dyn Fields) -> Option<Violation> {
+        match event.text(Name::Topic)? {
+            "CLIENT" => {
+                let what = What::of(event);
+                let (doubled, old) = (self.exactly_once.observe(&what), self.fresh_reads.observe(&what));
+                return doubled.or(old);
+            }
+            "SHARD" => return self.one_owner.observe(&What::of(event)),
+            "CRASH" if What::of(event) == What::NewDisk => self.emptied(event.text(Name::Server)?),
+            "CRASH" => return self.crashed(event),
+            _ => {}
+        }
+        let state = State::read(&mut self.names, event)?;
+        if !self.is_alive(&state) {
+            return None;
+        }
+        self.monotonic
+            .observe(&state)
+            .or_else(|| self.election_safety.vote(&state))
+            .or_else(|| leader_completeness::vote(&state))
+            .or_else(|| self.leader(&state))
+            .or_else(|| self.leader_append_only.observe(&state))
+            .or_else(|| self.log_matching.observe(&state))
+            .or_else(|| own_term::commit(&state))
+            .or_else(|| self.persisted.observe(&state))
+            .or_else(|| self.snapshots.observe(&state))
+            .or_else(|| self.committed.observe(&state))
+    }
+
+    /// Takes in what a server says about itself: the labs' `GetState`.
+    pub fn state(&mut self, server: &str, term: u64, is_leader: bool) -> Option<Violation> {
+        let who = self.names.of(server);
+        self.monotonic
+            .said(&who, server, term)
+            .or_else(|| is_leader.then(|| self.election_safety.leader(&who, server, term))?)
+    }
+
+    /// Where `server` keeps its state, from now on.
+    pub fn storage(&mut self, server: &str, saves: Saves) {
+        let who = self.names.of(server);
+        self.persisted.storage(&who, saves);
+    }
+
+    /// The events to come are a recorded run's.
+    fn recorded(&mut self) {
+        self.persisted.recorded();
+    }
+
+    fn leader(&mut self, state: &State<'_>) -> Option<Violation> {
+        let What::Leads { last_log_index } = state.what else { return None };
+        self.election_safety
+            .leader(&state.who, state.server, state.term)
+            .or_else(|| leader_completeness::leader(state, last_log_index, &self.committed))
+    }
+
+    fn crashed(&mut self, event: &dyn Fields) -> Option<Violation> {
+        let server = event.text(Name::Server)?;
+        let who = self.names.of(server);
+        let said = self.monotonic.term(&who);
+        // A recorded run says only that there was a disk, and not what was on it: as if it had been empty, nobody is accused wrongly.
+        let saved = self.persisted.on_disk(&who);
+        let saved = saved.or_else(|| event.flag(Name::OnDisk).map(|_| persisted::Saved::default()));
+        self.monotonic.crashed(&who, saved.map(|saved| saved.term));
+        if let Some(saved) = saved {
+            self.election_safety.lost_power(&who, &saved);
+            self.snapshots.lost_power(&who);
+        }
+        self.leader_append_only.crashed(&who);
+        self.committed.crashed(&who);
+        if What::of(event) != What::Crashes {
+            return None;
+        }
+        self.lives.insert(who.server, 0);
+        self.persisted.crashed(&who, server, said)
+    }
+
+    /// The disk of a server has been replaced. Its votes bind it all the same.
+    fn emptied(&mut self, server: &str) {
+        let who = self.names.of(server);
+        self.monotonic.crashed(&who, Some(0));
+        self.persisted.emptied(&who);
+        self.snapshots.lost_power(&who);
+    }
+
+    /// Whether the event is one of the present life. A crashed server may go on for a while, but cut off from network and storage.
+    fn is_alive(&mut self, state: &State<'_>) -> bool {
+        let Some(life) = state.life else { return true };
+        if state.what == What::ComesUp {
+            self.lives.insert(state.who.server, life);
+        }
+        self.lives.get(state.who.server).copied().unwrap_or(0) == life
+    }
+}

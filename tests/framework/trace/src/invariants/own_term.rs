@@ -1,0 +1,21 @@
+//! Figure 8: a leader commits by counting replicas only entries of its own term; those before them are committed with them.
+//!
+//! From events: every commit that a leader decides on, with the term of the last entry that it covers.
+
+use super::{Violation, event::State, violation};
+use crate::What;
+
+const RULE: &str = "No commit of an older term by counting (Figure 8, §5.4.2)";
+
+/// A commit.
+pub(super) fn commit(state: &State<'_>) -> Option<Violation> {
+    let What::Commits { index, entry_term, by_majority: true } = state.what else { return None };
+    let (server, term) = (state.server, state.term);
+    if entry_term >= term {
+        return None;
+    }
+    violation!(
+        "server {server}, leader of term {term}, commits entry {index} of term {entry_term}: it may still be overwritten until one of \
+         term {term} is committed"
+    )
+}

@@ -1,0 +1,69 @@
+//! The first event at which something is wrong: the checks of this crate over a recorded trace.
+//!
+//! Only what the events say is checked, so a trace without a finding proves nothing. But an event found here is wrong by itself,
+//! whatever the test complained about, and however much later.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
+
+use protocol::Clock;
+
+use crate::{Event, Trace, What, invariants::Invariants};
+
+/// What was found.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    /// Index of the event among [`Trace::events`].
+    pub event: usize,
+    /// What is wrong with it, and where the paper says so.
+    pub why: String,
+}
+
+/// The first event that breaks an invariant; or else the first answer to a client that is not linearizable; or else the event at which the test failed.
+/// `None` if there is none of them.
+pub fn first_bad(trace: &Trace) -> Option<Finding> {
+    let mut invariants = Invariants::default();
+    trust_saves(&mut invariants, trace);
+    let broken = trace.events.iter().enumerate().find_map(|(event, fields)| {
+        let violation = invariants.observe(fields)?;
+        Some(Finding { event, why: violation.message() })
+    });
+    broken.or_else(|| misfit(trace)).or_else(|| failure(trace))
+}
+
+/// The answer that makes a history not linearizable. The test looks at the history when all is over, long after it.
+pub fn misfit(trace: &Trace) -> Option<Finding> {
+    let found = trace.events.iter().find_map(|event| match event.what() {
+        What::NotLinearizable { client, op, until, .. } => Some((format!("client {client}"), op, until)),
+        _ => None,
+    });
+    let (name, op, until) = found?;
+    let is_answer = |event: &Event| {
+        event.micros() == until && matches!(event.what(), What::IsAnswered { client, .. } if client == name)
+    };
+    let event = trace.events.iter().position(is_answer)?;
+    Some(Finding { event, why: format!("fits into no order: {name}, {op}") })
+}
+
+/// The storage itself is no witness any more: what a server says it saves counts as saved at once. Threads of a run on the real clock may
+/// have written events out of order; there, who has voted when is not known well enough.
+fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
+    let saves = trace.events.iter().any(|event| event.topic() == "PERSIST");
+    if !saves || trace.header.clock == Clock::Real {
+        return;
+    }
+    invariants.recorded();
+    for server in trace.servers() {
+        let looked_at = AtomicU64::new(0);
+        invariants.storage(&server, Arc::new(move || (looked_at.fetch_add(1, Ordering::Relaxed) + 1).into()));
+    }
+}
+
+fn failure(trace: &Trace) -> Option<Finding> {
+    trace.events.iter().enumerate().find_map(|(event, fields)| match fields.what() {
+        What::Fails { why, .. } => Some(Finding { event, why: format!("here the test noticed: {why}") }),
+        _ => None,
+    })
+}

@@ -1,0 +1,362 @@
+//! Every check fires on the events that break its invariant, and is silent on those that keep it.
+
+mod recorded;
+mod storage;
+
+use std::{collections::BTreeSet, fs};
+
+use serde_json::{Value, json};
+
+use self::storage::after_saves;
+use super::{Invariants, is_checked};
+use crate::Event;
+
+/// The rules that these events break, in their order.
+fn broken(events: &[Value]) -> Vec<&'static str> {
+    let topics = events.iter().filter_map(|event| event["topic"].as_str());
+    assert_eq!(
+        topics.filter(|topic| !is_checked(topic)).collect::<Vec<_>>(),
+        [""; 0],
+        "a run that goes on hides them"
+    );
+    let mut invariants = Invariants::default();
+    let events = events.iter().map(event);
+    events.filter_map(|event| Some(invariants.observe(&event)?.rule)).collect()
+}
+
+fn event(fields: &Value) -> Event {
+    Event { line: 1, fields: fields.as_object().expect("an event is an object").clone().into() }
+}
+
+/// An event of `raft`: topic, words, server, term, role, commit index, log; and what else belongs to it.
+fn raft(
+    what: (&str, &str),
+    server: &str,
+    term: u64,
+    role: &str,
+    commit: u64,
+    log: &str,
+    more: Value,
+) -> Value {
+    let mut fields = json!({
+        "topic": what.0, "event": what.1, "server": server, "term": term, "role": role, "commit": commit, "log": log
+    });
+    let all = fields.as_object_mut().expect("it is one");
+    all.extend(more.as_object().expect("fields").clone());
+    fields
+}
+
+fn elected(server: &str, term: u64, last: u64, log: &str) -> Value {
+    raft(("LEADER", "elected"), server, term, "leader", 0, log, json!({"last_log_index": last}))
+}
+
+fn stored(server: &str, term: u64, role: &str, from: u64, log: &str) -> Value {
+    let last = log.split(' ').count();
+    raft(("LOG", "stored"), server, term, role, 0, log, json!({"from": from, "last_log_index": last}))
+}
+
+fn committed(server: &str, term: u64, index: u64, log: &str) -> Value {
+    raft(
+        ("COMMIT", "by leader"),
+        server,
+        term,
+        "follower",
+        index,
+        log,
+        json!({"index": index, "entry_term": term}),
+    )
+}
+
+fn vote(server: &str, candidate: u64, term: u64, theirs: (u64, u64), ours: (u64, u64)) -> Value {
+    let more = json!({
+        "vote_granted": true, "candidate": candidate, "candidate_term": term,
+        "candidate_last_index": theirs.0, "candidate_last_term": theirs.1, "last_index": ours.0, "last_term": ours.1
+    });
+    raft(("VOTE", "asked for a vote"), server, term, "follower", 0, "", more)
+}
+
+#[test]
+fn election_safety() {
+    const RULE: &str = "Election Safety (Figure 3, §5.2)";
+    assert_eq!(broken(&[elected("0", 1, 0, ""), elected("1", 1, 0, "")]), [RULE]);
+    assert_eq!(broken(&[vote("0", 1, 3, (0, 0), (0, 0)), vote("0", 2, 3, (0, 0), (0, 0))]), [RULE]);
+    assert!(
+        broken(&[elected("0", 1, 0, ""), elected("1", 2, 0, ""), elected("other-1", 1, 0, "")]).is_empty()
+    );
+    assert!(broken(&[vote("0", 1, 3, (0, 0), (0, 0)), vote("0", 2, 4, (0, 0), (0, 0))]).is_empty());
+}
+
+#[test]
+fn what_servers_say_of_themselves_is_checked_too() {
+    let mut invariants = Invariants::default();
+    assert_eq!(invariants.state("0", 1, true), None);
+    assert_eq!(invariants.state("1", 1, false), None);
+    let violation = invariants.state("1", 1, true).expect("two lead term 1");
+    assert!(violation.message().starts_with("Election Safety (Figure 3, §5.2): servers 0 and 1"));
+    assert!(invariants.state("0", 0, false).is_some_and(|violation| violation.rule.starts_with("Terms")));
+    assert_eq!(invariants.observe(&event(&committed("2", 3, 0, ""))), None);
+    assert_eq!(invariants.state("2", 2, false), None, "in real time that may come after a newer event");
+}
+
+#[test]
+fn leader_append_only() {
+    const RULE: &str = "Leader Append-Only (Figure 3, §5.3)";
+    let before = elected("0", 2, 3, "1:1 2:1 3:1");
+    assert_eq!(broken(&[before.clone(), stored("0", 2, "leader", 3, "1:1 2:1")]), [RULE]);
+    assert_eq!(broken(&[before.clone(), stored("0", 2, "leader", 3, "1:1 2:1 3:2")]), [RULE]);
+    assert!(broken(&[before.clone(), stored("0", 2, "leader", 4, "1:1 2:1 3:1 4:2")]).is_empty());
+    assert!(broken(&[before.clone(), stored("0", 3, "follower", 2, "1:1 2:3")]).is_empty());
+    assert!(
+        broken(&[before, elected("other-0", 2, 1, "1:1")]).is_empty(),
+        "another group has its own leader"
+    );
+    let next = [elected("0", 2, 0, ""), elected("1", 3, 2, "1:1 2:1"), stored("1", 3, "leader", 2, "1:1")];
+    assert_eq!(broken(&next), [RULE], "the leader after it");
+}
+
+#[test]
+fn log_matching() {
+    const RULE: &str = "Log Matching (Figure 3, §5.3)";
+    let first = stored("0", 3, "follower", 1, "1:1 2:1 3:3");
+    assert_eq!(broken(&[first.clone(), stored("1", 3, "follower", 1, "1:1 2:2 3:3")]), [RULE]);
+    assert_eq!(
+        broken(&[first.clone(), stored("1", 3, "follower", 3, "1:1 2:2 3:3")]),
+        [RULE],
+        "only entry 3 is new"
+    );
+    assert!(broken(&[first.clone(), stored("1", 3, "follower", 1, "1:1 2:1 3:2")]).is_empty());
+    assert!(
+        broken(&[first.clone(), stored("1", 3, "follower", 1, "1:1 2:2 3:2")]).is_empty(),
+        "of another term"
+    );
+    let other_group = stored("other-1", 3, "follower", 1, "1:1 2:2 3:3");
+    assert!(broken(&[first, other_group]).is_empty(), "each group has a log of its own");
+}
+
+#[test]
+fn leader_completeness() {
+    const RULE: &str = "Leader Completeness (Figure 3, §5.4)";
+    let entry = committed("0", 2, 3, "1:1 2:2 3:2");
+    assert_eq!(broken(&[entry.clone(), elected("1", 3, 2, "1:1 2:2")]), [RULE]);
+    assert_eq!(broken(&[entry.clone(), elected("1", 3, 3, "1:1 2:2 3:1")]), [RULE]);
+    assert!(broken(&[entry.clone(), elected("1", 3, 3, "1:1 2:2 3:2")]).is_empty());
+    // Elected late, in a term before the one of the commit: it need not have the entry.
+    assert!(broken(&[entry, elected("1", 1, 0, "")]).is_empty());
+    // The entry was committed in the earlier of two terms, though its leader said so later.
+    let late = [committed("0", 5, 1, "1:1"), committed("1", 3, 1, "1:1"), elected("2", 4, 0, "")];
+    assert_eq!(broken(&late), [RULE]);
+    assert_eq!(broken(&[vote("0", 1, 3, (9, 1), (2, 2))]), [RULE]);
+    assert_eq!(broken(&[vote("0", 1, 3, (1, 2), (2, 2))]), [RULE], "of one term, the longer log");
+}
+
+#[test]
+fn state_machine_safety() {
+    const RULE: &str = "State Machine Safety (Figure 3, §5.4.3)";
+    assert_eq!(broken(&[committed("0", 3, 2, "1:1 2:2"), committed("1", 3, 2, "1:1 2:3")]), [RULE]);
+    assert!(broken(&[committed("0", 3, 1, "1:1 2:2"), committed("1", 3, 2, "1:1 2:3")]).is_empty());
+    assert!(broken(&[committed("0", 3, 2, "1:1 2:2"), committed("other-1", 3, 2, "1:1 2:3")]).is_empty());
+    let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+    let after = committed("0", 3, 2, "1:1 2:3");
+    assert_eq!(broken(&[committed("0", 3, 2, "1:1 2:2"), crash, after]), [RULE], "it commits both once more");
+}
+
+#[test]
+fn terms_and_commit_index_never_go_back() {
+    const RULE: &str = "Terms and commit index never go back (Figure 2)";
+    assert_eq!(broken(&[committed("0", 3, 2, ""), committed("0", 2, 2, "")]), [RULE]);
+    assert_eq!(broken(&[committed("0", 3, 2, ""), committed("0", 3, 1, "")]), [RULE]);
+    let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+    assert!(broken(&[committed("0", 3, 2, ""), crash.clone(), committed("0", 3, 1, "")]).is_empty());
+    assert_eq!(broken(&[committed("0", 3, 2, ""), crash, committed("0", 2, 1, "")]), [RULE]);
+}
+
+/// Goal: what a crashed server still does in memory counts for nothing. Method: its events go on, and then those of its next incarnation.
+#[test]
+fn a_crashed_server_is_not_heard() {
+    let up = |life: u64| raft(("TERM", "comes up"), "0", 2, "follower", 0, "", json!({"life": life}));
+    let of = |life: u64, candidate: u64| {
+        let mut vote = vote("0", candidate, 2, (0, 0), (0, 0));
+        vote["life"] = life.into();
+        vote
+    };
+    let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+    assert!(broken(&[up(1), crash.clone(), of(1, 7), up(2), of(1, 7), of(2, 8)]).is_empty());
+    // The harness says that it has started when it is up already.
+    let start = json!({"topic": "CRASH", "event": "start", "server": "0"});
+    assert_eq!(broken(&[up(1), of(1, 7), crash, up(2), start, of(2, 8)]).len(), 1);
+}
+
+#[test]
+fn snapshots_cover_what_is_committed_and_never_go_back() {
+    const RULE: &str = "A snapshot covers what is committed, and never goes back (§7)";
+    let taken = |commit: u64, index: u64| {
+        raft(("SNAP", "taken by the service"), "0", 1, "follower", commit, "", json!({"index": index}))
+    };
+    let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+    assert!(broken(&[taken(5, 5), taken(9, 7)]).is_empty());
+    assert_eq!(broken(&[taken(4, 5)]), [RULE]);
+    assert_eq!(broken(&[taken(5, 5), crash.clone(), taken(9, 4)]), [RULE]);
+    let installed =
+        raft(("SNAP", "installed from the leader"), "0", 1, "follower", 9, "", json!({"index": 4}));
+    assert_eq!(broken(&[taken(5, 5), installed.clone()]), [RULE], "an old one from the leader");
+    let mut other = installed;
+    other["server"] = json!("1");
+    assert!(broken(&[taken(5, 5), other]).is_empty(), "each server has its own");
+}
+
+#[test]
+fn no_commit_of_an_older_term_by_counting() {
+    const RULE: &str = "No commit of an older term by counting (Figure 8, §5.4.2)";
+    let commit = |words: &str, entry_term: u64| {
+        let more = json!({"index": 2, "entry_term": entry_term});
+        raft(("COMMIT", words), "0", 3, "leader", 2, "1:1", more)
+    };
+    assert_eq!(broken(&[commit("by majority", 2)]), [RULE]);
+    assert!(broken(&[commit("by majority", 3)]).is_empty());
+    assert!(broken(&[commit("by leader", 2)]).is_empty(), "a follower believes its leader");
+}
+
+fn read(value: &str) -> Value {
+    json!({"topic": "CLIENT", "event": "return", "client": "client 0", "op": "Get", "key": "k", "output": value})
+}
+
+fn append(value: &str) -> Value {
+    json!({"topic": "CLIENT", "event": "call", "client": "client 0", "op": "Append", "key": "k", "value": value})
+}
+
+#[test]
+fn exactly_once() {
+    const RULE: &str = "Exactly once (Lab 3, §8)";
+    let (a, b) = (append("x 0 1 y"), append("x 1 1 y"));
+    assert!(
+        broken(&[a.clone(), b.clone(), read("x 0 1 y"), read("x 0 1 yx 1 1 y"), read("x 0 1 y")]).is_empty()
+    );
+    assert_eq!(broken(&[a.clone(), b.clone(), read("x 0 1 yx 1 1 yx 0 1 y")]), [RULE]);
+    assert_eq!(
+        broken(&[a.clone(), b.clone(), read("x 0 1 yx 1 1 y"), read("x 0 1 yx 1 1 yx 0 1 y")]),
+        [RULE]
+    );
+    let replaced = [read("x 1 1 y"), read("x 0 1 yx 0 1 y")];
+    assert_eq!(broken(&[vec![a.clone(), b.clone()], replaced.into()].concat()), [RULE]);
+    let shorter = [read("x 1 1 yx 1 1 z"), read("x 0 1 yx 0 1 y")];
+    assert_eq!(
+        broken(&[vec![a.clone(), b.clone()], shorter.into()].concat()),
+        [RULE],
+        "no longer than before"
+    );
+    let replaced = [read("x 0 1 y"), read("x 1 1 yx 0 1 y")];
+    assert!(
+        broken(&[vec![a.clone(), b.clone()], replaced.into()].concat()).is_empty(),
+        "a Put has come between"
+    );
+    assert!(broken(&[a.clone(), a, read("x 0 1 yx 0 1 y")]).is_empty(), "asked for twice");
+    let mut other_key = append("x 0 1 y");
+    other_key["key"] = json!("other");
+    assert_eq!(broken(&[append("x 0 1 y"), other_key, read("x 0 1 yx 0 1 y")]), [RULE], "once for each key");
+    let whole = "x 0 1 yx 0 1 y";
+    assert!(broken(&[append(whole), read(whole)]).is_empty(), "both come from one command");
+}
+
+/// Calls and answers of clients on one key: who, what, and the text.
+fn clients(calls: &[(&str, &str, &str, &str)]) -> Vec<Value> {
+    let event = |(client, event, op, text): &(&str, &str, &str, &str)| {
+        let field = if *event == "call" { "value" } else { "output" };
+        json!({"topic": "CLIENT", "event": event, "client": client, "op": op, "key": "k", field: text})
+    };
+    calls.iter().map(event).collect()
+}
+
+/// Goal: an old or foreign value is noticed at once, and nobody is accused while a write is under way. Method: reads after writes, beside them, and of a write that nobody answers.
+#[test]
+fn fresh_reads() {
+    const RULE: &str = "Linearizability (Lab 3, §8)";
+    let read = |text| [("b", "call", "Get", ""), ("b", "return", "Get", text)];
+    let write = |op, text| [("a", "call", op, text), ("a", "return", op, "")];
+    let written = [write("Put", "1"), write("Append", "2")].concat();
+    for (text, rules) in
+        [("12", &[][..]), ("1", &[RULE]), ("", &[RULE]), ("2", &[RULE]), ("123", &[]), ("32", &[])]
+    {
+        assert_eq!(broken(&clients(&[&written[..], &read(text)].concat())), rules, "{text}");
+    }
+    let replaced = [&written[..], &write("Put", "3")].concat();
+    assert_eq!(broken(&clients(&[&replaced[..], &read("12")].concat())), [RULE]);
+    let under_way = [&written[..], &[("a", "call", "Put", "3")]].concat();
+    let [call, answer] = read("12");
+    for reads in [[read("12"), read("3")].concat(), vec![call, ("a", "return", "Put", ""), answer]] {
+        assert!(broken(&clients(&[&under_way[..], &reads].concat())).is_empty(), "{reads:?}");
+    }
+    let beside = [written.clone(), vec![call, ("a", "call", "Put", "3"), ("a", "return", "Put", ""), answer]];
+    assert!(broken(&clients(&beside.concat())).is_empty(), "it began before");
+    let overlapping = [("a", "call", "Append", "x"), ("c", "call", "Append", "y")];
+    let overlapped =
+        [&overlapping[..], &[("c", "return", "Append", ""), ("a", "return", "Append", "")]].concat();
+    assert!(broken(&clients(&[&overlapped[..], &read("yx"), &read("yx")].concat())).is_empty());
+    assert_eq!(broken(&clients(&[&overlapped[..], &read("yx"), &read("y")].concat())), [RULE]);
+}
+
+fn served(gid: u64, num: u64, owner: u64) -> Value {
+    json!({"topic": "SHARD", "event": "served", "gid": gid, "num": num, "shard": 3, "owner": owner})
+}
+
+#[test]
+fn one_owner() {
+    const RULE: &str = "One owner per shard and configuration (Lab 4B)";
+    assert!(broken(&[served(100, 1, 100), served(100, 1, 100), served(101, 2, 101)]).is_empty());
+    assert_eq!(broken(&[served(100, 1, 101)]), [RULE]);
+    assert_eq!(broken(&[served(100, 1, 100), served(101, 1, 101)]), [RULE]);
+    let mut other_shard = served(101, 1, 101);
+    other_shard["shard"] = json!(4);
+    assert!(broken(&[served(100, 1, 100), other_shard]).is_empty());
+}
+
+/// Goal: no invariant is there for show. Method: a small run that breaks each. Every rule that stands in a file of this crate must have one.
+#[test]
+fn every_invariant_can_be_broken() {
+    let commit = |words, index: u64, entry_term: u64| {
+        raft(
+            ("COMMIT", words),
+            "0",
+            4,
+            "leader",
+            index,
+            "1:4 2:4 3:4",
+            json!({"index": index, "entry_term": entry_term}),
+        )
+    };
+    let snapshot = raft(("SNAP", "taken by the service"), "0", 1, "follower", 4, "", json!({"index": 5}));
+    let runs = [
+        vec![elected("0", 1, 0, ""), elected("1", 1, 0, "")],
+        vec![elected("0", 2, 1, "1:1"), stored("0", 2, "leader", 1, "1:2")],
+        vec![stored("0", 3, "follower", 1, "1:1 2:3"), stored("1", 3, "follower", 1, "1:2 2:3")],
+        vec![vote("0", 1, 3, (0, 0), (1, 1))],
+        vec![committed("0", 3, 1, "1:1"), committed("1", 3, 1, "1:2")],
+        vec![committed("0", 3, 0, ""), committed("0", 2, 0, "")],
+        vec![commit("by majority", 1, 3)],
+        vec![snapshot],
+        vec![append("x 0 1 y"), read("x 0 1 yx 0 1 y")],
+        clients(&[
+            ("a", "call", "Put", "x"),
+            ("a", "return", "Put", ""),
+            ("a", "call", "Get", ""),
+            ("a", "return", "Get", ""),
+        ]),
+        vec![served(100, 1, 101)],
+    ];
+    let found = runs.iter().map(|run| broken(run)[0]);
+    let of_storage =
+        [after_saves(0, commit("by majority", 2, 4)), after_saves(1, commit("by majority", 3, 4))];
+    let found: BTreeSet<String> = found.chain(of_storage.into_iter().flatten()).map(str::to_owned).collect();
+    assert_eq!(found, rules(), "on the left what these runs break, on the right what there is");
+}
+
+/// All rules in the files of this crate.
+fn rules() -> BTreeSet<String> {
+    let files = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/invariants")).expect("the sources");
+    let files = files.map(|file| file.expect("a file").path());
+    let files = files.filter(|path| path.is_file() && !path.ends_with("tests.rs"));
+    let text: String = files.map(|path| fs::read_to_string(path).expect("it is text")).collect();
+    let texts = text
+        .lines()
+        .filter_map(|line| line.split_once("const ")?.1.split_once(": &str = \"")?.1.split_once('"'));
+    texts.map(|(rule, _)| rule.to_owned()).collect()
+}

@@ -1,0 +1,82 @@
+//! The first wrong event of a recorded run.
+
+use protocol::Clock;
+
+use super::*;
+use crate::{Header, Trace, VERSION, invariants::suspect::first_bad};
+
+/// Where something is wrong first, and what.
+fn found(events: &[Value]) -> Option<(usize, String)> {
+    found_by(Clock::Virtual, events)
+}
+
+fn found_by(clock: Clock, events: &[Value]) -> Option<(usize, String)> {
+    let (part, test) = ("2C".into(), "TestMine".into());
+    let header = Header { trace: VERSION, part, test, seed: 7, clock, schedule: Vec::new() };
+    let trace = Trace { header, events: events.iter().map(event).collect(), broken: Vec::new() };
+    first_bad(&trace).map(|found| (found.event, found.why))
+}
+
+/// Goal: the cause is named before what came of it. Method: two leaders, a wrong answer and a failed test, and then without the first of them.
+#[test]
+fn the_first_cause_is_named() {
+    let answer = |client: &str| json!({"t": 5, "topic": "CLIENT", "event": "return", "client": client, "op": "Get", "key": "k", "output": "a"});
+    let misfit = json!({"t": 9, "topic": "TEST", "event": "not linearizable", "client": 1, "op": "get('k')", "since": 4, "until": 5});
+    let failure = json!({"t": 9, "topic": "TEST", "event": "failure", "why": "a value is missing", "file": "a.rs", "line": 1});
+    let events = [
+        answer("client 2"),
+        answer("client 1"),
+        misfit,
+        failure,
+        elected("0", 1, 0, ""),
+        elected("1", 1, 0, ""),
+    ];
+    let named = |events: &[Value], at: usize, why: &str| {
+        let found = found(events).expect("something is wrong");
+        assert!(found.0 == at && found.1.contains(why), "{found:?}");
+    };
+    named(&events, 5, "Election Safety");
+    named(&events[..5], 1, "fits into no order: client 1, get('k')");
+    named(&[&events[..2], &events[3..5]].concat(), 2, "a value is missing");
+    assert_eq!(found(&events[..2]), None);
+}
+
+/// Goal: nobody is accused because the power failed between the word and the save. Method: a server that comes up without what it has announced last.
+#[test]
+fn a_save_that_was_only_announced_may_be_lost() {
+    let saved = |term: u64| raft(("PERSIST", "saved"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
+    let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+    let up = raft(("TERM", "comes up"), "0", 4, "follower", 0, "", json!({}));
+    assert_eq!(found(&[saved(3), saved(4), crash, up]), None);
+}
+
+/// Goal: nor because the disk had not synced what was announced. Method: a server that votes, crashes, and votes again without knowing of that.
+#[test]
+fn a_disk_may_forget_a_vote() {
+    let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+    let mut on_disk = crash.clone();
+    on_disk["on_disk"] = json!(true);
+    let after = |crash: Value| {
+        let up = raft(("TERM", "comes up"), "0", 3, "follower", 0, "", json!({}));
+        found(&[vote("0", 1, 4, (0, 0), (0, 0)), crash, up, vote("0", 2, 4, (0, 0), (0, 0))])
+    };
+    assert_eq!(after(on_disk), None);
+    assert!(after(crash).is_some_and(|found| found.1.contains("was in term 4 and is in 3")));
+}
+
+/// Goal: where threads have written events in another order than they happened, nobody is accused for it. Method: an election that is told before the vote for it.
+#[test]
+fn on_the_real_clock_votes_may_be_told_late() {
+    let saved = |term: u64| raft(("PERSIST", "saved"), "1", term, "follower", 0, "", json!({"voted_for": 0}));
+    let events = [saved(3), elected("0", 4, 0, ""), saved(4)];
+    assert!(found(&events).is_some_and(|found| found.1.contains("1 of 2 votes")));
+    assert_eq!(found_by(Clock::Real, &events), None);
+}
+
+/// Goal: a power failure takes back what its own server has said, and nothing else. Method: another server votes twice in one term.
+#[test]
+fn a_power_failure_forgets_the_votes_of_its_server_only() {
+    let crash = json!({"topic": "CRASH", "event": "crash", "server": "0", "on_disk": true});
+    let votes = |candidate: u64| vote("1", candidate, 4, (0, 0), (0, 0));
+    assert!(found(&[votes(1), crash, votes(2)]).is_some_and(|found| found.1.contains("one vote per term")));
+}

@@ -1,0 +1,250 @@
+//! What storage has seen, and what a crash or a power failure leaves of it.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, AtomicU64, Ordering},
+};
+
+use super::*;
+use crate::invariants::Seen;
+
+const PERSISTED: Option<&str> = Some("Persisted before answered (Figure 2, §5.1)");
+const MAJORITY: Option<&str> = Some("A majority decides (§5.2, §5.3)");
+
+fn saved(server: &str, term: u64, voted_for: u64, log: &str) -> Value {
+    raft(("PERSIST", "saved"), server, term, "follower", 0, log, json!({"voted_for": voted_for}))
+}
+
+/// Three servers that have saved something, of which 1 and 2 announce another save; `saves` of them reach the storage. Then `last`
+/// happens.
+pub(super) fn after_saves(saves: u64, last: Value) -> Option<&'static str> {
+    after_more_saves(1, saves, last)
+}
+
+fn after_more_saves(before: u64, saves: u64, last: Value) -> Option<&'static str> {
+    let mut invariants = Invariants::default();
+    let count = Arc::new(AtomicU64::new(before));
+    for server in ["0", "1", "2"] {
+        let count = count.clone();
+        invariants.storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
+    }
+    for server in ["1", "2"] {
+        assert_eq!(invariants.observe(&event(&saved(server, 4, 0, "1:4 2:4"))), None);
+    }
+    count.fetch_add(saves, Ordering::Relaxed);
+    Some(invariants.observe(&event(&last))?.rule)
+}
+
+/// What is broken when server 0 saves term 4, votes for 1 and crashes, and then comes up like this.
+fn comes_up(term: u64, voted_for: Option<u64>, log: &str) -> Option<&'static str> {
+    let mut invariants = Invariants::default();
+    let count = Arc::new(AtomicU64::new(0));
+    let shared = count.clone();
+    invariants.storage("0", Arc::new(move || shared.load(Ordering::Relaxed).into()));
+    let mut saved = saved("0", 4, 0, "1:4 2:4");
+    saved["voted_for"] = json!(1);
+    assert_eq!(invariants.observe(&event(&saved)), None);
+    count.fetch_add(1, Ordering::Relaxed);
+    let up = raft(("TERM", "comes up"), "0", term, "follower", 0, log, json!({"voted_for": voted_for}));
+    Some(invariants.observe(&event(&up))?.rule)
+}
+
+#[test]
+fn a_server_comes_up_with_what_it_had_saved() {
+    assert_eq!(comes_up(4, Some(1), "1:4 2:4"), None);
+    assert_eq!(comes_up(4, Some(1), ""), None, "all of the log has gone into a snapshot");
+    assert_eq!(comes_up(4, None, "1:4 2:4"), PERSISTED, "the vote is forgotten");
+    assert_eq!(comes_up(4, Some(1), "1:4"), PERSISTED, "an entry is forgotten");
+    assert_eq!(comes_up(5, None, "1:4 2:4"), PERSISTED, "a term that was never saved");
+}
+
+#[test]
+fn who_takes_part_and_crashes_has_saved_something() {
+    let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
+    let crashes = |saves: u64, term: u64| {
+        let mut invariants = Invariants::default();
+        invariants.storage("0", Arc::new(move || saves.into()));
+        invariants.state("0", term, false);
+        Some(invariants.observe(&crash)?.rule)
+    };
+    assert_eq!(crashes(1, 3), None);
+    assert_eq!(crashes(0, 0), None, "nothing has happened yet");
+    assert_eq!(crashes(0, 3), PERSISTED);
+}
+
+#[test]
+fn persisted_before_answered() {
+    let commit = |index: u64| {
+        raft(
+            ("COMMIT", "by majority"),
+            "0",
+            4,
+            "leader",
+            index,
+            "1:4 2:4 3:4",
+            json!({"index": index, "entry_term": 4}),
+        )
+    };
+    assert_eq!(after_saves(1, elected("0", 4, 0, "")), None);
+    assert_eq!(after_saves(0, elected("0", 4, 0, "")), PERSISTED);
+    assert_eq!(after_saves(1, elected("0", 3, 0, "")), None, "since then, they have voted in a later term");
+    assert_eq!(after_saves(1, commit(2)), None);
+    assert_eq!(after_saves(0, commit(2)), PERSISTED);
+    assert_eq!(after_saves(1, commit(3)), MAJORITY, "nobody else has entry 3");
+    assert_eq!(after_saves(1, elected("0", 5, 0, "")), MAJORITY, "nobody has voted");
+    assert_eq!(
+        after_saves(1, elected("1", 4, 0, "")),
+        MAJORITY,
+        "the others have voted in this term, but for 0"
+    );
+    assert_eq!(after_more_saves(0, 0, elected("0", 4, 0, "")), None, "before Lab 2C nobody saves");
+}
+
+/// Three servers, of which 1 and 2 announce a save, whose storages see this later. Then 0 is elected.
+fn elected_after(seen: [Seen; 3]) -> Option<&'static str> {
+    let mut invariants = Invariants::default();
+    let is_later = Arc::new(AtomicBool::new(false));
+    for (server, seen) in ["0", "1", "2"].iter().zip(seen) {
+        let is_later = is_later.clone();
+        let now = move || if is_later.load(Ordering::Relaxed) { seen } else { Seen::from(0) };
+        invariants.storage(server, Arc::new(now));
+    }
+    for server in ["1", "2"] {
+        assert_eq!(invariants.observe(&event(&saved(server, 4, 0, ""))), None);
+    }
+    is_later.store(true, Ordering::Relaxed);
+    Some(invariants.observe(&event(&elected("0", 4, 0, "")))?.rule)
+}
+
+#[test]
+fn a_save_counts_when_its_disk_has_it() {
+    let on_disk = |durable: u64| Seen { saves: 1, durable: Some(durable) };
+    assert_eq!(elected_after([on_disk(0), on_disk(1), on_disk(1)]), None);
+    assert_eq!(
+        elected_after([on_disk(0), on_disk(1), on_disk(0)]),
+        PERSISTED,
+        "one vote is written, and not synced"
+    );
+    assert_eq!(
+        elected_after([1, 0, 0].map(Seen::from)),
+        PERSISTED,
+        "who saves at all must save before it answers"
+    );
+}
+
+/// A save that was not synced when the power failed may have survived, or not.
+#[test]
+fn what_was_under_way_to_a_disk_may_survive() {
+    let comes_up = |term: u64| {
+        let (mut invariants, counts) = (Invariants::default(), [0, 0].map(AtomicU64::new));
+        let counts = Arc::new(counts);
+        let storage = |[saves, durable]: &[AtomicU64; 2]| Seen {
+            saves: saves.load(Ordering::Relaxed),
+            durable: Some(durable.load(Ordering::Relaxed)),
+        };
+        let seen = counts.clone();
+        invariants.storage("0", Arc::new(move || storage(&seen)));
+        for (saved_term, durable) in [(3, 1), (4, 1)] {
+            assert_eq!(invariants.observe(&event(&saved("0", saved_term, 1, ""))), None);
+            counts[0].fetch_add(1, Ordering::Relaxed);
+            counts[1].store(durable, Ordering::Relaxed);
+        }
+        assert_eq!(invariants.observe(&event(&saved("0", 5, 1, ""))), None, "it never comes to the disk");
+        assert_eq!(invariants.state("0", 4, false), None);
+        let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+        assert_eq!(invariants.observe(&event(&crash)), None);
+        invariants.storage("0", Arc::new(move || storage(&counts)));
+        assert_eq!(invariants.state("0", 3, false), None, "it is in the last term that its disk knows");
+        let up = raft(("TERM", "comes up"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
+        Some(invariants.observe(&event(&up))?.rule)
+    };
+    assert_eq!([3, 4].map(comes_up), [None; 2]);
+    assert_eq!(comes_up(5), PERSISTED, "a term that was never saved");
+}
+
+/// Goal: half of the servers are no majority, and those of another group do not count. Method: of four servers two or three vote for one of them, beside a group that
+/// does nothing.
+#[test]
+fn a_majority_is_more_than_half_of_the_own_group() {
+    let elected_by = |voters: &[&str]| {
+        let mut invariants = Invariants::default();
+        for server in ["0", "1", "2", "3", "other-0", "other-1", "other-2"] {
+            let looked_at = AtomicU64::new(0);
+            // Whatever is announced has been saved when somebody looks again.
+            invariants.storage(server, Arc::new(move || looked_at.fetch_add(1, Ordering::Relaxed).into()));
+        }
+        for server in voters {
+            assert_eq!(invariants.observe(&event(&saved(server, 4, 0, ""))), None);
+        }
+        invariants.observe(&event(&elected("0", 4, 0, "")))
+    };
+    let half = elected_by(&["1"]).expect("two of four");
+    assert!(half.why.ends_with("leads term 4 with 2 of 4 votes: a majority is 3"), "{half:?}");
+    assert_eq!(elected_by(&["1", "2"]), None);
+}
+
+/// Goal: who never announces what it saves is not accused of having lost it. Method: a solution without these events comes up in a later term.
+#[test]
+fn who_announces_no_save_may_come_up_in_any_term() {
+    let mut invariants = Invariants::default();
+    invariants.storage("0", Arc::new(|| Seen::from(1)));
+    let up = raft(("TERM", "comes up"), "0", 3, "follower", 0, "1:1", json!({"voted_for": 1}));
+    assert_eq!(invariants.observe(&event(&up)), None);
+}
+
+/// Goal: only votes that others may have heard of bind a server. Method: it crashes before or after its vote is on the disk, and then votes for another one.
+#[test]
+fn a_vote_counts_when_its_disk_has_it() {
+    let votes_again = |durable: u64| {
+        let (mut invariants, count) = (Invariants::default(), Arc::new(AtomicU64::new(0)));
+        let saves = count.clone();
+        let seen = move || {
+            let saves = saves.load(Ordering::Relaxed);
+            Seen { saves, durable: Some(saves.min(durable)) }
+        };
+        invariants.storage("0", Arc::new(seen));
+        let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
+        let vote = |candidate: u64| vote("0", candidate, 4, (0, 0), (0, 0));
+        assert_eq!(invariants.observe(&event(&saved("0", 4, 1, ""))), None);
+        count.store(1, Ordering::Relaxed);
+        for before in [vote(1), crash] {
+            assert_eq!(invariants.observe(&event(&before)), None);
+        }
+        Some(invariants.observe(&event(&vote(2)))?.rule)
+    };
+    assert_eq!([0, 1].map(votes_again), [None, Some("Election Safety (Figure 3, §5.2)")]);
+}
+
+/// Goal: nobody is blamed for a snapshot that was not synced. Method: the second of two is lost with the power, or in memory, where that cannot be.
+#[test]
+fn a_disk_may_lose_its_newest_snapshot() {
+    let after_a_crash = |durable: Option<u64>| {
+        let mut invariants = Invariants::default();
+        invariants.storage("0", Arc::new(move || Seen { saves: 1, durable }));
+        let taken = |index: u64| {
+            event(&raft(("SNAP", "taken by the service"), "0", 1, "follower", 9, "", json!({"index": index})))
+        };
+        let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
+        let found = [taken(5), taken(9), crash, taken(5)].map(|event| invariants.observe(&event).is_some());
+        assert_eq!(found[..3], [false; 3]);
+        found[3]
+    };
+    assert!(!after_a_crash(Some(1)) && after_a_crash(None));
+}
+
+/// Goal: who has an entry in a snapshot only has it. Method: one of three servers has committed two entries, and discarded both.
+#[test]
+fn entries_in_a_snapshot_count_for_a_majority() {
+    let (mut invariants, count) = (Invariants::default(), Arc::new(AtomicU64::new(1)));
+    for server in ["0", "1", "2"] {
+        let count = count.clone();
+        invariants.storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
+    }
+    let mut discarded = saved("1", 4, 0, "");
+    discarded["commit"] = json!(2);
+    assert_eq!(invariants.observe(&event(&discarded)), None);
+    count.fetch_add(1, Ordering::Relaxed);
+    let more = json!({"index": 2, "entry_term": 4});
+    let commit = raft(("COMMIT", "by majority"), "0", 4, "leader", 2, "1:4 2:4", more);
+    assert_eq!(invariants.observe(&event(&commit)), None);
+}

@@ -1,0 +1,197 @@
+//! Reading a trace back.
+
+use std::{
+    fmt,
+    io::{self, BufRead},
+    path::Path,
+};
+
+use serde_json::Value;
+
+use super::{Header, Name, VERSION, named::NamedValues};
+
+/// The largest trace that is read, in bytes: ten times what the longest official test writes. In memory it takes eleven times as much.
+const BYTES_MAX: u64 = 256_000_000;
+
+/// A trace in memory.
+#[derive(Debug)]
+pub struct Trace {
+    /// Which run it is of.
+    pub header: Header,
+    /// All events, in their order.
+    pub events: Vec<Event>,
+    /// What could not be read: the number of the line, and why. The rest is whole.
+    pub broken: Vec<(usize, String)>,
+}
+
+/// One event.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Event {
+    /// Its line in the file, from 1.
+    pub line: usize,
+    /// All its fields.
+    pub fields: NamedValues,
+}
+
+/// Why a file is no trace that can be read.
+#[derive(Debug)]
+pub enum Refusal {
+    /// The file cannot be opened or read.
+    Io(io::Error),
+    /// It does not begin as a trace does.
+    NoTrace,
+    /// It was written in another version of the format.
+    OtherVersion(u64),
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Refusal::Io(error) => write!(f, "{error}"),
+            Refusal::NoTrace => {
+                f.write_str("not a trace: the first line is not a header; `lab test --trace FILE` writes one")
+            }
+            Refusal::OtherVersion(version) => write!(
+                f,
+                "a trace of version {version}, and this is lab for version {VERSION}: record it again from its seed"
+            ),
+        }
+    }
+}
+
+impl std::error::Error for Refusal {}
+
+impl From<io::Error> for Refusal {
+    fn from(error: io::Error) -> Self {
+        Refusal::Io(error)
+    }
+}
+
+impl Trace {
+    /// Reads a whole trace.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or does not begin with a header of this version. A line that cannot be read is no error:
+    /// it is noted in [`Trace::broken`].
+    pub fn read(path: &Path) -> Result<Trace, Refusal> {
+        Trace::hear(&*plain_text::read_damaged(path, BYTES_MAX)?)
+    }
+
+    /// Reads a trace that may still be written, line by line.
+    ///
+    /// # Errors
+    /// As [`Trace::read`].
+    pub fn hear(mut text: impl BufRead) -> Result<Trace, Refusal> {
+        let (mut first, mut events, mut broken) = (None, Vec::new(), Vec::new());
+        let mut bytes = Vec::new();
+        for number in 1.. {
+            bytes.clear();
+            if text.read_until(b'\n', &mut bytes)? == 0 {
+                break;
+            }
+            let line = bytes.trim_ascii();
+            if line.is_empty() {
+                continue;
+            }
+            if first.is_none() {
+                first = Some(header(line)?);
+                continue;
+            }
+            match serde_json::from_slice(line) {
+                Ok(fields) => events.push(Event { line: number, fields }),
+                Err(error) => broken.push((number, error.to_string())),
+            }
+        }
+        Ok(Trace { header: first.ok_or(Refusal::NoTrace)?, events, broken })
+    }
+
+    /// The servers that do or suffer anything, in natural order.
+    pub fn servers(&self) -> Vec<String> {
+        let mut servers: Vec<String> = Vec::new();
+        for name in self.events.iter().filter_map(|event| event.text(Name::Server)) {
+            if !servers.iter().any(|known| known == name) {
+                servers.push(name.to_owned());
+            }
+        }
+        servers.sort_by_key(|name| sort_key(name));
+        servers
+    }
+}
+
+/// Names with numbers in them, as people count.
+fn sort_key(name: &str) -> (String, Vec<u64>) {
+    let letters = name.chars().filter(|c| !c.is_ascii_digit()).collect();
+    let numbers = name.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok());
+    (letters, numbers.collect())
+}
+
+fn header(line: &[u8]) -> Result<Header, Refusal> {
+    let value: Value = serde_json::from_slice(line).map_err(|_| Refusal::NoTrace)?;
+    let version = value.get("trace").and_then(Value::as_u64).ok_or(Refusal::NoTrace)?;
+    if version != u64::from(VERSION) {
+        return Err(Refusal::OtherVersion(version));
+    }
+    serde_json::from_value(value).map_err(|_| Refusal::NoTrace)
+}
+
+impl Event {
+    /// A field that is text, by its [`Name`] or as it is called in the trace; empty text counts as missing.
+    pub fn text(&self, field: impl AsRef<str>) -> Option<&str> {
+        self.fields.get(field.as_ref())?.as_str().filter(|text| !text.is_empty())
+    }
+
+    /// A field that is a number, likewise.
+    pub fn number(&self, field: impl AsRef<str>) -> Option<u64> {
+        self.fields.get(field.as_ref())?.as_u64()
+    }
+
+    /// Microseconds since the start of the run.
+    pub fn micros(&self) -> u64 {
+        self.number("t").unwrap_or(0)
+    }
+
+    /// What it is about.
+    pub fn topic(&self) -> &str {
+        self.text(Name::Topic).unwrap_or("")
+    }
+
+    /// What happened.
+    pub fn name(&self) -> &str {
+        self.text(Name::Event).unwrap_or("")
+    }
+
+    /// The group of its server: the name without the number at its end.
+    pub fn group(&self) -> Option<&str> {
+        Some(self.text(Name::Server)?.trim_end_matches(|c: char| c.is_ascii_digit()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HEADER: &str = r#"{"trace": 1, "part": "4B", "test": "TestMine", "seed": 7, "clock": "virtual"}"#;
+
+    /// Goal: a damaged trace is read as far as it goes, and each line is found by its number. Method: an empty line, one that is cut off, and events of servers whose
+    /// names end with numbers.
+    #[test]
+    fn what_can_be_read_is_read() {
+        let text = format!(
+            "{HEADER}\n\n{{\"server\": \"server-100-10\"}}\n{{\"server\n{{\"server\": \"server-100-2\"}}\n"
+        );
+        let trace = Trace::hear(text.as_bytes()).expect("it has a header");
+        assert_eq!(trace.events.iter().map(|event| event.line).collect::<Vec<_>>(), [3, 5]);
+        assert_eq!(trace.broken.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [4]);
+        assert_eq!(trace.servers(), ["server-100-2", "server-100-10"]);
+    }
+
+    /// Goal: nothing is misread that is no trace, or one of another version.
+    #[test]
+    fn what_is_no_trace_of_this_version_is_refused() {
+        let refusal = |text: &str| Trace::hear(text.as_bytes()).expect_err("it is none").to_string();
+        assert!(refusal(&HEADER.replace("1,", "2,")).starts_with("a trace of version 2"));
+        for text in ["", "PASS", "{}"] {
+            assert!(refusal(text).starts_with("not a trace"), "{text}");
+        }
+    }
+}
