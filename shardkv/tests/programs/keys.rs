@@ -74,6 +74,26 @@ fn clients_of_redis_cluster_are_led_to_the_leader() {
     assert_eq!(connect().get("k"), Ok("12".to_owned()));
 }
 
+/// Goal: a client that reads the map during an election finds the last master in it, as in Redis. Method: an election
+/// without end, of the only server that is left.
+#[test]
+fn the_last_master_stays_named_until_there_is_another_one() {
+    let mut group = Group::in_time("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
+    let leader = group.leader();
+    let (address, left) = (group.redis(leader as u16), (leader + 1) % 3);
+    let mut client = connect(&group.redis(left as u16));
+    let mut masters = || {
+        let nodes: String = cmd("CLUSTER").arg("NODES").query(&mut client).expect("it has a map");
+        let masters = nodes.lines().filter(|line| line.contains("master") && line.ends_with(" 0-16383"));
+        masters.map(|line| line.split([' ', '@']).nth(1).expect("an address").to_owned()).collect::<Vec<_>>()
+    };
+    assert_eq!(masters(), [address.as_str()]);
+    for id in [(leader + 2) % 3, leader] {
+        group.servers[id].kill();
+    }
+    assert_eq!(masters(), [address.as_str()]);
+}
+
 /// Goal: no usual client repeats a command that may be carried out yet, and a client that hears that one is uncertain
 /// can find out what became of it. Method: two of three servers stand still for longer than clients wait, and then go
 /// on.

@@ -2,6 +2,8 @@
 
 use std::{
     fs,
+    io::{Read, Write},
+    net::TcpStream,
     sync::atomic::{AtomicBool, Ordering},
     thread,
 };
@@ -58,6 +60,30 @@ fn a_large_value_is_one_entry_and_costs_no_leader() {
     assert_eq!(term(&group), before);
     let (bytes, once) = (log_bytes(&group), 3 * value.len() as u64);
     assert!((once..once + value.len() as u64).contains(&bytes), "{bytes} bytes for {once} of large values");
+}
+
+/// Goal: a command that arrives slowly is parsed once, and other clients are served meanwhile. Method: a long `MSET` in
+/// thousands of pieces, with a `PING` after each. A server that began again after each read would parse half a billion words.
+#[test]
+fn a_long_command_is_parsed_once() {
+    const KEYS: usize = 100_000;
+    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let id = group.leader();
+    let mut command = redis::cmd("MSET");
+    for key in 0..KEYS {
+        command.arg(key).arg("v");
+    }
+    let mut slow = TcpStream::connect(group.redis(id as u16)).expect("it listens");
+    slow.set_nodelay(true).expect("it is a socket");
+    let mut other = connect(&group, id);
+    for piece in command.get_packed_command().chunks(350) {
+        slow.write_all(piece).expect("it reads");
+        assert_eq!(other.ping(), Ok("PONG".to_owned()));
+    }
+    let mut answer = [0; 5];
+    slow.read_exact(&mut answer).expect("it answers");
+    assert_eq!(&answer, b"+OK\r\n");
+    assert_eq!(redis::cmd("DBSIZE").query(&mut other), Ok(KEYS));
 }
 
 /// Goal: a store is as full as its keys and values are long, and can be emptied. Method: overwrite one key with ten

@@ -8,7 +8,7 @@ use std::{
     process::Command,
 };
 
-use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE};
+use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, PROTOCOL};
 use tokio_rustls::rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
@@ -27,7 +27,7 @@ fn a_server_drops_who_speaks_another_language() {
     scanner.write_all(b"GET / HTTP/1.0\r\n\r\n").expect("it listens");
     group.servers[0].says("another protocol");
     let mut liar = connect();
-    let greeting = format!("6.824-labrpc 1 {} lab liar\n", env!("CARGO_PKG_VERSION"));
+    let greeting = format!("6.824-labrpc 1 {PROTOCOL} lab liar\n");
     liar.write_all(greeting.as_bytes()).expect("it listens");
     liar.write_all(&[0xff; 64]).expect("it listens");
     group.servers[0].says("liar");
@@ -38,6 +38,19 @@ fn a_server_drops_who_speaks_another_language() {
     printed(&["--servers", &group.addresses(), "put", "k", "v"]);
     assert!(printed(&["--servers", &group.addresses(), "status"]).contains("kv-0"));
     drop(silent);
+}
+
+/// Goal: servers of the first releases and today's refuse each other. Method: greet as those do, which accept only their
+/// own word, `0.1.0`, in the answer.
+#[test]
+fn a_server_of_another_release_is_refused() {
+    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut old = TcpStream::connect(format!("{}:7000", group.host)).expect("it listens");
+    old.write_all(b"6.824-labrpc 1 0.1.0 lab kv-9\n").expect("it listens");
+    let mut answer = String::new();
+    old.read_to_string(&mut answer).expect("the server hangs up");
+    assert_eq!(answer, format!("6.824-labrpc 1 {PROTOCOL} lab kv-0\n"));
+    group.servers[0].says("kv-9 speaks version 0.1.0 of the protocol");
 }
 
 /// Goal: clients who say nothing, or nonsense, take no file that the storage needs. Method: few files, many clients,
