@@ -22,7 +22,7 @@ use tokio::{
 use super::{
     confine::{Confinement, Limits, Means, variable, variables},
     scratch::Scratch,
-    sheet::beginning,
+    text::{Keep, shorten},
 };
 
 /// So much of what the compiler says reaches the student.
@@ -279,7 +279,7 @@ fn shortened(text: &str) -> String {
     let count = text.lines().count();
     let kept = if count <= LINES_MAX { count } else { LINES_MAX - 1 };
     let mut short: String =
-        text.lines().take(kept).map(|line| beginning(line, LINE_BYTES_MAX) + "\n").collect();
+        text.lines().take(kept).map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)) + "\n").collect();
     if kept < count {
         short += &format!("… {} more lines\n", count - kept);
     }

@@ -1,8 +1,8 @@
-//! The smallest cause of a lost point, for whoever has lost it: what `lab shrink` makes of the first failed run.
+//! The smallest cause of a lost point: what `lab shrink` makes of the first failed run.
 //!
 //! The points are settled by then, and nothing here can change them. Shrinking plays the run again and again, in one confinement like that of a run; its words
-//! are as little to be trusted as what a run prints, and are cut and cleaned like that. Where there is no such story (a hidden seed, the real clock, no time
-//! left, no `lab-search` beside this program), nothing is missing but the story.
+//! are as little to be trusted as what a run prints, and are cut and cleaned like that. Where there is no such cause (a hidden seed, the real clock, no time
+//! left, no `lab-search` next to this program), the reports do without.
 
 use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
@@ -21,11 +21,12 @@ use super::{
     conduct::Conductor,
     judge::Way,
     policy::Planned,
-    sheet::{Sheet, beginning},
+    sheet::Sheet,
     submission::file_in,
+    text::{Keep, shorten},
 };
 
-/// The program that shrinks, where it is built: beside this one.
+/// The program that shrinks, where it is built: next to this one.
 const SHRINKS: &str = "lab-search";
 /// For one test. Half of all causes are found in little more than a second.
 const SECONDS: u64 = 10;
@@ -41,8 +42,8 @@ impl Conductor {
     /// Adds the smallest cause to every test that has lost points, as far as the time goes.
     pub(super) async fn add_causes(&self, sheet: &RefCell<Sheet>, deadline: Instant) {
         let program = self.programs().join(SHRINKS);
-        let beside = std::env::current_exe().map(|program| program.with_file_name(SHRINKS));
-        if beside.and_then(|beside| fs::copy(beside, &program)).is_err() {
+        let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKS));
+        if built.and_then(|built| fs::copy(built, &program)).is_err() {
             return;
         }
         let failed = failed(&sheet.borrow());
@@ -69,12 +70,11 @@ impl Conductor {
         let found = if is_waiting {
             self.waited(own.path(), planned, seed, slot).await
         } else {
-            match self.command_of(own.path(), planned, slot, program) {
-                Ok(command) => {
-                    shrink(command, &self.programs(), planned, seed).await.map(|said| lines(&said))
-                }
-                Err(error) => Err(error),
-            }
+            let shrunk = async {
+                shrink(self.command_of(own.path(), planned, slot, program)?, &self.programs(), planned, seed)
+                    .await
+            };
+            shrunk.await.map(|said| lines(&said))
         };
         self.give_back(slot);
         self.sweep();
@@ -83,7 +83,7 @@ impl Conductor {
         Ok((found?, page))
     }
 
-    /// Who waits for whom, where a run did not come to its end: the same run again, with its events.
+    /// Which server waits for which, where a run did not come to its end: the same run again, with its events.
     async fn waited(&self, own: &Path, planned: &Planned, seed: u64, slot: usize) -> io::Result<Vec<String>> {
         let name = Path::new("waited.jsonl");
         let spec =
@@ -94,7 +94,7 @@ impl Conductor {
             return Ok(Vec::new());
         }
         let cause = trace::history::cause(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
-        Ok(cause.lines().map(|line| beginning(line, LINE_BYTES_MAX)).take(LINES_MAX).collect())
+        Ok(cause.lines().map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX))).take(LINES_MAX).collect())
     }
 }
 
@@ -106,20 +106,20 @@ fn drawn(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
     trace::diagram::page(&Trace::read(&own.join(file)).ok()?, None).ok()
 }
 
-/// The tests that have lost points by a run that can be shown, with its seed, and whether somebody waited until its time was over.
+/// The tests that have lost points by a run that can be shown, with its seed, and whether it was stuck waiting.
 fn failed(sheet: &Sheet) -> Vec<(usize, (u64, bool))> {
     let tests = sheet.grade.tests.iter().enumerate();
     let lost = tests.filter(|(_, test)| test.points < test.points_max && test.clock == Clock::Virtual);
     let waits = |failure: &Failure| matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
     let can_be = |kind| matches!(kind, FailureKind::Check | FailureKind::Panic | FailureKind::Apply);
-    let is_told = |failure: &Failure| can_be(failure.kind) || waits(failure);
+    let is_shown = |failure: &Failure| can_be(failure.kind) || waits(failure);
     lost.filter(|(index, _)| {
         let case = sheet.planned(*index).case;
         case.kind != Kind::World && !case.real_clock && case.part != "1"
     })
     .filter_map(|(index, test)| {
-        let run = test.runs.iter().find(|run| run.failure.as_ref().is_some_and(is_told) && !run.hidden)?;
-        Some((index, (run.seed, run.failure.as_ref().is_some_and(waits))))
+        let (run, failure) = test.failures().find(|(run, failure)| is_shown(failure) && !run.hidden)?;
+        Some((index, (run.seed, waits(failure))))
     })
     .collect()
 }
@@ -139,13 +139,17 @@ async fn shrink(mut command: Command, suites: &Path, planned: &Planned, seed: u6
     Ok(serde_json::from_slice(&said)?)
 }
 
-/// What goes wrong, and what comes of it. Nothing if that is only the failure once more, or if the time has ended before the cause was small.
+/// The faults, and the summary of events. Nothing if that is only the failure once more, or if the time has ended before the cause was small.
 fn lines(said: &Value) -> Vec<String> {
     let found = &said["found"];
-    let told = |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);
-    let lines: Vec<&str> = told("decisions").chain(told("story")).take(LINES_MAX + 1).collect();
+    let lines_of = |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let lines: Vec<&str> = lines_of("decisions").chain(lines_of("story")).take(LINES_MAX + 1).collect();
     let is_worth_reading = (2..=LINES_MAX).contains(&lines.len());
-    lines.into_iter().filter(|_| is_worth_reading).map(|line| beginning(line, LINE_BYTES_MAX)).collect()
+    lines
+        .into_iter()
+        .filter(|_| is_worth_reading)
+        .map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)))
+        .collect()
 }
 
 #[cfg(test)]
@@ -153,17 +157,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whatever_is_said_makes_a_bearable_story() {
+    fn any_output_makes_a_cause_of_bearable_length() {
         let said = serde_json::json!({ "found": { "decisions": ["a: lost"], "story": ["0.1 s  S0 crashes", 7, "x".repeat(1 << 20)] } });
-        let told = lines(&said);
-        assert_eq!(told[..2], ["a: lost", "0.1 s  S0 crashes"]);
-        assert!(told.len() == 3 && told[2].len() < 2 * LINE_BYTES_MAX);
+        let kept = lines(&said);
+        assert_eq!(kept[..2], ["a: lost", "0.1 s  S0 crashes"]);
+        assert!(kept.len() == 3 && kept[2].len() < 2 * LINE_BYTES_MAX);
         for nothing in ["null", "[]", "{\"found\":null}", "{\"found\":{\"story\":\"x\"}}"] {
             assert_eq!(lines(&serde_json::from_str(nothing).expect("JSON")), [""; 0]);
         }
         for length in [1, LINES_MAX + 1] {
             let said = serde_json::json!({ "found": { "story": vec!["5 s  broken: no leader"; length] } });
-            assert_eq!(lines(&said), [""; 0], "{length} lines tell nobody anything");
+            assert_eq!(lines(&said), [""; 0], "{length} lines are of no use");
         }
     }
 }

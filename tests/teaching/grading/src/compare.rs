@@ -8,14 +8,15 @@ use std::{
 };
 
 use clap::Args;
-use runner::{
-    exit::{FAILED, PASSED, USAGE},
-    output::note,
-};
+use itertools::Itertools;
+use runner::exit::{FAILED, PASSED};
 
 use super::{
-    report::{COMPLETE, clean, table::build_word},
-    result::{Build, Grade, Status, TestGrade, Version},
+    files::read_report,
+    refuse,
+    report::COMPLETE,
+    result::{Grade, Status, TestGrade},
+    text::{clean, first_line},
 };
 
 /// Below the options.
@@ -46,133 +47,84 @@ type Grades = BTreeMap<String, Grade>;
 /// Prints what differs, and returns the exit code.
 ///
 /// # Errors
-/// If nobody takes what it says, or a file cannot be written.
+/// If standard output is closed.
 pub fn compare(options: &Options) -> io::Result<u8> {
-    match read(&options.old).and_then(|old| Ok((old, read(&options.new)?))) {
-        Ok((old, new)) => {
-            let (text, differ) = told(&old, &new);
-            io::stdout().write_all(text.as_bytes())?;
-            Ok(if differ == 0 { PASSED } else { FAILED })
-        }
-        Err(refusal) => {
-            note(&format!("error: {refusal}"));
-            Ok(USAGE)
-        }
-    }
+    read(&options.old).and_then(|old| Ok((old, read(&options.new)?))).map_or_else(refuse, |(old, new)| {
+        let (text, differ) = differences(&old, &new);
+        io::stdout().write_all(text.as_bytes())?;
+        Ok(if differ == 0 { PASSED } else { FAILED })
+    })
 }
 
 /// The grades in a folder: its own, or those of a class.
 fn read(folder: &Path) -> Result<Grades, String> {
+    let graded = fs::read_dir(folder.join("graded")).into_iter().flatten().flatten();
+    let mut files = graded
+        .map(|one| (clean(&one.file_name().to_string_lossy()), one.path().join(COMPLETE)))
+        .collect_vec();
     if folder.join(COMPLETE).is_file() {
         // One is compared with another, whatever their folders are called.
-        return Ok(Grades::from([(String::new(), grade(&folder.join(COMPLETE))?)]));
+        files = vec![(String::new(), folder.join(COMPLETE))];
     }
-    let graded = fs::read_dir(folder.join("graded")).into_iter().flatten().flatten();
-    let files = graded.map(|entry| (entry.file_name(), entry.path().join(COMPLETE)));
-    let named = |(name, file): (std::ffi::OsString, PathBuf)| {
-        Ok((clean::text(&name.to_string_lossy()), grade(&file)?))
-    };
-    let grades: Grades =
-        files.filter(|(_, file)| file.is_file()).map(named).collect::<Result<_, String>>()?;
-    if grades.is_empty() {
+    files.retain(|(_, file)| file.is_file());
+    if files.is_empty() {
         let shown = folder.display();
         return Err(format!("{shown} has no {COMPLETE} of `lab grade`, and no folder of `lab grade-all`"));
     }
-    Ok(grades)
-}
-
-fn grade(file: &Path) -> Result<Grade, String> {
-    let bytes = fs::read(file).map_err(|error| format!("{}: {error}", file.display()))?;
-    serde_json::from_slice(&bytes)
-        .map_err(|error| format!("{} is not what lab grade writes: {error}", file.display()))
+    files.into_iter().map(|(name, file)| Ok((name, read_report(&file, "")?))).collect()
 }
 
 /// What differs, and in how many submissions.
-fn told(old: &Grades, new: &Grades) -> (String, usize) {
+fn differences(old: &Grades, new: &Grades) -> (String, usize) {
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-    let (mut text, mut differ) = (versions(old, new), 0);
-    for name in &names {
+    let difference = |name: &&String| {
         let difference = match (old.get(*name), new.get(*name)) {
-            (Some(old), Some(new)) => submission(old, new),
+            (Some(old), Some(new)) => submission(old, new)?,
             (Some(_), None) => "not in the later grading\n".to_owned(),
             _ => "not in the earlier grading\n".to_owned(),
         };
-        if !difference.is_empty() {
-            differ += 1;
-            text += &if name.is_empty() { difference } else { format!("{name}: {difference}") };
-        }
-    }
-    text += &format!("{differ} of {} submissions differ\n", names.len());
-    (text, differ)
-}
-
-/// Other tests or another policy may be the reason.
-fn versions(old: &Grades, new: &Grades) -> String {
-    let all = |grades: &Grades| -> BTreeSet<(String, String)> {
-        let of = |Version { tests, policy }: &Version| (tests.clone(), policy.clone());
-        grades.values().map(|grade| of(&grade.version)).collect()
+        Some(if name.is_empty() { difference } else { format!("{name}: {difference}") })
     };
-    let words = |versions: &BTreeSet<(String, String)>| {
-        let words = versions.iter().map(|(tests, policy)| format!("tests {tests}, policy {policy}"));
-        clean::text(&words.collect::<Vec<_>>().join("; "))
+    let all = names.iter().filter_map(difference).collect_vec();
+    // Other tests or another policy may be the reason.
+    let [old, new] = [old, new].map(|grades| {
+        let versions =
+            grades.values().map(|grade| (&grade.version.tests, &grade.version.policy)).sorted().dedup();
+        clean(&versions.map(|(tests, policy)| format!("tests {tests}, policy {policy}")).join("; "))
+    });
+    let rules = if old == new { String::new() } else { format!("by other rules: {old} -> {new}\n") };
+    (format!("{rules}{}{} of {} submissions differ\n", all.concat(), all.len(), names.len()), all.len())
+}
+
+/// `None` if nothing differs.
+fn submission(old: &Grade, new: &Grade) -> Option<String> {
+    let tests = new.tests.iter().chain(&old.tests).unique_by(|test| test.key());
+    let tests: String = tests.filter_map(|test| line(test, [old, new])).collect();
+    let why = new.build.error().map_or_else(String::new, |why| format!(": {}", first_line(&clean(why))));
+    let build = match (old.build.word(), new.build.word()) {
+        (old, new) if old == new => String::new(),
+        (old, new) => format!("; build {old} -> {new}{why}"),
     };
-    let (old, new) = (all(old), all(new));
-    if old == new { String::new() } else { format!("by other rules: {} -> {}\n", words(&old), words(&new)) }
-}
-
-/// Empty if nothing differs.
-fn submission(old: &Grade, new: &Grade) -> String {
-    let before: BTreeMap<_, _> = old.tests.iter().map(|test| (key(test), test)).collect();
-    let after: BTreeMap<_, _> = new.tests.iter().map(|test| (key(test), test)).collect();
-    let gone = old.tests.iter().filter(|test| !after.contains_key(&key(test)));
-    let mut tests: String =
-        new.tests.iter().map(|test| line(before.get(&key(test)).copied(), Some(test))).collect();
-    tests.extend(gone.map(|test| line(Some(test), None)));
-    let builds = [&old.build, &new.build].map(build_word);
-    if tests.is_empty() && builds[0] == builds[1] {
-        return String::new();
-    }
-    let build = if builds[0] == builds[1] { String::new() } else { build(builds, &new.build) };
-    format!("{:.2} -> {:.2} of {:.2} points{build}\n{tests}", old.points(), new.points(), new.points_max())
-}
-
-fn key(test: &TestGrade) -> (&str, &str) {
-    (&test.part, &test.name)
-}
-
-fn build([old, new]: [&str; 2], now: &Build) -> String {
-    let why = match now {
-        Build::Refused(why) | Build::Failed(why) => format!(": {}", clean::first_line(&clean::text(why))),
-        Build::Done | Build::Unfinished => String::new(),
-    };
-    format!("; build {old} -> {new}{why}")
+    let (old, new, most) = (old.totals().points, new.totals().points, new.totals().points_max);
+    (!tests.is_empty() || !build.is_empty())
+        .then(|| format!("{old:.2} -> {new:.2} of {most:.2} points{build}\n{tests}"))
 }
 
 /// A test, if it differs; why it fails now, if it does.
-fn line(old: Option<&TestGrade>, new: Option<&TestGrade>) -> String {
-    let verdict = |test: Option<&TestGrade>| test.map(|test| (test.status, test.points, test.points_max));
-    let (Some(test), false) = (new.or(old), verdict(old) == verdict(new)) else { return String::new() };
-    let words = |test: Option<&TestGrade>| test.map_or("not asked for", |test| word(test.status));
-    let points = |test: Option<&TestGrade>| test.map_or(0.0, |test| test.points);
-    let failure = new.and_then(|test| {
-        test.runs.iter().find_map(|run| run.failure.as_ref().map(|failure| (run.seed, &failure.message)))
+fn line(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
+    let [old, new] = grades.map(|grade| grade.tests.iter().find(|one| one.key() == test.key()));
+    let why = new.and_then(|test| test.failures().next()).map_or_else(String::new, |(run, failure)| {
+        format!("      seed {}: {}\n", run.seed, first_line(&clean(&failure.message)))
     });
-    let why = failure.map_or_else(String::new, |(seed, message)| {
-        format!("      seed {seed}: {}\n", clean::first_line(&clean::text(message)))
+    let [old, new] = [old, new].map(|test| {
+        test.map_or(("not asked for", 0.0, 0.0), |test| (word(test.status), test.points, test.points_max))
     });
-    format!(
-        "  {:3} {:40} {} -> {}, {:.2} -> {:.2}\n{why}",
-        clean::text(&test.part),
-        clean::text(&test.name),
-        words(old),
-        words(new),
-        points(old),
-        points(new)
-    )
+    let (part, name) = (clean(&test.part), clean(&test.name));
+    (old != new)
+        .then(|| format!("  {part:3} {name:40} {} -> {}, {:.2} -> {:.2}\n{why}", old.0, new.0, old.1, new.1))
 }
 
-/// A verdict in a word.
-pub(super) fn word(status: Status) -> &'static str {
+fn word(status: Status) -> &'static str {
     match status {
         Status::Passed => "passed",
         Status::Failed => "FAILED",
@@ -184,7 +136,10 @@ pub(super) fn word(status: Status) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::{tests::mixed, write_all};
+    use crate::{
+        report::{tests::mixed, write_all},
+        result::Build,
+    };
 
     fn graded(change: impl FnOnce(&mut Grade)) -> tempfile::TempDir {
         let folder = tempfile::tempdir().expect("a folder");
@@ -195,19 +150,13 @@ mod tests {
     }
 
     fn compared(old: &tempfile::TempDir, new: &tempfile::TempDir) -> (String, usize) {
-        told(&read(old.path()).expect("a grade"), &read(new.path()).expect("a grade"))
+        differences(&read(old.path()).expect("a grade"), &read(new.path()).expect("a grade"))
     }
 
-    #[test]
-    fn the_same_grade_does_not_differ() {
-        let (old, new) = (graded(|_| ()), graded(|grade| grade.wall_seconds = 99.0));
-        assert_eq!(compared(&old, &new), ("0 of 1 submissions differ\n".to_owned(), 0));
-    }
-
-    /// Goal: whoever grades again sees what has changed and why, and nothing of a submission reaches the terminal. Method: the test with the noisy
+    /// Goal: staff who grade again see what has changed and why, and nothing of a submission reaches the terminal. Method: the test with the noisy
     /// failure had all its points before.
     #[test]
-    fn a_lost_point_is_told_with_its_reason() {
+    fn a_lost_point_is_printed_with_its_reason() {
         let old = graded(|grade| {
             let test = &mut grade.tests[2];
             (test.status, test.points) = (Status::Passed, test.points_max);

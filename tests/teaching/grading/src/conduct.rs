@@ -25,11 +25,11 @@ use super::{
     confine::{Confinement, Means, Users, variable, variables},
     judge::{self, Judge, Way},
     policy::{Planned, Seed},
-    report::points,
     result::RunGrade,
     sheet::{Sheet, not_begun, run_grade},
     strays,
     submission::Files,
+    text::points,
 };
 use handout::Lab;
 
@@ -39,7 +39,7 @@ const VARIABLES: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"]
 /// Said once, and not for each run.
 const THREADS: &str = "its servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
-/// Where nobody waits.
+/// In place of a deadline.
 const FOR_EVER: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// After the time of a search is over.
@@ -104,7 +104,7 @@ impl Conductor {
         })
     }
 
-    /// Builds and runs everything; what is found stands on the sheet.
+    /// Builds and runs everything; what is found is on the sheet.
     pub(super) async fn conduct(&self, sheet: &RefCell<Sheet>) -> io::Result<()> {
         sheet.borrow_mut().grade.notes.extend(self.means.gaps());
         strays::adopt()?;
@@ -118,7 +118,7 @@ impl Conductor {
         let all = tests.try_for_each_concurrent(self.jobs, async |index| {
             self.test(index, sheet).await?;
             done.set(done.get() + 1);
-            bar.show(done.get(), format!("{} points", points(sheet.borrow().grade.points())));
+            bar.show(done.get(), format!("{} points", points(sheet.borrow().grade.totals().points)));
             Ok(())
         });
         // What is not run until then has to be run again.
@@ -127,11 +127,9 @@ impl Conductor {
         bar.clear();
         self.sweep();
         self.add_causes(sheet, deadline).await;
-        self.run_additional_tests(sheet, deadline).await;
+        self.run_extra_tests(sheet, deadline).await;
         if self.has_threads.get() {
-            let grade = &mut sheet.borrow_mut().grade;
-            grade.notes.push(THREADS.to_owned());
-            grade.additional.push(THREADS.to_owned());
+            sheet.borrow_mut().add_finding(THREADS.to_owned());
         }
         let (seconds, whose) =
             (self.total_limit.as_secs_f64(), if self.is_patient { " of processor time" } else { "" });
@@ -142,7 +140,7 @@ impl Conductor {
     }
 
     /// What the first build on a machine takes is nobody's time.
-    pub(super) fn begin_anew(&self) -> io::Result<()> {
+    pub(super) fn restart_clock(&self) -> io::Result<()> {
         self.begun.set((Instant::now(), processor_time()?));
         Ok(())
     }
@@ -226,7 +224,7 @@ impl Conductor {
         }
         let run = self.run(planned, planned.seeds[place], slot, *last).await;
         if *last == Way::Isolated && self.may_have_threads() && wants_threads(&run) {
-            // A server with a process of its own has one thread. That is our limit, and not a mistake.
+            // A server with a process of its own has one thread. That is our limit, and not an error.
             self.has_threads.set(true);
             return self.run(planned, planned.seeds[place], slot, Way::Shared).await;
         }
@@ -238,7 +236,7 @@ impl Conductor {
         self.judge.as_ref().is_some_and(|judge| !judge.isolates_always())
     }
 
-    /// One run. Of a small world, a search for each number of faults, the fewest first.
+    /// One run. Of a bounded scenario, a search for each number of faults, the fewest first.
     pub(super) async fn run(&self, planned: &Planned, seed: Seed, slot: usize, way: Way) -> RunGrade {
         let mut run = self.run_with(0, planned, seed, slot, way).await;
         for faults in 1..=planned.faults {
@@ -366,7 +364,7 @@ fn corpus() -> Option<PathBuf> {
 /// Why a run could not begin; that is not held against the submission.
 fn fault(error: &io::Error) -> (FailureKind, String) {
     match lack_of(error) {
-        Some(told) => (FailureKind::Machine, format!("the run could not be prepared; {told}")),
+        Some(lack) => (FailureKind::Machine, format!("the run could not be prepared; {lack}")),
         None => (FailureKind::Harness, format!("the run could not be prepared: {error}")),
     }
 }

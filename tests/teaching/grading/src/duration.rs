@@ -3,22 +3,22 @@
 use std::{
     fs::{self, OpenOptions},
     io::Write,
-    num::NonZero,
     path::Path,
-    thread,
 };
 
 use handout::Lab;
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    cores,
     policy::{Policy, lab_of},
     result::Grade,
 };
 
 /// A line for each submission, in the workspace.
 const FILE: &str = "target/gradings.jsonl";
-/// So many of them tell how long the next ones take.
+/// The estimate is based on so many of them.
 const LAST: usize = 50;
 /// Sizes of classes.
 const CLASSES: [u32; 3] = [30, 100, 300];
@@ -36,15 +36,14 @@ struct Taken {
 }
 
 fn names(labs: &[Lab]) -> String {
-    labs.iter().map(|lab| lab.pattern()).collect::<Vec<_>>().join(", ")
+    labs.iter().sorted().map(|lab| lab.pattern()).join(", ")
 }
 
-/// Keeps in mind how long a submission has taken, with so many runs at the same time. Nobody misses it where the workspace cannot be written.
+/// Records how long a submission has taken, with so many runs at the same time. Nobody misses it where the workspace cannot be written.
 pub(super) fn keep(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
-    let runs = || grade.tests.iter().flat_map(|test| &test.runs);
-    let run_seconds: f64 = runs().map(|run| run.wall_seconds).sum();
+    let run_seconds: f64 = grade.runs().map(|run| run.wall_seconds).sum();
     let other_seconds = (grade.wall_seconds * jobs as f64 - run_seconds).max(0.0);
-    let taken = Taken { labs: names(labs), run_seconds, runs: runs().count(), other_seconds };
+    let taken = Taken { labs: names(labs), run_seconds, runs: grade.runs().count(), other_seconds };
     let line = serde_json::to_string(&taken).expect("it has text keys only") + "\n";
     let place = workspace.join(FILE);
     let folder = place.parent().map_or(Ok(()), fs::create_dir_all);
@@ -57,14 +56,8 @@ pub(super) fn keep(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
 pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
     let text = fs::read_to_string(workspace.join(FILE)).unwrap_or_default();
     let taken: Vec<Taken> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
-    let cores = thread::available_parallelism().map_or(1, NonZero::get);
-    let wanted = policy.labs.clone().map(|mut labs| {
-        labs.sort_unstable();
-        names(&labs)
-    });
-    let mut known: Vec<&str> = taken.iter().map(|one| one.labs.as_str()).collect();
-    known.sort_unstable();
-    known.dedup();
+    let wanted = policy.labs.as_deref().map(names);
+    let mut known = taken.iter().map(|one| one.labs.as_str()).sorted().dedup().collect_vec();
     known.retain(|labs| wanted.as_ref().is_none_or(|wanted| wanted == labs));
     if known.is_empty() {
         let labs = wanted.map_or_else(String::new, |labs| format!(" of Lab {labs}"));
@@ -74,7 +67,7 @@ pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
     }
     let rows = known.into_iter().map(|labs| {
         let last: Vec<&Taken> = taken.iter().rev().filter(|one| one.labs == labs).take(LAST).collect();
-        row(labs, &last, runs(policy, labs), cores)
+        row(labs, &last, runs(policy, labs), cores())
     });
     rows.collect()
 }
@@ -91,7 +84,7 @@ fn row(labs: &str, last: &[&Taken], runs: usize, cores: usize) -> String {
     let run = median(last.iter().filter(|one| one.runs > 0).map(|one| one.run_seconds / one.runs as f64));
     let other = median(last.iter().map(|one| one.other_seconds));
     let seconds = (other + run * runs as f64) / cores as f64;
-    let classes = CLASSES.map(|size| format!("of {size} {}", told(seconds * f64::from(size))));
+    let classes = CLASSES.map(|size| format!("of {size} {}", roughly(seconds * f64::from(size))));
     format!(
         "Lab {labs}: a class {} (by the last {} submissions on this machine, {cores} processors)\n",
         classes.join(", "),
@@ -100,13 +93,12 @@ fn row(labs: &str, last: &[&Taken], runs: usize, cores: usize) -> String {
 }
 
 fn median(figures: impl Iterator<Item = f64>) -> f64 {
-    let mut figures: Vec<f64> = figures.collect();
-    figures.sort_by(f64::total_cmp);
+    let figures = figures.sorted_by(f64::total_cmp).collect_vec();
     figures.get(figures.len() / 2).copied().unwrap_or_default()
 }
 
 /// As exact as such a figure can be.
-fn told(seconds: f64) -> String {
+fn roughly(seconds: f64) -> String {
     let minutes = (seconds / 60.0).ceil();
     if minutes < 100.0 { format!("{minutes} min") } else { format!("{} h", (minutes / 60.0).ceil()) }
 }
@@ -116,7 +108,7 @@ mod tests {
     use super::*;
     use crate::report::tests::mixed;
 
-    /// Goal: who plans a deadline knows how long it takes, and by what that is known. Method: three submissions of Lab 2, one of which had nothing to build.
+    /// Goal: staff who plan a deadline know how long it takes, and by what that is known. Method: three submissions of Lab 2, one of which had nothing to build.
     #[test]
     fn a_class_takes_as_long_as_the_last_submissions() {
         let workspace = tempfile::tempdir().expect("a folder");
@@ -132,9 +124,9 @@ mod tests {
             grade.wall_seconds = seconds;
             keep(workspace.path(), &[Lab::Two], 2, &grade);
         }
-        let told = table(workspace.path(), &lab_2);
-        assert!(told.starts_with("Lab 2: a class of 30 "), "{told}");
-        assert!(told.contains("(by the last 3 submissions"), "{told}");
+        let printed = table(workspace.path(), &lab_2);
+        assert!(printed.starts_with("Lab 2: a class of 30 "), "{printed}");
+        assert!(printed.contains("(by the last 3 submissions"), "{printed}");
         assert!(table(workspace.path(), &lab_3).contains("no submission of Lab 3 was graded"));
         assert!(table(workspace.path(), &policy("")).starts_with("Lab 2: "), "all that is known");
     }

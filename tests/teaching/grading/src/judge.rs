@@ -1,4 +1,4 @@
-//! The tests as programs in which no line of a submission stands: each server, and each clerk, has a process of its own, and these programs talk to it.
+//! The tests as programs without a line of a submission: each server, and each clerk, has a process of its own, and these programs talk to it.
 //!
 //! They are built from our own workspace, with the crates of `tests/isolation/stand-ins` in the place of the labs: once for each version of it, whatever is handed in.
 
@@ -63,15 +63,11 @@ impl Judge {
         is_time: bool,
     ) -> &'static [Way] {
         match self.which {
-            // A small world is a thousand runs, and starting processes takes longer than one of them.
-            _ if case.kind == Kind::World
-                || is_my_test(case.name)
-                || !lab_of(case.part).is_some_and(isolates) =>
-            {
-                &[Way::Shared]
-            }
+            // A bounded scenario is a thousand runs, and starting processes takes longer than one of them.
+            _ if case.kind == Kind::World => &[Way::Shared],
+            _ if is_my_test(case.name) || !lab_of(case.part).is_some_and(isolates) => &[Way::Shared],
             Isolate::Always => &[Way::Isolated],
-            // What fails in the usual way too is told with more, and replayed at home in less time.
+            // What fails in the usual way too is reported in more detail, and replayed at home in less time.
             Isolate::First if place == 0 => &[Way::Shared, Way::Isolated],
             Isolate::First if needs_shared_memory || self.keeps_memory && is_time => &[Way::Isolated],
             Isolate::First | Isolate::Never => &[Way::Shared],

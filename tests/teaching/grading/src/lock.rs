@@ -14,7 +14,7 @@ use nix::fcntl::OFlag;
 pub(crate) struct Lock(File);
 
 impl Lock {
-    /// `None`: somebody else has it.
+    /// `None`: another process has it.
     pub(crate) fn take(file: &Path) -> io::Result<Option<Lock>> {
         let lock = open(file)?;
         match lock.try_lock() {
@@ -24,7 +24,7 @@ impl Lock {
         }
     }
 
-    /// Waits as long as somebody else has it.
+    /// Waits as long as another process has it.
     pub(crate) fn wait(file: &Path) -> io::Result<Lock> {
         let lock = open(file)?;
         lock.lock()?;
@@ -32,7 +32,7 @@ impl Lock {
     }
 }
 
-/// Whoever else may write to its folder leads us nowhere by a link.
+/// Links are not followed: others may write to its folder.
 fn open(file: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(false).custom_flags(OFlag::O_NOFOLLOW.bits());

@@ -60,6 +60,11 @@ impl Manifest {
         file.starts_with(&entry.folder) && file.extension() == Some(OsStr::new(&entry.extension))
     }
 
+    /// Whether it may be a student's in any lab.
+    pub(super) fn is_students(&self, file: &Path) -> bool {
+        Lab::ALL.iter().any(|&lab| self.takes(lab, file))
+    }
+
     /// Whether a file among the student's is ours all the same, if the hand-in is from an older handout.
     pub(super) fn is_given(&self, lab: Lab, file: &Path) -> bool {
         let entry = self.entry(lab);

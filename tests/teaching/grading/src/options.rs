@@ -27,7 +27,7 @@ Exit codes:
   130  interrupted by Ctrl-C (143: terminated); the report is valid, the rest is \"not run\"";
 
 /// `lab grade`.
-#[derive(Args)]
+#[derive(Args, Default)]
 pub struct Options {
     /// The submission [default: this workspace]
     #[arg(long, value_name = "DIR")]
@@ -72,17 +72,18 @@ pub struct Options {
     /// Read a policy, say what it comes to, points and runs by part and how long a class takes on this machine, and end
     #[arg(long, value_name = "FILE")]
     pub(super) check_policy: Option<PathBuf>,
-    /// End when standard input ends: whoever has started this is gone
+    /// End when standard input ends: the caller is gone
     #[arg(long, hide = true)]
     pub(super) tied: bool,
 }
 
 /// Which runs of a test share nothing but the network.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(super) enum Isolate {
     /// None: all servers are in the process of their test
     Never,
     /// The first seed of each test is run both ways, and must pass both; all of them, if the submission has a place that outlives its servers
+    #[default]
     First,
     /// All of them
     Always,

@@ -1,7 +1,7 @@
 //! What a submission could keep in a place that outlives its servers.
 //!
 //! A server that has crashed is gone, and what it has not saved. In a usual run all servers share a process, and a `static` remembers. The first seed of each test is
-//! run with a process for every server anyway; but a mistake that shows on one seed in fifty could be covered on the others. So whoever has such a
+//! run with a process for every server anyway; but an error that shows on one seed in fifty could be covered on the others. So a submission with such a
 //! place has a process for every server in all runs. To an honest solution that is only a matter of time.
 
 use super::{submission::Files, tokens};
@@ -81,7 +81,7 @@ mod tests {
         assert_eq!(found("no Rust }"), None);
     }
 
-    /// Who writes like the reference, or begins with a handout that has its types, waits no longer than others.
+    /// Students who write like the reference, or begin with a handout that has its types, wait no longer than others.
     #[test]
     fn the_reference_of_lab_2_has_none() {
         let root = handout::find().expect("the tests run in the workspace");

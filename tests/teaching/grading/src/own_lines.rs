@@ -75,8 +75,8 @@ fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
 /// Exact in JSON too, whose numbers have 53 bits.
 fn number(line: &str) -> Option<u64> {
     let code: String = line.split("//").next()?.split_whitespace().collect();
-    let is_telling = code.chars().count() >= LETTERS_MIN;
-    let digest = is_telling.then(|| Sha256::digest(code.as_bytes()))?;
+    let is_distinctive = code.chars().count() >= LETTERS_MIN;
+    let digest = is_distinctive.then(|| Sha256::digest(code.as_bytes()))?;
     Some(digest.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)))
 }
 
@@ -93,7 +93,7 @@ mod tests {
         assert_eq!(of(&files(theirs), &files(theirs)), [0; 0]);
     }
 
-    /// Goal: our own solutions are known, and who has begun with a handout is not accused. Method: the reference and another Raft, each with some lines changed; both
+    /// Goal: our own solutions are known, and students who have begun with a handout are not accused. Method: the reference and another Raft, each with some lines changed; both
     /// handouts, with own lines in them.
     #[test]
     fn our_own_solutions_are_known() {
@@ -111,11 +111,10 @@ mod tests {
             copied(&files, Lab::Two, &pristine, &root)
         };
         assert!(said(of_lab(&pristine, "raft/src")).is_some_and(|said| said.ends_with("are in our raft")));
-        let (name, mut classic) = ("tests/solutions/classic-raft", Files::new());
-        read_folder(&root, Path::new(name), &mut classic).expect("it can be read");
+        let (name, mut other) = ("tests/solutions/classic-raft", Files::new());
+        read_folder(&root, Path::new(name), &mut other).expect("it can be read");
         assert!(
-            said(of_lab(&classic, "tests/solutions/classic-raft/src"))
-                .is_some_and(|said| said.ends_with(name))
+            said(of_lab(&other, "tests/solutions/classic-raft/src")).is_some_and(|said| said.ends_with(name))
         );
         for scope in [Scope::new(Lab::Two, None).expect("there is a Lab 2"), Scope::blank(Lab::Two)] {
             let handout = Handout::new(&root, &scope).expect("a handout");

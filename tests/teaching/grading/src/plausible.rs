@@ -1,6 +1,6 @@
-//! What an honest solution cannot avoid: so many bytes, so many requests. Who passes with less has found another way than the network.
+//! What an honest solution cannot avoid: so many bytes, so many requests. A submission that passes with less has found another way than the network.
 //!
-//! It costs no points, for no test asks for it; staff is told, and the student is not.
+//! It costs no points, for no test asks for it; staff see it, and the student does not.
 
 use super::result::TestGrade;
 
@@ -37,8 +37,8 @@ mod tests {
     use crate::report::tests::mixed;
 
     #[test]
-    fn who_passes_without_messages_is_looked_at() {
-        let told = |part: &str, name: &str, rpcs, bytes, operations| {
+    fn a_pass_without_messages_is_noted() {
+        let noted = |part: &str, name: &str, rpcs, bytes, operations| {
             let mut test = mixed().tests.swap_remove(0);
             (test.part, test.name) = (part.to_owned(), name.to_owned());
             let section = &mut test.runs[0].sections[0];
@@ -47,11 +47,11 @@ mod tests {
             oddities(&[test]).pop().unwrap_or_default()
         };
         assert!(
-            told("2B", "TestRPCBytes2B", 48, 308, 11).contains("with 308 bytes, where 100000 must travel")
+            noted("2B", "TestRPCBytes2B", 48, 308, 11).contains("with 308 bytes, where 100000 must travel")
         );
-        assert_eq!(told("2B", "TestRPCBytes2B", 48, 114_536, 11), "");
-        assert!(told("3A", "TestBasic3A", 300, 9_000, 4_950).contains("with 300 requests"));
-        assert_eq!(told("3A", "TestBasic3A", 15_000, 900_000, 4_950), "");
-        assert_eq!(told("2A", "TestInitialElection2A", 0, 0, 0), "");
+        assert_eq!(noted("2B", "TestRPCBytes2B", 48, 114_536, 11), "");
+        assert!(noted("3A", "TestBasic3A", 300, 9_000, 4_950).contains("with 300 requests"));
+        assert_eq!(noted("3A", "TestBasic3A", 15_000, 900_000, 4_950), "");
+        assert_eq!(noted("2A", "TestInitialElection2A", 0, 0, 0), "");
     }
 }

@@ -46,7 +46,7 @@ impl Conductor {
             Ok(()) => {
                 if is_new {
                     scratch.is_built()?;
-                    self.begin_anew()?;
+                    self.restart_clock()?;
                 }
                 self.is_usual.set(differs && !is_new);
                 sheet.grade.build = Build::Done;

@@ -1,13 +1,15 @@
 //! What became of a submission: one value, from which every report is written.
 //!
-//! A [`Grade`] is complete from the start: every test of the policy stands in it as [`Status::NotRun`] before the first is run.
+//! A [`Grade`] is complete from the start: every test of the policy is in it as [`Status::NotRun`] before the first is run.
 //! So what is written in between is as valid as what is written at the end.
 
 use protocol::{Clock, Failure, FailureKind, Section};
 use serde::{Deserialize, Serialize};
 
+use crate::summary::{self, Part, Scored, Totals};
+
 /// A submission with its points.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Grade {
     /// The name of the submission: that of its folder.
     pub(super) submission: String,
@@ -18,12 +20,12 @@ pub(super) struct Grade {
     pub(super) build: Build,
     /// What a person should know: edited protected files that were ignored, links that were not followed.
     pub(super) notes: Vec<String>,
-    /// What staff should look at. Students are not told, and it costs no points.
+    /// What staff should look at. Students do not see it, and it costs no points.
     #[serde(default)]
     pub(super) look_at: Vec<String>,
-    /// What was found on the way and costs no points: rules that additional tests have seen broken, servers with threads.
-    #[serde(default)]
-    pub(super) additional: Vec<String>,
+    /// What was found on the way and costs no points: invariants that extra tests have seen broken, servers with threads, copied work.
+    #[serde(default, rename = "additional")]
+    pub(super) findings: Vec<String>,
     /// A number for each line that only the student has written, for staff who look for equal work.
     #[serde(default)]
     pub(super) own_lines: Vec<u64>,
@@ -36,26 +38,27 @@ pub(super) struct Grade {
     pub(super) processor_seconds: f64,
     /// Nothing is left to be run.
     pub(super) finished: bool,
-    /// A public name and a figure for the forge's table of the fastest, if the policy wants one.
+    /// A public name and a figure for Gradescope's leaderboard, if the policy wants one.
     pub(super) leaderboard: Vec<Leader>,
-    /// Who may see what is no test: the build's output and the notes.
+    /// The visibility of what is no test: the build's output and the notes.
     pub(super) visibility: Visibility,
 }
 
 /// What decides on points besides the submission, each by the first digits of a hash.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Version {
-    /// Of all files that are not the student's: tests, bench, manifests, lower labs.
+    /// Of all files that are not the student's: tests, test framework, manifests, lower labs.
     pub(super) tests: String,
     /// Of the policy's text, and of `--isolate`.
     pub(super) policy: String,
 }
 
 /// How far the submission got before its tests.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Build {
-    /// It is still being built, or was when somebody pulled the plug.
+    /// It is still being built, or was when grading was interrupted.
+    #[default]
     Unfinished,
     /// It was built.
     Done,
@@ -74,7 +77,7 @@ pub(super) struct TestGrade {
     pub(super) name: String,
     /// The official title, without `Test (2A): `; empty where the original prints none.
     pub(super) title: String,
-    /// One of the course's tests, or a strict sibling of ours.
+    /// One of the course's tests, or an extra test.
     pub(super) official: bool,
     /// Which clock it ran by.
     pub(super) clock: Clock,
@@ -90,17 +93,17 @@ pub(super) struct TestGrade {
     pub(super) planned: u64,
     /// Those that are over, by seed.
     pub(super) runs: Vec<RunGrade>,
-    /// The smallest cause of the first failure that can be shown: what goes wrong, and what comes of it. Empty if none is known.
+    /// The smallest cause of the first failure that can be shown: the faults, and the events that follow. Empty if none is known.
     #[serde(default)]
     pub(super) cause: Vec<String>,
-    /// The file beside the reports that shows it as a diagram. Empty if there is none.
+    /// The file among the reports that shows it as a diagram. Empty if there is none.
     #[serde(default)]
     pub(super) picture: String,
-    /// Who may see it.
+    /// Which people may see it.
     pub(super) visibility: Visibility,
 }
 
-/// Where a test stands.
+/// The state of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Status {
@@ -114,15 +117,8 @@ pub(super) enum Status {
     Ungraded,
 }
 
-impl Status {
-    /// Whether there is a verdict.
-    pub(super) fn is_verdict(self) -> bool {
-        matches!(self, Self::Passed | Self::Failed)
-    }
-}
-
 /// One run of a test.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct RunGrade {
     /// The seed. Reports for students leave out that of a hidden run.
     pub(super) seed: u64,
@@ -143,7 +139,7 @@ pub(super) struct RunGrade {
     pub(super) output: String,
 }
 
-/// Who may see something, in Gradescope's words.
+/// Which people may see something, in Gradescope's words.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Visibility {
@@ -158,41 +154,89 @@ pub(super) enum Visibility {
     AfterPublished,
 }
 
-/// An entry of a table of the fastest.
+/// An entry of a leaderboard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Leader {
     /// What is measured.
     pub(super) name: String,
     /// The figure.
     pub(super) value: f64,
-    /// Small ones stand above.
+    /// Small ones rank first.
     pub(super) ascending: bool,
 }
 
 impl Grade {
-    /// Points so far.
-    pub(super) fn points(&self) -> f64 {
-        sum(self.tests.iter().map(|test| test.points))
+    /// The sums of all tests so far.
+    pub(super) fn totals(&self) -> Totals {
+        Totals::of(&self.tests)
     }
 
-    /// Points of tests that have no verdict because of a fault, and the first fault's words.
+    /// The same for each part.
+    pub(super) fn parts(&self) -> impl Iterator<Item = Part<'_, TestGrade>> {
+        summary::parts(&self.tests)
+    }
+
+    /// Points of tests that have no verdict because of a fault, and the message of the first fault.
     pub(super) fn ungraded(&self) -> Option<(f64, &str)> {
         let tests = || self.tests.iter().filter(|test| test.status == Status::Ungraded);
-        let fault = tests().find_map(TestGrade::fault)?;
-        Some((sum(tests().map(|test| test.points_max)), fault))
+        Some((Totals::of(tests()).points_max, tests().find_map(TestGrade::fault)?))
     }
 
-    /// Points that could be had.
-    pub(super) fn points_max(&self) -> f64 {
-        sum(self.tests.iter().map(|test| test.points_max))
+    /// The runs of all tests.
+    pub(super) fn runs(&self) -> impl Iterator<Item = &RunGrade> {
+        self.tests.iter().flat_map(|test| &test.runs)
+    }
+}
+
+impl Build {
+    /// In one word, as tables have it.
+    pub(super) fn word(&self) -> &'static str {
+        match self {
+            Self::Unfinished => "unfinished",
+            Self::Done => "done",
+            Self::Refused(_) => "refused",
+            Self::Failed(_) => "failed",
+        }
+    }
+
+    /// The reason of a refusal, or the compiler's errors.
+    pub(super) fn error(&self) -> Option<&str> {
+        match self {
+            Self::Refused(text) | Self::Failed(text) => Some(text),
+            Self::Unfinished | Self::Done => None,
+        }
+    }
+}
+
+impl Scored for TestGrade {
+    fn part(&self) -> &str {
+        &self.part
+    }
+
+    fn score(&self) -> (Status, f64, f64) {
+        (self.status, self.points, self.points_max)
     }
 }
 
 impl TestGrade {
+    /// Part and name: two parts may have a test of the same name.
+    pub(super) fn key(&self) -> (&str, &str) {
+        (&self.part, &self.name)
+    }
+
+    /// The runs that failed, by seed.
+    pub(super) fn failures(&self) -> impl Iterator<Item = (&RunGrade, &Failure)> {
+        self.runs.iter().filter_map(|run| Some((run, run.failure.as_ref()?)))
+    }
+
     /// What kept it from being graded.
     pub(super) fn fault(&self) -> Option<&str> {
-        let failures = self.runs.iter().filter_map(|run| run.failure.as_ref());
-        failures.filter(|failure| says_nothing(failure)).map(|failure| failure.message.as_str()).next()
+        self.failures().find(|(_, failure)| says_nothing(failure)).map(|(_, failure)| &*failure.message)
+    }
+
+    /// Seconds of all its runs, by one of their clocks.
+    pub(super) fn seconds(&self, of: fn(&RunGrade) -> f64) -> f64 {
+        self.runs.iter().fold(0.0, |sum, run| sum + of(run))
     }
 }
 
@@ -200,21 +244,4 @@ impl TestGrade {
 /// that takes depends on the machine too.
 pub(super) fn says_nothing(failure: &Failure) -> bool {
     failure.kind.is_fault() || failure.kind == FailureKind::Slow
-}
-
-/// To a millionth: twenty points shared by six tests are twenty again.
-pub(super) fn sum(points: impl Iterator<Item = f64>) -> f64 {
-    let sum = points.fold(0.0, |sum, points| sum + points);
-    (sum * 1e6).round() / 1e6
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shares_add_up_to_what_was_shared() {
-        assert_eq!(sum([20.0 / 3.0; 3].into_iter().chain([30.0 / 8.0; 8]).chain([20.0 / 6.0; 6])), 70.0);
-        assert_eq!(sum([0.1, 0.2].into_iter()), 0.3);
-    }
 }

@@ -9,10 +9,11 @@ use std::{
 use protocol::{Failure, FailureKind, RunRecord, course::is_my_test};
 
 use super::{
-    plausible,
+    files, plausible,
     policy::{Planned, Policy, Seed},
     report,
-    result::{Build, Grade, Leader, RunGrade, Status, TestGrade, Version, says_nothing},
+    result::{Grade, Leader, RunGrade, Status, TestGrade, Version, says_nothing},
+    text::{Keep, shorten},
 };
 
 /// Of what a failing run printed, the end.
@@ -41,21 +42,8 @@ impl Sheet {
         tests: Vec<Planned>,
         out: &Path,
     ) -> Self {
-        let grade = Grade {
-            submission,
-            version,
-            build: Build::Unfinished,
-            notes: Vec::new(),
-            look_at: Vec::new(),
-            additional: Vec::new(),
-            own_lines: Vec::new(),
-            tests: tests.iter().map(not_run).collect(),
-            wall_seconds: 0.0,
-            processor_seconds: 0.0,
-            finished: false,
-            leaderboard: Vec::new(),
-            visibility: policy.visibility,
-        };
+        let (all, visibility) = (tests.iter().map(not_run).collect(), policy.visibility);
+        let grade = Grade { submission, version, tests: all, visibility, ..Grade::default() };
         Self { grade, tests, leaderboard: policy.leaderboard, out: out.to_owned(), started: Instant::now() }
     }
 
@@ -69,7 +57,7 @@ impl Sheet {
         self.tests.iter().any(|test| is_my_test(test.case.name))
     }
 
-    /// Writes all reports as it now stands.
+    /// Writes all reports as the grade is now.
     pub(super) fn write(&mut self) -> io::Result<()> {
         self.grade.wall_seconds = self.started.elapsed().as_secs_f64();
         report::write_all(&self.grade, &self.out)
@@ -96,6 +84,12 @@ impl Sheet {
         over
     }
 
+    /// Notes for the student and for staff what costs no points.
+    pub(super) fn add_finding(&mut self, finding: String) {
+        self.grade.notes.push(finding.clone());
+        self.grade.findings.push(finding);
+    }
+
     /// What the test in this place has lost its points by, at the least, and a page that shows it.
     pub(super) fn add_cause(
         &mut self,
@@ -106,7 +100,7 @@ impl Sheet {
         let test = &mut self.grade.tests[index];
         if let Some(page) = page.filter(|_| !lines.is_empty()) {
             test.picture = format!("cause-{}-{}.html", test.part, test.name.replace(' ', "-"));
-            report::replace(&self.out.join(&test.picture), page.as_bytes())?;
+            files::replace(&self.out.join(&test.picture), page.as_bytes())?;
         }
         test.cause = lines;
         Ok(())
@@ -128,10 +122,10 @@ impl Sheet {
     pub(super) fn finish(&mut self) -> io::Result<()> {
         self.grade.finished = self.grade.ungraded().is_none();
         self.grade.look_at = plausible::oddities(&self.grade.tests);
-        self.grade.look_at.extend(self.grade.additional.iter().cloned());
+        self.grade.look_at.extend(self.grade.findings.iter().cloned());
         let complete = self.grade.tests.iter().all(|test| test.status == Status::Passed);
         if self.leaderboard && complete && !self.grade.tests.is_empty() {
-            self.grade.leaderboard = leaders(&self.grade.tests);
+            self.grade.leaderboard = leaders(&self.grade);
         }
         self.write()
     }
@@ -170,61 +164,37 @@ pub(super) fn not_begun(seed: Seed, kind: FailureKind, message: String) -> RunGr
         servers: Vec::new(),
         places: Vec::new(),
     };
-    RunGrade {
-        seed: seed.value,
-        hidden: seed.hidden,
-        isolated: false,
-        failure: Some(failure),
-        sections: Vec::new(),
-        seconds: 0.0,
-        wall_seconds: 0.0,
-        output: String::new(),
-    }
+    RunGrade { seed: seed.value, hidden: seed.hidden, failure: Some(failure), ..RunGrade::default() }
 }
 
 /// What became of a run, cut to a bearable length: much of it is the student's own words.
 pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
-    let output = if record.failure.is_some() { ending(output, OUTPUT_BYTES_MAX) } else { String::new() };
+    let RunRecord { seed, failure, sections, seconds, wall_seconds, .. } = record;
+    let output = if failure.is_some() { shorten(output, Keep::End(OUTPUT_BYTES_MAX)) } else { String::new() };
     RunGrade {
-        seed: record.seed,
+        seed,
         hidden,
         isolated: false,
-        failure: record.failure.map(bearable),
-        sections: record.sections,
-        seconds: record.seconds,
-        wall_seconds: record.wall_seconds,
+        failure: failure.map(bearable),
+        sections,
+        seconds,
+        wall_seconds,
         output,
     }
 }
 
 fn bearable(failure: Failure) -> Failure {
-    let bearable = |lines: &[String]| -> Vec<String> {
-        lines.iter().take(SERVERS_MAX).map(|line| beginning(line, MESSAGE_BYTES_MAX)).collect()
-    };
-    let (servers, places) = (bearable(&failure.servers), bearable(&failure.places));
+    let short = |text: &String| shorten(text, Keep::Start(MESSAGE_BYTES_MAX));
+    let [servers, places] =
+        [&failure.servers, &failure.places].map(|all| all.iter().take(SERVERS_MAX).map(short).collect());
     let fix = if failure.kind == FailureKind::Slow { MORE_TIME } else { "" };
-    let message = beginning(&failure.message, MESSAGE_BYTES_MAX) + fix;
+    let message = short(&failure.message) + fix;
     Failure { message, servers, places, ..failure }
 }
 
-/// The first `most` bytes of a text, and how many are left out.
-pub(super) fn beginning(text: &str, most: usize) -> String {
-    match text.floor_char_boundary(most) {
-        end if end == text.len() => text.to_owned(),
-        end => format!("{}… [{} more bytes]", &text[..end], text.len() - end),
-    }
-}
-
-fn ending(text: &str, most: usize) -> String {
-    match text.ceil_char_boundary(text.len().saturating_sub(most)) {
-        0 => text.to_owned(),
-        start => format!("[{start} earlier bytes dropped]…{}", &text[start..]),
-    }
-}
-
 /// Requests and bytes of all runs.
-fn leaders(tests: &[TestGrade]) -> Vec<Leader> {
-    let sections = || tests.iter().flat_map(|test| &test.runs).flat_map(|run| &run.sections);
+fn leaders(grade: &Grade) -> Vec<Leader> {
+    let sections = || grade.runs().flat_map(|run| &run.sections);
     let leader =
         |name: &str, value: u64| Leader { name: name.to_owned(), value: value as f64, ascending: true };
     vec![

@@ -1,7 +1,7 @@
 //! `lab grade-step`: one part of a grade as a step of a workflow, whose exit code says whether it has all its points.
 
 use std::{
-    fs::{self, OpenOptions},
+    fs::OpenOptions,
     io::{self, Write},
     path::{Path, PathBuf},
 };
@@ -9,13 +9,17 @@ use std::{
 use clap::Args;
 use protocol::shell;
 use runner::{
-    exit::{FAILED, PASSED, USAGE},
-    output::{indented, note},
+    exit::{FAILED, PASSED},
+    output::indented,
 };
 
-use super::report::{
-    CLASSROOM,
-    classroom::{Classroom, Part, Word},
+use super::{
+    files::read_report,
+    refuse,
+    report::{
+        CLASSROOM,
+        classroom::{Classroom, Part, Word},
+    },
 };
 
 /// Below the options.
@@ -49,17 +53,16 @@ pub struct Options {
 /// Prints the part that is asked for, and returns the exit code.
 ///
 /// # Errors
-/// If nobody takes what it says, or a file cannot be written.
+/// If standard output is closed, or a file cannot be written.
 pub fn step(options: &Options) -> io::Result<u8> {
     let part = match find(&options.out, &options.part) {
         Ok(part) => part,
-        Err(refusal) => {
-            note(&format!("error: {refusal}"));
-            return Ok(USAGE);
-        }
+        Err(problem) => return refuse(problem),
     };
     if let Some(file) = &options.result {
-        OpenOptions::new().create(true).append(true).open(file)?.write_all(output_line(&part).as_bytes())?;
+        // This is how a step of a workflow hands its result to the reporter.
+        let line = format!("result={}\n", part.result);
+        OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())?;
     }
     io::stdout().write_all(text(&part).as_bytes())?;
     Ok(if part.status == Word::Pass { PASSED } else { FAILED })
@@ -68,19 +71,11 @@ pub fn step(options: &Options) -> io::Result<u8> {
 /// The part in the results that `lab grade` has left in `out`.
 fn find(out: &Path, name: &str) -> Result<Part, String> {
     let file = out.join(CLASSROOM);
-    let shown = file.display();
-    let bytes = fs::read(&file)
-        .map_err(|error| format!("{shown}: {error}; run `lab grade … --out {}` first", shell::path(out)))?;
-    let classroom: Classroom = serde_json::from_slice(&bytes)
-        .map_err(|error| format!("{shown} is not what lab grade writes: {error}"))?;
+    let classroom: Classroom =
+        read_report(&file, &format!("; run `lab grade … --out {}` first", shell::path(out)))?;
     let names: Vec<String> = classroom.parts.iter().map(|part| part.part.clone()).collect();
     let found = classroom.parts.into_iter().find(|part| part.part == name);
-    found.ok_or_else(|| format!("{shown} has no part {name}; its parts: {}", names.join(" ")))
-}
-
-/// How a step of a workflow hands its result to the reporter.
-fn output_line(part: &Part) -> String {
-    format!("result={}\n", part.result)
+    found.ok_or_else(|| format!("{} has no part {name}; its parts: {}", file.display(), names.join(" ")))
 }
 
 fn text(part: &Part) -> String {
@@ -99,10 +94,14 @@ fn text(part: &Part) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
+    use runner::exit::USAGE;
+
     use super::*;
     use crate::report::{tests::mixed, write_all};
 
-    fn question(out: &Path, part: &str, result: Option<PathBuf>) -> Options {
+    fn options(out: &Path, part: &str, result: Option<PathBuf>) -> Options {
         Options { out: out.to_owned(), part: part.to_owned(), result }
     }
 
@@ -112,14 +111,14 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         write_all(&mixed(), folder.path()).expect("written");
         let output = folder.path().join("github-output");
-        let ask = |part| step(&question(folder.path(), part, Some(output.clone()))).expect("output works");
+        let ask = |part| step(&options(folder.path(), part, Some(output.clone()))).expect("output works");
         assert_eq!((ask("2A"), ask("2B")), (PASSED, FAILED));
         let lines = fs::read_to_string(&output).expect("a file");
         assert_eq!(lines.lines().filter(|line| line.starts_with("result=ey")).count(), 2, "{lines}");
     }
 
     #[test]
-    fn bad_questions_are_refused() {
+    fn bad_options_are_refused() {
         let folder = tempfile::tempdir().expect("a folder");
         let complaint = |part| find(folder.path(), part).err().expect("a refusal");
         assert!(complaint("2A").contains("lab grade … --out"));
@@ -127,6 +126,6 @@ mod tests {
         assert!(complaint("2Z").contains("has no part 2Z; its parts: 2A 2B"), "{}", complaint("2Z"));
         fs::write(folder.path().join(CLASSROOM), "{").expect("written");
         assert!(complaint("2A").contains("is not what lab grade writes"));
-        assert_eq!(step(&question(folder.path(), "2A", None)).expect("no output"), USAGE);
+        assert_eq!(step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);
     }
 }

@@ -33,7 +33,7 @@ mod system {
                 return;
             }
             for stray in strays {
-                // The usual trouble is that it has ended by itself.
+                // It may have ended by itself.
                 kill(stray, Signal::SIGKILL).ok();
                 while matches!(waitpid(stray, Some(WaitPidFlag::empty())), Ok(WaitStatus::Stopped(..))) {}
             }
@@ -63,7 +63,7 @@ mod system {
         Ok(())
     }
 
-    /// They cannot be told from others here.
+    /// They cannot be distinguished from others here.
     pub(crate) fn kill_strays() {}
 }
 

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 
-/// A word, or marks that stand together, such as `::`; a lifetime is one word.
+/// A word, or adjacent marks, such as `::`; a lifetime is one word.
 pub(super) struct Token {
     pub(super) text: String,
     pub(super) line: usize,

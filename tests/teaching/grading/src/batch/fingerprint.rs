@@ -8,17 +8,11 @@ use std::{
 
 use sha2::{Digest, Sha256};
 
-use super::{
-    super::submission::archive,
-    question::{Batch, Submission},
-};
+use super::options::{Batch, Submission};
+use crate::{files::hex, submission::archive};
 
 /// The hash of all that decides on the points: the Rust files and manifests of the submission, the policy, hidden seeds, and what
-/// `lab grade` is asked. Times of files do not count: a submission may be downloaded anew.
-///
-/// # Errors
-///
-/// If a file of the submission cannot be read.
+/// `lab grade` is asked. Times of files do not count: a submission may be downloaded again.
 pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
     let mut files = Vec::new();
     if submission.place.is_dir() {
@@ -28,7 +22,7 @@ pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
         files.push(submission.place.clone());
     }
     let mut hash = Sha256::new();
-    // How many runs go on at the same time is no rule; nor is where the policy stands, for its text is among the rules.
+    // How many runs go on at the same time is no rule; nor is where the policy is, for its text is among the rules.
     let is_rule = |argument: &&String| !argument.starts_with("--jobs") && !argument.starts_with("--policy");
     for argument in batch.arguments.iter().filter(is_rule) {
         add(&mut hash, argument.as_bytes());
@@ -39,7 +33,7 @@ pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
         add(&mut hash, name.as_os_str().as_encoded_bytes());
         add(&mut hash, &read_if_allowed(&file)?);
     }
-    Ok(hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(hex(&hash.finalize()))
 }
 
 /// With its length, so that no two lists of pieces look alike.

@@ -1,49 +1,47 @@
 //! `lab grade-all`: a folder of submissions, one process of `lab grade` for each.
 //!
-//! | file | its question |
+//! | file | job |
 //! | --- | --- |
-//! | `question` | what was asked for, and can it be done at all? |
-//! | `merge` | what have other machines done already? |
-//! | `fingerprint` | is a submission the one that was graded? |
-//! | `conduct` | which submissions are graded at the same time, and what if somebody presses Ctrl-C? |
-//! | `slot` | where is it built? |
-//! | `class` | who takes the course, and how does everybody stand? |
-//! | `one` | what did one `lab grade` do? |
-//! | `row`, `page` | how do all of them stand: `summary.csv` and `index.html` |
-//! | `alike` | who has handed in what another one has? |
-//! | `overview` | how do the points lie, which test costs them, and who stands out? |
+//! | `options` | checks the command line, and finds the submissions |
+//! | `merge` | takes over what other machines have graded |
+//! | `fingerprint` | whether a submission is the one that was graded |
+//! | `workers`, `slot`, `one` | several submissions at a time, each in a build folder and a process of its own |
+//! | `class` | the students, their late days and corrections |
+//! | `row`, `columns`, `table` | a submission's figures, the columns of all tables, and their formats |
+//! | `results`, `page` | write `summary.csv`, `grades.xlsx`, `grades.csv` and `index.html` |
+//! | `outliers`, `copies` | submissions that a person should look at |
 //!
 //! What has been graded is known by its files alone. So a batch may be ended at any time, by anything, and called again.
 
-mod alike;
 mod class;
-mod conduct;
+mod columns;
+mod copies;
 mod fingerprint;
 mod merge;
 mod one;
-mod overview;
+mod options;
+mod outliers;
 mod page;
-mod question;
+mod results;
 mod row;
 mod slot;
+mod table;
 #[cfg(test)]
 mod tests;
+mod workers;
 
 use std::{ffi::OsString, io, path::PathBuf};
 
-use super::{CACHE, confine::own_program};
-
 pub(super) use class::Standing;
 pub use class::{ACCEPT_HELP, AcceptOptions, accept};
-pub use question::{HELP, Options};
+pub use options::{HELP, Options};
 
-use question::Batch;
-use runner::{exit::USAGE, output::note};
+use crate::{CACHE, confine::own_program, refuse, runtime};
 
 /// Grades whatever is not graded yet, and returns the exit code.
 ///
 /// # Errors
-/// If nobody takes what it says, or a file cannot be written.
+/// If standard output is closed, or a file cannot be written.
 pub fn grade_all(options: &Options) -> io::Result<u8> {
     let command = [own_program()?.into_os_string(), OsString::from("grade")];
     // Staff grade the reference first, to try their policy.
@@ -52,14 +50,8 @@ pub fn grade_all(options: &Options) -> io::Result<u8> {
 
 /// The same by another command than `lab grade`. What an `earlier` call of that has built in its cache is taken over.
 fn grade_all_with(options: &Options, command: &[OsString], earlier: Option<PathBuf>) -> io::Result<u8> {
-    match Batch::new(options) {
-        Ok(batch) => {
-            merge::merge(&batch, &options.merge)?;
-            conduct::conduct(batch, command, earlier)
-        }
-        Err(refusal) => {
-            note(&format!("error: {refusal}"));
-            Ok(USAGE)
-        }
-    }
+    options::Batch::new(options).map_or_else(refuse, |batch| {
+        merge::merge(&batch, &options.merge)?;
+        runtime()?.block_on(workers::run(&batch, command, earlier))
+    })
 }

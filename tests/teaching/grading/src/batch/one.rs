@@ -13,7 +13,7 @@ use nix::{
     sys::signal::{Signal, kill, killpg},
     unistd::Pid,
 };
-use runner::exit::{HARNESS_FAULT, USAGE};
+use runner::exit::{FAILED, HARNESS_FAULT, PASSED, USAGE};
 use tokio::{
     process::{Child, Command},
     sync::watch,
@@ -21,17 +21,17 @@ use tokio::{
 };
 
 use super::{
-    super::{
-        report::{COMPLETE, replace},
-        result::Grade,
-    },
     fingerprint,
-    question::{Batch, Submission},
+    options::{Batch, Submission},
+};
+use crate::{
+    files::{if_there, replace},
+    report::COMPLETE,
 };
 
 /// What the submission was when it was graded.
 const FINGERPRINT: &str = "submission.sha256";
-/// What `lab grade` said.
+/// The output of `lab grade`.
 const LOG: &str = "lab.log";
 /// How long `lab grade` may take to end its runs when it is asked to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
@@ -47,16 +47,11 @@ pub(super) enum Ending {
     Interrupted,
 }
 
-/// The grade of a submission, as far as it goes.
-pub(super) fn grade(submission: &Submission) -> Option<Grade> {
-    serde_json::from_slice(&fs::read(submission.out.join(COMPLETE)).ok()?).ok()
-}
-
 /// Whether the submission, as it is now, was graded to the end.
 pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
     let then = fs::read_to_string(submission.out.join(FINGERPRINT)).ok();
     let now = fingerprint::of(batch, submission).ok();
-    then.is_some() && then == now && grade(submission).is_some_and(|grade| grade.finished)
+    then.is_some() && then == now && submission.is_finished()
 }
 
 /// Grades a submission, until it is done or `stop` says so. `slot` is no other's while this goes on.
@@ -67,11 +62,10 @@ pub(super) async fn run(
     slot: &Path,
     stop: &mut watch::Receiver<bool>,
 ) -> Ending {
-    let mut child =
-        match prepare(batch, submission).and_then(|log| start(batch, submission, command, slot, log)) {
-            Ok(child) => child,
-            Err(error) => return Ending::NotGraded(format!("lab grade could not be started: {error}")),
-        };
+    let mut child = match start(batch, submission, command, slot) {
+        Ok(child) => child,
+        Err(error) => return Ending::NotGraded(format!("lab grade could not be started: {error}")),
+    };
     // It ends when this is closed, even if by our own death.
     let tie = child.stdin.take();
     let group = child.id().and_then(|id| i32::try_from(id).ok()).map(Pid::from_raw);
@@ -92,28 +86,16 @@ pub(super) async fn run(
 
 /// Waits until we are asked to stop.
 async fn asked(stop: &mut watch::Receiver<bool>) {
-    // Without a sender there is nobody left who would want the result.
+    // Without a sender the result is not wanted any more.
     stop.wait_for(|stop| *stop).await.map(drop).ok();
 }
 
-/// The old grade goes first: from here on the submission counts as not graded.
-fn prepare(batch: &Batch, submission: &Submission) -> io::Result<File> {
+fn start(batch: &Batch, submission: &Submission, command: &[OsString], slot: &Path) -> io::Result<Child> {
     fs::create_dir_all(&submission.out)?;
-    match fs::remove_file(submission.out.join(COMPLETE)) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
+    // The old grade goes first: from here on the submission counts as not graded.
+    if_there(fs::remove_file(submission.out.join(COMPLETE)))?;
     replace(&submission.out.join(FINGERPRINT), fingerprint::of(batch, submission)?.as_bytes())?;
-    File::create(submission.out.join(LOG))
-}
-
-fn start(
-    batch: &Batch,
-    submission: &Submission,
-    command: &[OsString],
-    slot: &Path,
-    log: File,
-) -> io::Result<Child> {
+    let log = File::create(submission.out.join(LOG))?;
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let mut call = Command::new(program);
     call.args(arguments).arg("--submission").arg(&submission.place).arg("--out").arg(&submission.out);
@@ -124,30 +106,21 @@ fn start(
 }
 
 fn judge(submission: &Submission, status: io::Result<ExitStatus>) -> Ending {
-    let log = submission.out.join(LOG);
-    match status {
-        Err(error) => Ending::NotGraded(format!("the end of lab grade was not seen: {error}")),
-        // 1 is about the score.
-        Ok(status) if matches!(status.code(), Some(0 | 1)) => match grade(submission) {
-            Some(grade) if grade.finished => Ending::Graded,
-            _ => Ending::NotGraded(format!("lab grade left no complete {COMPLETE}")),
-        },
-        Ok(status) => Ending::NotGraded(match last_line(&log) {
-            // What is wrong with a submission, or with the machine, is said in a sentence.
-            Some(line) if [USAGE, HARNESS_FAULT].map(i32::from).contains(&status.code().unwrap_or(0)) => {
-                line.trim_start_matches("error: ").to_owned()
-            }
-            Some(line) => format!("lab grade ended with {status}: {line}"),
-            None => format!("lab grade ended with {status}"),
-        }),
-    }
-}
-
-/// What it said last is most likely the reason.
-fn last_line(log: &Path) -> Option<String> {
-    let text = fs::read(log).unwrap_or_default();
-    let text = String::from_utf8_lossy(&text);
-    text.lines().rfind(|line| !line.trim().is_empty()).map(str::to_owned)
+    let log = fs::read(submission.out.join(LOG)).unwrap_or_default();
+    let log = String::from_utf8_lossy(&log);
+    // Its last line is most likely the reason.
+    let last = log.lines().rfind(|line| !line.trim().is_empty());
+    let code = status.as_ref().ok().and_then(|status| u8::try_from(status.code()?).ok());
+    Ending::NotGraded(match (status, code, last) {
+        (Err(error), ..) => format!("the end of lab grade was not seen: {error}"),
+        // FAILED is about the score.
+        (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Ending::Graded,
+        (_, Some(PASSED | FAILED), _) => format!("lab grade left no complete {COMPLETE}"),
+        // What is wrong with a submission, or with the machine, is said in a sentence.
+        (_, Some(USAGE | HARNESS_FAULT), Some(line)) => line.trim_start_matches("error: ").to_owned(),
+        (Ok(status), _, Some(line)) => format!("lab grade ended with {status}: {line}"),
+        (Ok(status), _, None) => format!("lab grade ended with {status}"),
+    })
 }
 
 /// Asks it to stop, so that it can end its own runs; if it does not, it is killed.

@@ -1,89 +1,107 @@
-//! `index.html`: the class as one page without anything from outside. A click on a heading sorts.
+//! `index.html`: the class as one page that loads nothing. `maud` escapes every value.
 
-use html_escape::{encode_double_quoted_attribute, encode_text};
+use itertools::Itertools;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{
-    class::{Class, section},
-    overview,
-    row::{GRADED, NOT_GRADED, NOT_YET, Row, count, parts},
+    class::{Class, NAMED_MAX},
+    columns, outliers,
+    row::{GRADED, NOT_GRADED, NOT_YET, Row, count, graded},
+    table::{Cell, Table, text},
 };
+use crate::text::clean;
 
-const STYLE: &str = "\
-:root { --ground: #fff; --ink: #222; --soft: #777; --line: #ccc; --head: #eee; --wrong: #fdd; --bar: #48a; --link: #04c }
-@media (prefers-color-scheme: dark) {
-  :root { --ground: #15181c; --ink: #e6e9ed; --soft: #a3adbb; --line: #343a43; --head: #262b32; --wrong: #5a2424; --bar: #6aa9cc; --link: #8ab4f8 }
-}
-body { font: 15px sans-serif; margin: 2em; color: var(--ink); background: var(--ground) }
-a { color: var(--link) }
-summary { font-weight: bold; margin: 1em 0; cursor: pointer }
-table { border-collapse: collapse }
-th, td { padding: .3em .8em; border-bottom: 1px solid var(--line); text-align: right }
-th { cursor: pointer; background: var(--head); position: sticky; top: 0 }
-th:first-child, td:first-child, th:last-child, td:last-child { text-align: left }
-tr.not-graded td { background: var(--wrong) }
-tr.not-yet td { color: var(--soft) }
-.bars { list-style: none; padding: 0 }
-.bars span { display: inline-block; height: .8em; margin: 0 .5em; background: var(--bar) }";
-
-/// Numbers sort as numbers, by the attribute that carries them; the rest as text.
-const SCRIPT: &str = "\
-for (const head of document.querySelectorAll('th')) {
-  let down = false;
-  head.onclick = () => {
-    const body = head.closest('table').tBodies[0], at = head.cellIndex;
-    const value = row => row.cells[at].textContent;
-    const order = (a, b) => value(a).localeCompare(value(b), undefined, { numeric: true });
-    const number = row => parseFloat(value(row));
-    const numbers = (a, b) => isNaN(number(a) - number(b)) ? order(a, b) : number(a) - number(b);
-    const rows = [...body.rows].sort(at === 0 ? order : numbers);
-    body.replaceChildren(...(down ? rows.reverse() : rows));
-    down = !down;
-  };
-}";
+/// Bars of the distribution.
+const BARS: usize = 10;
 
 /// The page.
 pub(super) fn page(rows: &[Row], class: Option<&Class>) -> String {
-    let parts = parts(rows);
-    let heads = ["submission", "points", "of"].into_iter().chain(parts.iter().copied());
-    let heads = heads.chain(["passed", "failed", "not run", "seconds", "state"]);
-    let heads: String = heads.map(|head| format!("<th>{}</th>", encode_text(head))).collect();
-    let body: String = rows.iter().map(|row| line(row, &parts)).collect();
-    let [graded, failed, left] = [GRADED, NOT_GRADED, NOT_YET].map(|state| count(rows, state));
-    format!(
-        "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<title>Grades</title>\n\
-         <style>\n{STYLE}\n</style>\n</head>\n<body>\n<h1>Grades</h1>\n\
-         <p>{graded} graded, {failed} not graded, {left} not yet</p>\n<p>{}</p>\n{}\
-         <table>\n<thead>\n<tr>{heads}</tr>\n</thead>\n<tbody>\n{body}</tbody>\n</table>\n\
-         {}{}{}\
-         <script>\n{SCRIPT}\n</script>\n</body>\n</html>\n",
-        encode_text(&overview::versions(rows)),
-        class.map_or_else(String::new, |class| section(class, rows)),
-        overview::distribution(rows),
-        overview::tests(rows),
-        overview::outliers(rows)
-    )
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head { meta charset="utf-8"; title { "Grades" } style { (PreEscaped(include_str!("page.css"))) } }
+            body {
+                h1 { "Grades" }
+                p { (count(rows, GRADED)) " graded, " (count(rows, NOT_GRADED)) " not graded, " (count(rows, NOT_YET)) " not yet" }
+                p { (versions(rows).unwrap_or_default()) }
+                @if let Some(class) = class { (notices(class, rows)) }
+                (columns::submissions(rows, true).html(|index| Some(rows[index].state.replace(' ', "-"))))
+                (distribution(rows))
+                (tests(rows))
+                (to_look_at(rows))
+                script { (PreEscaped(include_str!("page.js"))) }
+            }
+        }
+    };
+    page.into_string()
 }
 
-fn line(row: &Row, parts: &[&str]) -> String {
-    let link = encoded(&row.link);
-    let name = encode_text(&row.name);
-    let mut cells = vec![format!("<a href=\"{}\">{name}</a>", encode_double_quoted_attribute(&link))];
-    cells.extend([row.points.0, row.points.1].map(|points| format!("{points:.2}")));
-    cells.extend(
-        parts.iter().map(|part| row.part(part).map_or_else(String::new, |points| format!("{points:.2}"))),
-    );
-    cells.extend([row.passed, row.failed, row.not_run].map(|count| count.to_string()));
-    cells.push(format!("{:.0}", row.seconds));
-    let build = if matches!(row.build, "" | "done") { "" } else { row.build };
-    let state = [row.state, build, &row.reason, &row.look_at].into_iter().filter(|word| !word.is_empty());
-    cells.push(encode_text(&state.collect::<Vec<_>>().join(": ")).into_owned());
-    let cells: String = cells.iter().map(|cell| format!("<td>{cell}</td>")).collect();
-    format!("<tr class=\"{}\">{cells}</tr>\n", row.state.replace(' ', "-"))
+/// A warning, if not all have been graded by the same tests.
+pub(super) fn versions(rows: &[Row]) -> Option<String> {
+    let versions = graded(rows).counts_by(|row| &row.grade.version.tests);
+    let list = versions.iter().sorted().map(|(version, count)| format!("{count} by {version}")).join(", ");
+    let (count, fix) = (versions.len(), "for the same one, call again with a new --out");
+    (count > 1).then(|| format!("{count} versions of the tests have graded them ({list}): {fix}"))
 }
 
-/// A path as part of a link: what means something in a link is written by its number.
-fn encoded(path: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte);
-    let letter = |byte: u8| if plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
-    path.bytes().map(letter).collect()
+fn list(items: &[String]) -> Markup {
+    html! { ul { @for item in items { li { (clean(item)) } } } }
+}
+
+fn notices(class: &Class, rows: &[Row]) -> Markup {
+    html! {
+        h2 { "Class" }
+        p { (class.size()) " students; their points are in " a href="grades.xlsx" { "grades.xlsx" } }
+        @for (heading, items) in class.notices(rows) {
+            // A long list would hide what follows.
+            @if items.len() > NAMED_MAX {
+                details { summary { (heading) ": " (items.len()) } (list(&items)) }
+            } @else if !items.is_empty() {
+                h3 { (heading) ": " (items.len()) } (list(&items))
+            }
+        }
+    }
+}
+
+/// How many submissions have which share of their points.
+fn distribution(rows: &[Row]) -> Markup {
+    let shares: Vec<f64> = graded(rows).map(|row| row.totals.share()).collect();
+    let mut bars = [0; BARS];
+    // All points belong to the last bar.
+    shares.iter().for_each(|share| bars[((share * BARS as f64) as usize).min(BARS - 1)] += 1);
+    let most = bars.into_iter().max().unwrap_or(1);
+    let quartiles = outliers::quartiles(shares).map(|all| all.map(|share| format!("{:.0} %", share * 100.0)));
+    html! {
+        @if let Some([low, middle, high]) = quartiles {
+            h2 { "How the points lie" }
+            p { "Half of them have " (middle) " or more of their points; a quarter has " (low) " or less, a quarter " (high) " or more." }
+            ul.bars { @for (bar, count) in bars.into_iter().enumerate() {
+                li { (bar * 100 / BARS) " to " ((bar + 1) * 100 / BARS) " %" span style={ "width: " (count * 300 / most) "px" } {} (count) }
+            } }
+        }
+    }
+}
+
+/// What each test has cost the class.
+fn tests(rows: &[Row]) -> Markup {
+    let tests = outliers::by_test(rows);
+    let mut table = Table::new(tests.len());
+    let sums = || tests.iter().map(|(_, totals)| totals);
+    table.add("test", tests.iter().map(|(test, _)| text(&test.name)));
+    table.add("part", tests.iter().map(|(test, _)| text(&test.part)));
+    table.add("passed", sums().map(|all| Cell::Number(all.passed as f64)));
+    table.add("failed", sums().map(|all| Cell::Number(all.failed as f64)));
+    table.add("not run", sums().map(|all| Cell::Number(all.not_run as f64)));
+    table.add("points lost", sums().map(|all| Cell::Points(all.points_max - all.points)));
+    html! { @if !tests.is_empty() { h2 { "Tests" } (table.html(|_| None)) } }
+}
+
+fn to_look_at(rows: &[Row]) -> Markup {
+    let found = outliers::find(rows);
+    html! {
+        @if !found.is_empty() {
+            h2 { "To look at" }
+            ul { @for (row, reasons) in found { li { (clean(&row.name)) (list(&reasons)) } } }
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! Where submissions are built: a slot has what the last build has left, and nobody else builds there.
 //!
-//! Whoever comes next on this machine takes the first free one, another shard too. The first build takes minutes; a new slot takes over what another one has built.
+//! The next worker on this machine takes the first free one, another shard too. The first build takes minutes; a new slot takes over what another one has built.
 
 use std::{
     fs, io,
@@ -8,7 +8,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use crate::{lock::Lock, scratch};
+use crate::{files::if_there, lock::Lock, scratch};
 
 /// A folder of the cache, ours until this is dropped.
 pub(super) struct Slot {
@@ -30,24 +30,20 @@ impl Slot {
         }
     }
 
-    /// Whether a build has come to its end here.
-    pub(super) fn is_built(&self) -> bool {
-        scratch::is_built(&self.folder)
-    }
-
     /// Takes over what was built in another slot. Cargo goes by the times of files, so these stay as they are.
-    pub(super) fn take_over(&self, other: &Path) -> io::Result<()> {
-        let other = other.canonicalize()?;
-        let _nobody_builds_there = scratch::lock(&other)?;
-        if self.folder.exists() {
-            fs::remove_dir_all(&self.folder)?;
-        }
-        let copied =
-            Command::new("cp").arg("-Rp").args([&other, &self.folder]).stdin(Stdio::null()).output()?;
-        if copied.status.success() {
-            return Ok(());
-        }
-        fs::remove_dir_all(&self.folder).ok();
-        Err(io::Error::other(String::from_utf8_lossy(&copied.stderr).trim().to_owned()))
+    pub(super) async fn take_over(&self, other: PathBuf) -> io::Result<()> {
+        let folder = self.folder.clone();
+        tokio::task::spawn_blocking(move || copy(&other.canonicalize()?, &folder)).await?
     }
+}
+
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
+    let _no_build_there = scratch::lock(from)?;
+    if_there(fs::remove_dir_all(to))?;
+    let copied = Command::new("cp").arg("-Rp").args([from, to]).stdin(Stdio::null()).output()?;
+    if copied.status.success() {
+        return Ok(());
+    }
+    fs::remove_dir_all(to).ok();
+    Err(io::Error::other(String::from_utf8_lossy(&copied.stderr).trim().to_owned()))
 }

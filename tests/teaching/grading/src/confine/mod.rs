@@ -3,7 +3,7 @@
 //! `lab __confine` takes a [`Confinement`] as its first argument and a program after it. It gives up rights, one kind after
 //! the other, and starts the program, which inherits what is left:
 //!
-//! | means | what it holds back | who has it |
+//! | means | what it holds back | available to |
 //! | --- | --- | --- |
 //! | limits ([`limits`]) | processor time, memory, sizes of files, core dumps | everybody |
 //! | a folder of its own | files left behind | everybody |

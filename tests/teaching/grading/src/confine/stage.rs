@@ -25,7 +25,7 @@ use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Confinement, limits, own_progra
 pub(super) const PROBE: &str = "__probe";
 /// The guard itself failed; what a shell says of a program that it could not start.
 const NOT_STARTED: i32 = 126;
-/// A process ended by signal N is told as this + N.
+/// A process ended by signal N is reported as this + N.
 const SIGNALLED: i32 = 128;
 
 /// The process of a guard. Does not return.
@@ -39,7 +39,7 @@ pub(crate) fn main() -> ! {
     }
 }
 
-/// Ends as the program did, so that whoever waits for us learns it.
+/// Ends as the program did, so that our parent learns it.
 fn end_as(code: i32) -> ! {
     if let Some(signal) = code.checked_sub(SIGNALLED).and_then(|number| Signal::try_from(number).ok()) {
         // The first process of a namespace is deaf to its own signals: it ends with the code instead.
@@ -110,7 +110,7 @@ mod system {
         Ok(prctl::set_pdeathsig(Signal::SIGKILL)?)
     }
 
-    /// Of processes for what we start from now on, of the rest at once. Who is not root becomes the only user of a namespace
+    /// Of processes for what we start from now on, of the rest at once. A user other than root becomes the only user of a namespace
     /// of users, as the same user as before.
     pub(super) fn enter_namespaces() -> io::Result<()> {
         let (uid, gid) = (geteuid(), getegid());
@@ -141,7 +141,7 @@ mod system {
             limits.set(alone)?;
         }
         let landlock = if confinement.landlock {
-            told(landlock::restrict(&confinement.read, &confinement.write)?)
+            word(landlock::restrict(&confinement.read, &confinement.write)?)
         } else {
             "none"
         };
@@ -150,7 +150,7 @@ mod system {
         Ok(landlock)
     }
 
-    fn told(status: RulesetStatus) -> &'static str {
+    fn word(status: RulesetStatus) -> &'static str {
         match status {
             RulesetStatus::FullyEnforced => "whole",
             RulesetStatus::PartiallyEnforced => "part",

@@ -4,7 +4,7 @@
 //! was handed out ([`given`]), whatever has become of tests and manifests since.
 
 mod given;
-mod told;
+mod output;
 
 use std::{
     fs,
@@ -16,19 +16,21 @@ use std::{
 use clap::Args;
 use handout::Lab;
 use runner::{
-    exit::{FAILED, PASSED, USAGE},
+    exit::{FAILED, PASSED},
     output::{line, note},
     suites,
 };
 use zip::{ZipWriter, write::SimpleFileOptions};
 
 use super::{
-    Order,
+    CACHE,
+    files::{read_report, replace},
     manifest::Manifest,
-    options::{self, Isolate},
+    options,
+    order::Order,
     policy::Policy,
-    report::{COMPLETE, PAGE, replace},
-    result::Grade,
+    refuse,
+    report::{COMPLETE, PAGE},
     scratch,
     submission::{Files, Submission},
 };
@@ -74,12 +76,8 @@ pub struct Options {
 /// # Errors
 /// If a file cannot be written, or the machine does not do what it must.
 pub fn hand_in(options: &Options) -> io::Result<u8> {
-    let refused = |problem: String| {
-        note(&format!("error: {problem}"));
-        Ok(USAGE)
-    };
     let Some(workspace) = handout::around().or_else(handout::find) else {
-        return refused("the workspace is not here: call this from inside it".into());
+        return refuse("the workspace is not here: call this from inside it".into());
     };
     let given = Given::of(&workspace)?;
     let manifest = Manifest::shipped();
@@ -90,7 +88,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         .or_else(|| Some(workspace.join(handout::POLICY)).filter(|file| file.is_file()));
     let labs = match labs(options, policy.as_deref(), &submission) {
         Ok(labs) => labs,
-        Err(problem) => return refused(problem),
+        Err(problem) => return refuse(problem),
     };
     let pristine = scratch::pristine(given.folder())?;
     let taken = submission.take(&labs, &manifest, &pristine, given.folder());
@@ -105,7 +103,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     let archive = options.out.join(format!("{}.zip", name(&labs)));
     fs::create_dir_all(&options.out)?;
     replace(&archive, &packed(&submission.files)?)?;
-    line(&told::archive(&archive, &submission, &labs, &manifest))?;
+    line(&output::archive(&archive, &submission, &labs, &manifest))?;
     if !handout::is_handout(&workspace) {
         note(
             "note: this folder came with our solutions, and courses do not accept those. To write a lab yourself: make handout",
@@ -114,11 +112,25 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     if options.only_archive {
         return Ok(PASSED);
     }
-    let question = question(options, policy, labs, &archive, given.folder(), &workspace);
-    match Order::new(&question) {
-        Ok(order) => order.carry_out(&question).and_then(|code| close(code, &question)),
-        Err(problem) => refused(problem),
+    // The call of `lab grade` that the course will make.
+    let out = options.out.join("reports");
+    let call = options::Options {
+        submission: Some(archive),
+        lab: labs,
+        policy,
+        out: Some(out.clone()),
+        jobs: options.jobs,
+        fail_under: Some(100.0),
+        workspace: Some(given.folder().to_owned()),
+        cache: Some(workspace.join(CACHE)),
+        ..options::Options::default()
+    };
+    let code = Order::new(&call).map_or_else(refuse, |order| order.carry_out())?;
+    if [PASSED, FAILED].contains(&code) {
+        line(&output::points(&read_report(&out.join(COMPLETE), "").map_err(io::Error::other)?))?;
+        line(&format!("the page that you will get: {}", out.join(PAGE).display()))?;
     }
+    Ok(code)
 }
 
 /// What is handed in: as said, or as the policy says, or the lab that this workspace was made for.
@@ -149,42 +161,4 @@ fn packed(files: &Files) -> io::Result<Vec<u8>> {
         archive.write_all(bytes)?;
     }
     Ok(archive.finish()?.into_inner())
-}
-
-/// The call of `lab grade` that the course will make.
-fn question(
-    options: &Options,
-    policy: Option<PathBuf>,
-    lab: Vec<Lab>,
-    archive: &Path,
-    given: &Path,
-    workspace: &Path,
-) -> options::Options {
-    options::Options {
-        submission: Some(archive.to_owned()),
-        lab,
-        policy,
-        out: Some(options.out.join("reports")),
-        jobs: options.jobs,
-        fail_under: Some(100.0),
-        workspace: Some(given.to_owned()),
-        cache: Some(workspace.join("target/grade")),
-        isolate: Isolate::First,
-        fingerprint: false,
-        print_policy: false,
-        check_policy: None,
-        tied: false,
-    }
-}
-
-/// Says where the points are lost.
-fn close(code: u8, question: &options::Options) -> io::Result<u8> {
-    let out = question.out.clone().unwrap_or_default();
-    if ![PASSED, FAILED].contains(&code) {
-        return Ok(code);
-    }
-    let grade: Grade = serde_json::from_slice(&fs::read(out.join(COMPLETE))?)?;
-    line(&told::points(&grade))?;
-    line(&format!("the page that you will get: {}", out.join(PAGE).display()))?;
-    Ok(code)
 }

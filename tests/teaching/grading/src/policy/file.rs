@@ -73,7 +73,7 @@ pub(super) struct Entry {
     pub(super) memory_mb: Option<Spanned<u64>>,
     pub(super) visibility: Option<Visibility>,
     pub(super) skip: Option<bool>,
-    /// For small worlds only.
+    /// For bounded scenarios only.
     pub(super) faults: Option<Spanned<u64>>,
 }
 

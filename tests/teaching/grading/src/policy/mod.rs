@@ -1,6 +1,6 @@
 //! How the staff wants it: a TOML file becomes the list of tests with their seeds, limits and points.
 //!
-//! Everything that can be wrong with it is found here, before anything is built, with the line it stands in.
+//! Everything that can be wrong with it is found here, before anything is built, with its line.
 
 mod file;
 mod overview;
@@ -39,7 +39,7 @@ pub(super) struct Policy {
     pub(super) total: Duration,
     /// Wall time for the build.
     pub(super) build: Duration,
-    /// Who may see the build's output and the notes.
+    /// Which people may see the build's output and the notes.
     pub(super) visibility: Visibility,
     /// Of the points, for each late day.
     pub(super) late_percent: f64,
@@ -88,7 +88,7 @@ impl Policy {
 }
 
 impl Source<'_> {
-    /// A complaint about what stands at this position.
+    /// A complaint about what is at this position.
     fn complain(&self, at: usize, message: &str) -> String {
         let line =
             self.text.as_bytes()[..at.min(self.text.len())].iter().filter(|byte| **byte == b'\n').count() + 1;

@@ -1,7 +1,8 @@
 //! From what is written to what is to be done.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
+use itertools::Itertools;
 use protocol::{
     Clock, Kind, TestCase,
     course::{MY_TESTS, is_my_test},
@@ -15,14 +16,19 @@ use super::{
     lab_of,
     seeds::Seeds,
 };
-use crate::{confine::Limits, result::Visibility};
+use crate::{
+    confine::Limits,
+    result::{Status, Visibility},
+    summary::Scored,
+};
 use handout::Lab;
 
 /// Eleven days: every sum of times stays in range.
 const SECONDS_MAX: f64 = 1e6;
 const RUNS_MAX: u64 = 100_000;
-/// Whoever burns time from first to last reaches both limits, and the verdict must not depend on which strikes first: a run that is over its
-/// time still asks where its code stands, and that code goes on burning meanwhile.
+const SIZE_MAX: u64 = 1 << 24;
+/// A run that burns time from first to last reaches both limits, and the verdict must not depend on which strikes first: a run that is over its
+/// time still asks where its code is, and that code goes on burning meanwhile.
 const LAST_WORDS: Duration = Duration::from_secs(20);
 
 /// A seed, and whether students may know it.
@@ -46,8 +52,18 @@ pub(crate) struct Planned {
     /// What else a run may use.
     pub(crate) limits: Limits,
     pub(crate) visibility: Visibility,
-    /// Of a small world: no schedule with at most so many faults may break it.
+    /// Of a bounded scenario: no schedule with at most so many faults may break it.
     pub(crate) faults: usize,
+}
+
+impl Scored for Planned {
+    fn part(&self) -> &str {
+        self.case.part
+    }
+
+    fn score(&self) -> (Status, f64, f64) {
+        (Status::NotRun, 0.0, self.points)
+    }
 }
 
 /// Turns a policy into tests.
@@ -58,16 +74,22 @@ pub(super) fn plan(source: &Source<'_>, all: &[TestCase]) -> Result<Policy, Stri
     let planner =
         Planner { source, seeds: Seeds::read(source, &file.seeds)?, file: &file, general: &general };
     planner.check_names(all)?;
+    let (limits, usual) = (&file.limits, &general.limits);
     Ok(Policy {
         text: source.text.clone(),
         labs: file.labs.as_ref().map(|labs| planner.labs(labs)).transpose()?,
         tests: planner.tests(all)?,
-        total: planner.limit("total_seconds", |file| file.limits.total_seconds.as_ref())?,
-        build: planner.limit("build_seconds", |file| file.limits.build_seconds.as_ref())?,
+        total: planner.seconds("total_seconds", either(&limits.total_seconds, &usual.total_seconds))?,
+        build: planner.seconds("build_seconds", either(&limits.build_seconds, &usual.build_seconds))?,
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
     })
+}
+
+/// A setting, or that of the default policy.
+fn either<'a, T>(own: &'a Option<T>, usual: &'a Option<T>) -> &'a T {
+    own.as_ref().or(usual.as_ref()).expect("the default policy has every limit")
 }
 
 /// Without the names of Rust's types.
@@ -103,9 +125,8 @@ impl Planner<'_> {
     fn check_names(&self, all: &[TestCase]) -> Result<(), String> {
         for name in self.file.part.keys() {
             if lab_of(name.get_ref()).is_none() {
-                let known: Vec<&str> = Lab::ALL.iter().flat_map(|lab| lab.parts()).copied().collect();
-                let message = format!("there is no part {}; parts are {}", name.get_ref(), known.join(", "));
-                return Err(self.source.complain(name.span().start, &message));
+                let known = Lab::ALL.iter().flat_map(|lab| lab.parts()).join(", ");
+                return Err(self.blame(name, &format!("there is no part {name}; parts are {known}")));
             }
         }
         for name in self.file.test.keys() {
@@ -113,30 +134,31 @@ impl Planner<'_> {
             let message = match found.as_slice() {
                 [_] => continue,
                 [] => unknown(all, name.get_ref()),
-                several => {
-                    let names: Vec<String> = several.iter().map(|case| full_name(case)).collect();
-                    format!("several tests are called {}; say {}", name.get_ref(), names.join(" or "))
-                }
+                several => format!(
+                    "several tests are called {name}; say {}",
+                    several.iter().copied().map(full_name).join(" or ")
+                ),
             };
-            return Err(self.source.complain(name.span().start, &message));
+            return Err(self.blame(name, &message));
         }
         Ok(())
     }
 
     fn late_percent(&self) -> Result<f64, String> {
         let Some(percent) = &self.file.late.percent else { return Ok(0.0) };
-        let is_one = (0.0..=100.0).contains(percent.get_ref());
-        let message = format!("percent must be from 0 to 100, not {}", percent.get_ref());
-        is_one
-            .then_some(*percent.get_ref())
-            .ok_or_else(|| self.source.complain(percent.span().start, &message))
+        self.check(
+            percent,
+            |value| (0.0..=100.0).contains(&value),
+            &format!("percent must be from 0 to 100, not {percent}"),
+        )
     }
 
     fn labs(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>, String> {
         let one = |name: &Spanned<String>| {
             let lab = Lab::ALL.into_iter().find(|lab| lab.pattern().eq_ignore_ascii_case(name.get_ref()));
-            let message = format!("there is no lab {}; labs are 1, 2, 3, 4A and 4B", name.get_ref());
-            lab.ok_or_else(|| self.source.complain(name.span().start, &message))
+            lab.ok_or_else(|| {
+                self.blame(name, &format!("there is no lab {name}; labs are 1, 2, 3, 4A and 4B"))
+            })
         };
         names.iter().map(one).collect()
     }
@@ -150,13 +172,9 @@ impl Planner<'_> {
                     || matches!(case.kind, Kind::Extra | Kind::World) && self.named(case).is_some())
                 && !self.entry(case).skip.unwrap_or(false)
         };
-        let mut cases: Vec<&TestCase> = all.iter().filter(wanted).collect();
         // Reports have a section for each part.
-        cases.sort_by_key(|case| case.part);
-        let mut sharing: BTreeMap<&str, u32> = BTreeMap::new();
-        for case in cases.iter().filter(|case| self.own_points(case).is_none()) {
-            *sharing.entry(case.part).or_default() += 1;
-        }
+        let cases = all.iter().filter(wanted).sorted_by_key(|case| case.part).collect_vec();
+        let sharing = cases.iter().filter(|case| self.own_points(case).is_none()).counts_by(|case| case.part);
         cases.iter().map(|case| self.test(case, sharing.get(case.part).copied().unwrap_or(1))).collect()
     }
 
@@ -195,26 +213,24 @@ impl Planner<'_> {
         entry.over(&self.general.defaults)
     }
 
-    fn test(&self, case: &TestCase, sharing: u32) -> Result<Planned, String> {
+    fn test(&self, case: &TestCase, sharing: usize) -> Result<Planned, String> {
         let entry = self.entry(case);
         let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.count("runs", runs))?;
-        let (public, hidden) = (self.seeds.public(self.source, runs)?, self.hidden(&entry)?);
-        let seeds: Vec<Seed> = public
-            .into_iter()
-            .map(|value| Seed { value, hidden: false })
-            .chain(hidden.iter().map(|&value| Seed { value, hidden: !self.seeds.reveal }))
-            .collect();
+        let public =
+            self.seeds.public(self.source, runs)?.into_iter().map(|value| Seed { value, hidden: false });
+        let hidden = self.hidden(&entry)?.iter().map(|&value| Seed { value, hidden: !self.seeds.reveal });
+        let seeds = public.chain(hidden).collect_vec();
         if seeds.is_empty() {
-            return Err(self
-                .source
-                .complain(0, &format!("{} has no runs; say `skip = true`", full_name(case))));
+            let message = format!("{} has no runs; say `skip = true`", full_name(case));
+            return Err(self.source.complain(0, &message));
         }
         let rule = entry.rule.as_ref().map_or(Ok(Rule::All), |rule| {
             let read = Rule::parse(rule.get_ref(), seeds.len() as u64);
             read.map_err(|message| self.blame(rule, &format!("{}: {message}", full_name(case))))
         })?;
-        let wall = self.seconds("wall_seconds", entry.wall_seconds.as_ref())?;
-        let cpu = entry.cpu_seconds.as_ref().map(|cpu| self.seconds("cpu_seconds", Some(cpu))).transpose()?;
+        let wall = self.seconds("wall_seconds", either(&entry.wall_seconds, &None))?;
+        let (limits, usual) = (&self.file.limits, &self.general.limits);
+        let cpu = entry.cpu_seconds.as_ref().map(|cpu| self.seconds("cpu_seconds", cpu)).transpose()?;
         Ok(Planned {
             case: *case,
             points: self.points(case, sharing)?,
@@ -225,8 +241,8 @@ impl Planner<'_> {
             limits: Limits {
                 cpu_seconds: cpu.unwrap_or(wall * 4 + LAST_WORDS).as_secs_f64().ceil() as u64,
                 memory_mb: entry.memory_mb.as_ref().map_or(Ok(512), |mb| self.size("memory_mb", mb))?,
-                file_mb: self.shared_size("file_mb", |file| file.limits.file_mb.as_ref())?,
-                processes: self.shared_size("processes", |file| file.limits.processes.as_ref())?,
+                file_mb: self.size("file_mb", either(&limits.file_mb, &usual.file_mb))?,
+                processes: self.size("processes", either(&limits.processes, &usual.processes))?,
             },
             visibility: entry.visibility.unwrap_or_default(),
             faults: self.faults(case, &entry)?,
@@ -257,11 +273,13 @@ impl Planner<'_> {
         })
     }
 
-    fn points(&self, case: &TestCase, sharing: u32) -> Result<f64, String> {
+    fn points(&self, case: &TestCase, sharing: usize) -> Result<f64, String> {
         let check = |points: &Spanned<f64>| {
-            let value = *points.get_ref();
-            let message = format!("points must be 0 or more, not {value}");
-            if value.is_finite() && value >= 0.0 { Ok(value) } else { Err(self.blame(points, &message)) }
+            self.check(
+                points,
+                |value| value.is_finite() && value >= 0.0,
+                &format!("points must be 0 or more, not {points}"),
+            )
         };
         if let Some(points) = self.own_points(case) {
             return check(points);
@@ -269,44 +287,39 @@ impl Planner<'_> {
         let of_part = self.file.part.get(case.part).and_then(|entry| entry.points.as_ref());
         let of_all = self.file.defaults.points.as_ref();
         match (of_part, of_all) {
-            (Some(points), _) => Ok(check(points)? / f64::from(sharing)),
+            (Some(points), _) => Ok(check(points)? / sharing as f64),
             (None, Some(points)) => check(points),
             (None, None) => Ok(1.0),
         }
     }
 
     fn blame<T>(&self, value: &Spanned<T>, message: &str) -> String {
-        // A value of the default policy cannot be wrong, so it stands in this file.
+        // A value of the default policy cannot be wrong, so it is in this file.
         self.source.complain(value.span().start, message)
     }
 
+    fn check<T: Copy>(
+        &self,
+        value: &Spanned<T>,
+        is_good: impl Fn(T) -> bool,
+        rule: &str,
+    ) -> Result<T, String> {
+        if is_good(*value.get_ref()) { Ok(*value.get_ref()) } else { Err(self.blame(value, rule)) }
+    }
+
     fn count(&self, key: &str, value: &Spanned<u64>) -> Result<u64, String> {
-        let message = format!("{key} must be at most {RUNS_MAX}");
-        if *value.get_ref() <= RUNS_MAX { Ok(*value.get_ref()) } else { Err(self.blame(value, &message)) }
+        self.check(value, |count| count <= RUNS_MAX, &format!("{key} must be at most {RUNS_MAX}"))
     }
 
     fn size(&self, key: &str, value: &Spanned<u64>) -> Result<u64, String> {
-        let (number, most) = (*value.get_ref(), 1 << 24);
-        let message = format!("{key} must be at least 1 and at most {most}");
-        if (1..=most).contains(&number) { Ok(number) } else { Err(self.blame(value, &message)) }
+        let rule = format!("{key} must be at least 1 and at most {SIZE_MAX}");
+        self.check(value, |size| (1..=SIZE_MAX).contains(&size), &rule)
     }
 
-    fn shared_size(&self, key: &str, of: impl Fn(&File) -> Option<&Spanned<u64>>) -> Result<u64, String> {
-        let value = of(self.file).or_else(|| of(self.general));
-        value.map_or(Err(format!("the default policy has no {key}")), |value| self.size(key, value))
-    }
-
-    fn limit(&self, key: &str, of: impl Fn(&File) -> Option<&Spanned<f64>>) -> Result<Duration, String> {
-        self.seconds(key, of(self.file).or_else(|| of(self.general)))
-    }
-
-    fn seconds(&self, key: &str, value: Option<&Spanned<f64>>) -> Result<Duration, String> {
-        let value = value.ok_or_else(|| format!("the default policy has no {key}"))?;
-        let seconds = *value.get_ref();
-        if seconds > 0.0 && seconds <= SECONDS_MAX {
-            return Ok(Duration::from_secs_f64(seconds));
-        }
-        Err(self.blame(value, &format!("{key} must be above 0 and at most {SECONDS_MAX}, not {seconds}")))
+    fn seconds(&self, key: &str, value: &Spanned<f64>) -> Result<Duration, String> {
+        let rule = format!("{key} must be above 0 and at most {SECONDS_MAX}, not {value}");
+        self.check(value, |seconds| seconds > 0.0 && seconds <= SECONDS_MAX, &rule)
+            .map(Duration::from_secs_f64)
     }
 }
 

@@ -1,5 +1,7 @@
 //! Which seeds there are.
 
+use std::path::Path;
+
 use super::{HIDDEN_SEEDS, Source, file};
 use crate::confine::open_to_all;
 
@@ -19,32 +21,18 @@ impl Seeds {
     pub(super) fn read(source: &Source<'_>, seeds: &file::Seeds) -> Result<Self, String> {
         let hidden =
             match (source.hidden.as_deref().filter(|text| !text.trim().is_empty()), &seeds.hidden_file) {
-                (Some(text), _) => numbers(text)
-                    .map_err(|_| format!("{HIDDEN_SEEDS}: not all that is in it are seeds (numbers)"))?,
+                (Some(text), _) => numbers(text).map_err(|why| format!("{HIDDEN_SEEDS}: {why}"))?,
                 (None, Some(name)) => {
                     let path = source.folder.join(name.get_ref());
-                    let at = name.span().start;
                     let complain =
-                        |problem: String| source.complain(at, &format!("{}: {problem}", path.display()));
-                    if let Some(folder) = open_to_all(&path) {
-                        let advice = "move the seeds elsewhere, such as into a folder of your own";
-                        return Err(complain(format!("every submission may read {folder}; {advice}")));
-                    }
-                    let text =
-                        plain_text::read(&path, BYTES_MAX).map_err(|error| complain(error.to_string()))?;
-                    // The word itself stays unsaid: it may be part of a secret.
-                    numbers(&text)
-                        .map_err(|_| complain("not all that is in it are seeds (numbers)".into()))?
+                        |why| source.complain(name.span().start, &format!("{}: {why}", path.display()));
+                    in_file(&path).map_err(complain)?
                 }
                 (None, None) => Vec::new(),
             };
         let listed = seeds.public.as_ref().map(|list| (list.span().start, list.get_ref().clone()));
-        Ok(Self {
-            first: seeds.first.unwrap_or(1),
-            listed,
-            hidden,
-            reveal: seeds.reveal_hidden.unwrap_or(false),
-        })
+        let (first, reveal) = (seeds.first.unwrap_or(1), seeds.reveal_hidden.unwrap_or(false));
+        Ok(Self { first, listed, hidden, reveal })
     }
 
     /// So many public ones.
@@ -52,30 +40,21 @@ impl Seeds {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
         };
-        let wanted = usize::try_from(count).unwrap_or(usize::MAX);
-        listed.get(..wanted).map(<[u64]>::to_vec).ok_or_else(|| {
-            source.complain(
-                *at,
-                &format!("{} public seeds are listed, but a test has {count} runs", listed.len()),
-            )
-        })
+        let message = format!("{} public seeds are listed, but a test has {count} runs", listed.len());
+        listed.get(..count as usize).map(<[u64]>::to_vec).ok_or_else(|| source.complain(*at, &message))
     }
 }
 
-/// Numbers with anything but letters between them; or the first word that is none.
+fn in_file(path: &Path) -> Result<Vec<u64>, String> {
+    if let Some(folder) = open_to_all(path) {
+        let advice = "move the seeds elsewhere, such as into a folder of your own";
+        return Err(format!("every submission may read {folder}; {advice}"));
+    }
+    numbers(&plain_text::read(path, BYTES_MAX).map_err(|error| error.to_string())?)
+}
+
+/// Numbers with anything but letters between them. An error does not quote the text, which is secret.
 fn numbers(text: &str) -> Result<Vec<u64>, String> {
     let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    words.map(|word| word.parse().map_err(|_| word.to_owned())).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::numbers;
-
-    #[test]
-    fn seeds_may_be_separated_by_anything() {
-        assert_eq!(numbers("1, 2;3\n4"), Ok(vec![1, 2, 3, 4]));
-        assert_eq!(numbers(" \n"), Ok(vec![]));
-        assert_eq!(numbers("1 two 3"), Err("two".into()));
-    }
+    words.map(|word| word.parse().map_err(|_| "not all that is in it are seeds (numbers)".into())).collect()
 }

@@ -74,7 +74,7 @@ fn hidden_seeds_follow_the_public_ones() {
         test.seeds.iter().map(|seed| (seed.value, seed.hidden)).collect::<Vec<_>>()
     };
     let two = "[defaults]\nruns = 2\n";
-    assert_eq!(seeds(two, Some("70 71")), [(1, false), (2, false), (70, true), (71, true)]);
+    assert_eq!(seeds(two, Some("70,\n71;")), [(1, false), (2, false), (70, true), (71, true)]);
     assert_eq!(seeds(&format!("{two}hidden_runs = 1\n"), Some("70 71")).len(), 3);
     let listed = format!("{two}hidden_runs = 0\n[seeds]\npublic = [9, 8, 7]\n");
     assert_eq!(seeds(&listed, Some("70")), [(9, false), (8, false)]);
@@ -83,22 +83,22 @@ fn hidden_seeds_follow_the_public_ones() {
 }
 
 #[test]
-fn strict_siblings_are_graded_if_they_are_asked_for() {
+fn extra_tests_are_graded_if_they_are_asked_for() {
     let count = |text: &str| planned(text, None).len();
     assert_eq!(count("[test.TestVoteSurvivesCrash2C]\npoints = 5\n"), count("") + 1);
     assert!(count("extra = true\n") > count("") + 5);
 }
 
 #[test]
-fn small_worlds_are_graded_if_they_are_named() {
+fn bounded_scenarios_are_graded_if_they_are_named() {
     let text = "[defaults]\nruns = 9\n[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let tests = planned(text, Some("70"));
-    let worlds: Vec<&Planned> = tests.iter().filter(|test| test.case.kind == Kind::World).collect();
-    let [world] = worlds[..] else { panic!("one was named, and there are {}", worlds.len()) };
-    assert_eq!((world.faults, world.seeds.len(), world.points), (1, 1, 5.0));
+    let named: Vec<&Planned> = tests.iter().filter(|test| test.case.kind == Kind::World).collect();
+    let [scenario] = named[..] else { panic!("one was named, and there are {}", named.len()) };
+    assert_eq!((scenario.faults, scenario.seeds.len(), scenario.points), (1, 1, 5.0));
     let usual = planned("[test.TestWorldVotes2C]\n", None);
     assert!(usual.iter().any(|test| test.faults == 2), "two faults, if nothing else is said");
-    let error = policy("[test.TestReElection2A]\nfaults = 1\n", None).expect_err("it is no world");
+    let error = policy("[test.TestReElection2A]\nfaults = 1\n", None).expect_err("it is no bounded scenario");
     assert!(error.contains("p.toml:2: ") && error.contains("no bounded scenario"), "{error}");
 }
 

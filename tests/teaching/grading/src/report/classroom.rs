@@ -3,9 +3,11 @@
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
 
-use super::{
-    super::result::{Build, Grade, Status, TestGrade, sum},
-    clean, json, story,
+use super::{describe, json};
+use crate::{
+    result::{Build, Grade, Status, TestGrade},
+    summary::{self, Totals},
+    text::{Keep, shorten},
 };
 
 /// So much of a failure is shown.
@@ -16,20 +18,17 @@ const BYTES_MAX: usize = 2000;
 /// `classroom.json`: the parts in the course's order.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Classroom {
-    /// One step of the workflow each.
     pub(crate) parts: Vec<Part>,
 }
 
-/// A part, for those who do not want to decode its result.
+/// A part, readable without decoding its result.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Part {
     /// E.g. `2A`.
     pub(crate) part: String,
     /// `pass` with all points, `fail` without, `error` if a test was not run.
     pub(crate) status: Word,
-    /// Points it has got.
     pub(crate) score: f64,
-    /// Points it could get.
     pub(crate) max_score: f64,
     /// A [`StepResult`] as JSON in base64: the output `result` of a step.
     pub(crate) result: String,
@@ -49,13 +48,10 @@ pub(crate) struct StepResult {
 /// A test of a part.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct StepTest {
-    /// Official name.
     pub(crate) name: String,
-    /// `pass`, `fail` or `error`.
     pub(crate) status: Word,
-    /// Points it has got.
     pub(crate) score: f64,
-    /// What went wrong; empty if nothing did.
+    /// The failure message; empty if it passed.
     pub(crate) message: String,
 }
 
@@ -73,39 +69,31 @@ pub(crate) enum Word {
 
 /// The file. `grade` must be a copy for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
-    let mut names: Vec<&str> = grade.tests.iter().map(|test| test.part.as_str()).collect();
-    names.dedup();
-    json(&Classroom { parts: names.into_iter().map(|name| part(grade, name)).collect() })
+    json(&Classroom { parts: grade.parts().map(|one| part(grade, &one)).collect() })
 }
 
-fn part(grade: &Grade, name: &str) -> Part {
-    let tests: Vec<&TestGrade> = grade.tests.iter().filter(|test| test.part == name).collect();
-    let of_all = |of: fn(&TestGrade) -> f64| sum(tests.iter().map(|test| of(test)));
-    let (score, max_score) = (of_all(|test| test.points), of_all(|test| test.points_max));
-    let tests: Vec<StepTest> = tests.iter().map(|test| step_test(grade, test)).collect();
+fn part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
+    let Totals { points: score, points_max: max_score, .. } = part.totals;
+    let tests: Vec<StepTest> = part.tests.iter().map(|test| step_test(grade, test)).collect();
     let status = tests.iter().map(|test| test.status).max().unwrap_or(Word::Error);
     let result = StepResult { version: 1, status, max_score, tests };
     let result = serde_json::to_vec(&result).expect("a result has text keys only");
-    Part { part: name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
+    Part { part: part.name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
 }
 
 fn step_test(grade: &Grade, test: &TestGrade) -> StepTest {
-    let (status, message) = match test.status {
-        Status::Passed => (Word::Pass, String::new()),
-        Status::Failed => (Word::Fail, story::text(test)),
-        Status::NotRun => (Word::Error, not_run(&grade.build)),
-        Status::Ungraded => (Word::Error, story::text(test)),
+    let (status, message) = match (test.status, &grade.build) {
+        (Status::Passed, _) => (Word::Pass, String::new()),
+        (Status::Failed, _) => (Word::Fail, describe::test(test)),
+        (Status::Ungraded, _) => (Word::Error, describe::test(test)),
+        (Status::NotRun, Build::Refused(reason)) => (Word::Error, format!("not run: {reason}")),
+        (Status::NotRun, Build::Failed(errors)) => {
+            (Word::Error, format!("not run: it does not compile\n{errors}"))
+        }
+        (Status::NotRun, _) => (Word::Error, "not run".to_owned()),
     };
-    let message = clean::cut(clean::first_lines(&message, LINES_MAX), BYTES_MAX);
+    let message = shorten(&shorten(&message, Keep::Lines(LINES_MAX)), Keep::Page(BYTES_MAX));
     StepTest { name: test.name.clone(), status, score: test.points, message }
-}
-
-fn not_run(build: &Build) -> String {
-    match build {
-        Build::Unfinished | Build::Done => "not run".to_owned(),
-        Build::Refused(reason) => format!("not run: {reason}"),
-        Build::Failed(said) => format!("not run: it does not compile\n{said}"),
-    }
 }
 
 impl Part {

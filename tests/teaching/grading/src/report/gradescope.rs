@@ -4,10 +4,8 @@
 
 use serde::Serialize;
 
-use super::{
-    super::result::{Build, Grade, Leader, Status, TestGrade, Visibility},
-    json, story,
-};
+use super::{describe, json};
+use crate::result::{Build, Grade, Leader, Status, TestGrade, Visibility};
 
 #[derive(Serialize)]
 struct Results {
@@ -49,12 +47,13 @@ struct Entry {
 /// The file. `grade` must be a copy for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let open = grade.visibility == Visibility::Visible;
-    // A text that is not for everybody becomes a test without points, since only tests say who may see them.
+    // A text that is not for everybody becomes a test without points, since only tests say which people may see them.
     let closed = (!open).then(|| build_test(grade));
-    let tests: Vec<Test> = closed.into_iter().chain(numbered(grade)).collect();
+    let numbered = grade.parts().flat_map(|part| (1..).zip(part.tests).map(numbered));
+    let tests: Vec<Test> = closed.into_iter().chain(numbered).collect();
     let is_incomplete = tests.is_empty() || tests.iter().any(|test| test.score.is_none());
     json(&Results {
-        score: is_incomplete.then(|| grade.points()),
+        score: is_incomplete.then(|| grade.totals().points),
         execution_time: grade.wall_seconds.ceil() as u64,
         output: if open { overview(grade) } else { progress(grade) },
         output_format: "text",
@@ -65,17 +64,8 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     })
 }
 
-/// Number and test: `2A.1`, `2A.2`, `2B.1`.
-fn numbered(grade: &Grade) -> impl Iterator<Item = Test> {
-    let mut of_part: Vec<&str> = Vec::new();
-    grade.tests.iter().map(move |test| {
-        of_part.push(&test.part);
-        let number = of_part.iter().filter(|part| **part == test.part).count();
-        of(test, format!("{}.{number}", test.part))
-    })
-}
-
-fn of(test: &TestGrade, number: String) -> Test {
+/// Tests are numbered within their parts: `2A.1`, `2A.2`, `2B.1`.
+fn numbered((number, test): (usize, &TestGrade)) -> Test {
     let kind = if test.official { "official" } else { "extra" };
     Test {
         score: (test.status != Status::Ungraded).then_some(test.points),
@@ -86,9 +76,13 @@ fn of(test: &TestGrade, number: String) -> Test {
             Status::Failed | Status::NotRun => Some("failed"),
             Status::Ungraded => None,
         },
-        name: story::heading(test),
-        number,
-        output: story::text(test),
+        name: if test.title.is_empty() {
+            test.name.clone()
+        } else {
+            format!("{}: {}", test.name, test.title)
+        },
+        number: format!("{}.{number}", test.part),
+        output: describe::test(test),
         tags: vec![test.part.clone(), kind.to_owned()],
         visibility: test.visibility,
     }
@@ -109,11 +103,7 @@ fn build_test(grade: &Grade) -> Test {
 
 /// How far it got, what the compiler said, and the notes.
 fn overview(grade: &Grade) -> String {
-    let build = match &grade.build {
-        Build::Unfinished | Build::Done => String::new(),
-        Build::Refused(reason) => format!("{reason}\n"),
-        Build::Failed(said) => format!("{said}\n"),
-    };
+    let build = grade.build.error().map_or_else(String::new, |error| format!("{error}\n"));
     grade.notes.iter().fold(progress(grade) + &build, |text, note| text + "note: " + note + "\n")
 }
 

@@ -3,9 +3,9 @@
 use protocol::{Clock, Failure};
 use serde::Serialize;
 
-use super::{
-    super::result::{Build, Grade, RunGrade, Status, TestGrade, Visibility},
-    table::build_word,
+use crate::{
+    result::{Grade, RunGrade, Status, TestGrade, Visibility},
+    summary::Totals,
 };
 
 /// The first line.
@@ -55,41 +55,29 @@ struct Run<'a> {
 struct Summary {
     /// `finished`, or `unfinished` if something is left to be run.
     summary: &'static str,
-    points: f64,
-    points_max: f64,
-    passed: usize,
-    failed: usize,
-    not_run: usize,
+    #[serde(flatten)]
+    totals: Totals,
     wall_seconds: f64,
 }
 
 /// The file. `grade` must be a copy for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
-    let mut bytes = line(&header(grade));
-    grade.tests.iter().for_each(|test| bytes.extend(line(&of(test))));
-    bytes.extend(line(&summary(grade)));
-    bytes
-}
-
-fn line(value: &impl Serialize) -> Vec<u8> {
-    let mut bytes = serde_json::to_vec(value).expect("a line has text keys only");
-    bytes.push(b'\n');
-    bytes
-}
-
-fn header(grade: &Grade) -> Header<'_> {
-    let build_output = match &grade.build {
-        Build::Unfinished | Build::Done => "",
-        Build::Refused(said) | Build::Failed(said) => said,
-    };
-    Header {
+    let header = Header {
         grade: 1,
         submission: &grade.submission,
-        build: build_word(&grade.build),
-        build_output,
+        build: grade.build.word(),
+        build_output: grade.build.error().unwrap_or_default(),
         notes: &grade.notes,
         tests: grade.tests.len(),
-    }
+    };
+    let tests: String = grade.tests.iter().map(|test| line(&of(test))).collect();
+    let summary = if grade.finished { "finished" } else { "unfinished" };
+    let summary = Summary { summary, totals: grade.totals(), wall_seconds: grade.wall_seconds };
+    (line(&header) + &tests + &line(&summary)).into_bytes()
+}
+
+fn line(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("a line has text keys only") + "\n"
 }
 
 fn of(test: &TestGrade) -> Test<'_> {
@@ -116,18 +104,5 @@ fn run(run: &RunGrade) -> Run<'_> {
         wall_seconds: run.wall_seconds,
         failure: run.failure.as_ref(),
         output: &run.output,
-    }
-}
-
-fn summary(grade: &Grade) -> Summary {
-    let count = |status| grade.tests.iter().filter(|test| test.status == status).count();
-    Summary {
-        summary: if grade.finished { "finished" } else { "unfinished" },
-        points: grade.points(),
-        points_max: grade.points_max(),
-        passed: count(Status::Passed),
-        failed: count(Status::Failed),
-        not_run: count(Status::NotRun) + count(Status::Ungraded),
-        wall_seconds: grade.wall_seconds,
     }
 }

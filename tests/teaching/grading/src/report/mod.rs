@@ -1,4 +1,4 @@
-//! Reports: one result, many files. Each writer is a pure function of the [`Grade`].
+//! Reports: one result, many files. Each writer is a pure function of the [`Grade`], with sums from [`crate::summary`] and words from `describe`.
 //!
 //! | file | for | written by |
 //! | --- | --- | --- |
@@ -12,34 +12,32 @@
 //! | `for-students/grade.html` | the student | `page` |
 //! | `grade.json` | staff alone: everything, hidden seeds too | this file |
 //!
-//! What a student may see is decided by `student`, and nowhere else. Gradescope shows `results.json` as the policy says, so that file has words of hidden
+//! What a student may see is decided by `redact`, and nowhere else. Gradescope shows `results.json` as the policy says, so that file has words of hidden
 //! tests in it. The folder `for-students` has nothing but what may be sent as it is.
 
 pub(super) mod classroom;
-pub(super) mod clean;
+mod describe;
 mod gradescope;
 mod junit;
 mod lines;
 mod markdown;
 mod official;
 mod page;
-mod story;
-mod student;
-pub(super) mod table;
+mod redact;
+mod table;
 #[cfg(test)]
 pub(super) mod tests;
 
-use std::{fs, io, os::unix::fs::PermissionsExt, path::Path};
+use std::{fs, io, path::Path};
 
-use super::{batch::Standing, result::Grade};
-pub(super) use story::points;
+use crate::{batch::Standing, files::replace, result::Grade};
 
 /// The file that staff alone may see, and that says whether a submission was graded to its end.
 pub(super) const COMPLETE: &str = "grade.json";
 /// The file that `lab grade-step` reads.
 pub(super) const CLASSROOM: &str = "classroom.json";
 
-/// A report: file name, whether its reader knows who may see what, and its writer.
+/// A report: file name, whether its reader knows about visibility, and its writer.
 type Report = (&'static str, bool, fn(&Grade) -> Vec<u8>);
 
 /// The page for the student, in a folder of its own.
@@ -58,10 +56,6 @@ const FOR_STUDENTS: [Report; 7] = [
 
 /// Writes all reports of `grade` into the folder `out`, which is made if it is not there. Each file is whole at any time,
 /// whatever happens to this process: the old one or the new one.
-///
-/// # Errors
-///
-/// If the folder or a file in it cannot be written.
 pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     fs::create_dir_all(out)?;
     for (name, bytes) in for_students(grade) {
@@ -72,10 +66,7 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     replace(&out.join(COMPLETE), &json(grade))
 }
 
-/// Writes the student's page anew, with what staff know of those who have handed this in.
-///
-/// # Errors
-/// If it cannot be written.
+/// Writes the student's page, with the late days and corrections of the students who have handed this in.
 pub(super) fn write_page(grade: &Grade, standings: &[Standing], out: &Path) -> io::Result<()> {
     let page = out.join(PAGE);
     page.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -93,24 +84,10 @@ pub(super) fn foreign(out: &Path) -> Option<&'static str> {
 
 /// The reports that students may see, by file name.
 fn for_students(grade: &Grade) -> Vec<(&'static str, Vec<u8>)> {
-    let shown = student::copy(grade);
-    let public = student::public(&shown);
+    let shown = redact::copy(grade);
+    let public = redact::public(&shown);
     let written = |(name, knows, write): Report| (name, write(if knows { &shown } else { &public }));
     FOR_STUDENTS.into_iter().map(written).collect()
-}
-
-/// Puts `bytes` in the place of a file, in one step.
-///
-/// # Errors
-///
-/// If the folder cannot be written.
-pub(super) fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    let folder = file.parent().unwrap_or(Path::new("."));
-    let readable = fs::Permissions::from_mode(0o644);
-    let temporary = tempfile::Builder::new().prefix(".lab-").permissions(readable).tempfile_in(folder)?;
-    fs::write(temporary.path(), bytes)?;
-    temporary.persist(file)?;
-    Ok(())
 }
 
 /// Pretty JSON with a line break at its end.

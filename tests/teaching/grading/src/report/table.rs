@@ -3,9 +3,9 @@
 use protocol::Clock;
 use serde::Serialize;
 
-use super::{
-    super::result::{Build, Grade, Status, TestGrade, Visibility},
-    story,
+use crate::{
+    result::{Grade, Status, TestGrade, Visibility},
+    text::no_formula,
 };
 
 #[derive(Serialize)]
@@ -42,8 +42,8 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 
 fn row<'a>(grade: &Grade, test: &'a TestGrade) -> Row<'a> {
     Row {
-        submission: plain(&grade.submission),
-        build: build_word(&grade.build),
+        submission: no_formula(&grade.submission),
+        build: grade.build.word(),
         part: &test.part,
         test: &test.name,
         title: &test.title,
@@ -55,35 +55,9 @@ fn row<'a>(grade: &Grade, test: &'a TestGrade) -> Row<'a> {
         rule: &test.rule,
         runs_planned: test.planned,
         runs_done: test.runs.len(),
-        runs_failed: story::failures(test).count(),
-        seconds: test.runs.iter().fold(0.0, |sum, run| sum + run.seconds),
-        wall_seconds: test.runs.iter().fold(0.0, |sum, run| sum + run.wall_seconds),
+        runs_failed: test.failures().count(),
+        seconds: test.seconds(|run| run.seconds),
+        wall_seconds: test.seconds(|run| run.wall_seconds),
         visibility: test.visibility,
-    }
-}
-
-/// How far the submission got, in one word.
-pub(crate) fn build_word(build: &Build) -> &'static str {
-    match build {
-        Build::Unfinished => "unfinished",
-        Build::Done => "done",
-        Build::Refused(_) => "refused",
-        Build::Failed(_) => "failed",
-    }
-}
-
-/// A name that no spreadsheet takes for a formula. Students choose these names.
-pub(crate) fn plain(name: &str) -> String {
-    if name.starts_with(['=', '+', '-', '@']) { format!("'{name}") } else { name.to_owned() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::plain;
-
-    #[test]
-    fn no_name_is_a_formula() {
-        assert_eq!(plain("=1+1"), "'=1+1");
-        assert_eq!(plain("a=1"), "a=1");
     }
 }

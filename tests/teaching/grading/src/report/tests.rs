@@ -89,7 +89,7 @@ fn grade(tests: Vec<TestGrade>) -> Grade {
         build: Build::Done,
         notes: vec!["tests/framework/simulator/src/lib.rs was edited; the original was used".to_owned()],
         look_at: vec!["the seed 987654321".to_owned()],
-        additional: Vec::new(),
+        findings: Vec::new(),
         own_lines: Vec::new(),
         tests,
         wall_seconds: 12.3,

@@ -24,9 +24,9 @@ pub(crate) fn stem(name: &str) -> Option<&str> {
     without(&ENDINGS, name)
 }
 
-/// The same for archives that we do not know how to open: whoever hands one in must not be forgotten.
-pub(crate) fn foreign_stem(name: &str) -> Option<&str> {
-    without(&FOREIGN, name)
+/// The same, also for archives that we cannot open: a student who hands one in must not be forgotten.
+pub(crate) fn any_stem(name: &str) -> Option<&str> {
+    stem(name).or_else(|| without(&FOREIGN, name))
 }
 
 fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
@@ -209,6 +209,6 @@ mod tests {
         assert_eq!(stem("Ada Lovelace.ZIP"), Some("Ada Lovelace"));
         assert_eq!(stem("ada.v2.tar.gz"), Some("ada.v2"));
         assert_eq!((stem("ada.rar"), stem(".zip")), (None, None));
-        assert_eq!((foreign_stem("ada.tar.xz"), foreign_stem("notes.txt")), (Some("ada"), None));
+        assert_eq!((any_stem("ada.tar.xz"), any_stem("notes.txt")), (Some("ada"), None));
     }
 }

@@ -11,7 +11,7 @@ use handout::Lab;
 /// Crates by name, and whether the lab's tests are built with them.
 type Crates = BTreeMap<String, bool>;
 
-/// Looks which crates the sources in `files` use, of those that their manifest or ours names. Theirs does not count, but whoever needs more learns it here, and not from
+/// Looks which crates the sources in `files` use, of those that their manifest or ours names. Theirs does not count, but a student who needs more learns it here, and not from
 /// the compiler. Returns what is to be noted.
 pub(super) fn check(
     lab: Lab,

@@ -14,8 +14,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::manifest::Manifest;
+use super::manifest::{Limits, Manifest};
 use handout::Lab;
+use itertools::Itertools;
 pub(super) use protected::OURS_IS_USED;
 pub(super) use walk::file as file_in;
 
@@ -40,14 +41,14 @@ pub(super) struct Submission {
     pub(super) closed: Vec<PathBuf>,
     /// Files and folders that are the course's own, whatever is handed in.
     pub(super) given: Vec<PathBuf>,
-    /// What was found besides.
+    /// What else was found.
     pub(super) notes: Vec<String>,
 }
 
 impl Submission {
     /// Looks which labs are there.
     pub(super) fn find(dir: &Path, manifest: &Manifest) -> Self {
-        // Which of several is meant, nobody can tell: then there is nothing to be graded.
+        // Which of several is meant, nobody knows: then there is nothing to be graded.
         let workspaces = workspaces(dir, manifest);
         let root = if let [only] = workspaces.as_slice() { only.clone() } else { dir.to_owned() };
         let inner = root.strip_prefix(dir).ok().filter(|inner| !inner.as_os_str().is_empty());
@@ -63,7 +64,7 @@ impl Submission {
         }
     }
 
-    /// Takes what counts for `labs`. `pristine` is the workspace as it should be, `workspace` where it stands.
+    /// Takes what counts for `labs`. `pristine` is the workspace as it should be, `workspace` its folder.
     ///
     /// # Errors
     /// Why it cannot be graded, for the student.
@@ -100,8 +101,7 @@ impl Submission {
 
     /// Why there is nothing of the labs that are to be graded.
     fn nothing_there(&self, asked: &[Lab], manifest: &Manifest) -> String {
-        let wanted: Vec<String> =
-            asked.iter().map(|&lab| manifest.folder(lab).display().to_string()).collect();
+        let wanted = asked.iter().map(|&lab| manifest.folder(lab).display()).join(", ");
         let folders = walk::folders(&self.root).unwrap_or_default();
         let names: Vec<&str> = folders.iter().filter_map(|path| path.file_name()?.to_str()).collect();
         let nearly = asked.iter().map(|lab| lab.folder()).find_map(|folder| {
@@ -127,10 +127,9 @@ impl Submission {
         } else {
             format!("its folders are: {}", names[..names.len().min(10)].join(", "))
         };
-        let one_of = if wanted.len() == 1 { "" } else { "at least one of " };
+        let one_of = if asked.len() == 1 { "" } else { "at least one of " };
         format!(
-            "the submission has none of the folders that are to be graded; {found}. Hand in the workspace with {one_of}{}",
-            wanted.join(", ")
+            "the submission has none of the folders that are to be graded; {found}. Hand in the workspace with {one_of}{wanted}"
         )
     }
 
@@ -169,7 +168,7 @@ impl Submission {
         }
         check_size(&taken, walk.cut_off, folder, manifest)?;
         let is_there = |name: &str| taken.iter().any(|(path, _)| *path == folder.join(name));
-        // Whoever copies the folder `src` into `src` has all the same handed in what it should be.
+        // A student who copies the folder `src` into `src` has all the same handed in what it should be.
         let doubled = folder.join("src");
         let is_doubled = !is_there("lib.rs") && is_there("src/lib.rs");
         if !is_doubled && !is_there("lib.rs") {
@@ -189,7 +188,7 @@ impl Submission {
     }
 }
 
-/// Whether a crate takes what is given from a folder of its own. In older handouts that stood among the student's files.
+/// Whether a crate takes what is given from a folder of its own. In older handouts that was among the student's files.
 pub(super) fn names_given(lib: &[u8]) -> bool {
     String::from_utf8_lossy(lib).contains("../given/")
 }
@@ -199,7 +198,7 @@ fn archives(root: &Path) -> Option<String> {
     let found = walk::walk(root, Path::new(""), FOLDERS_MAX).ok()?;
     let names = found.files.iter().filter_map(|(path, _)| path.file_name()?.to_str());
     let (known, foreign): (Vec<&str>, Vec<&str>) = names
-        .filter(|name| archive::stem(name).or_else(|| archive::foreign_stem(name)).is_some())
+        .filter(|name| archive::any_stem(name).is_some())
         .partition(|name| archive::stem(name).is_some());
     match (known.as_slice(), foreign.as_slice()) {
         ([], []) => None,
@@ -214,29 +213,20 @@ fn check_size(
     folder: &Path,
     manifest: &Manifest,
 ) -> Result<(), String> {
-    let limits = &manifest.limits;
-    if cut_off || taken.len() > limits.files {
-        return Err(format!(
-            "{} has more than {} files; hand in your own sources only",
-            folder.display(),
-            limits.files
-        ));
+    let (Limits { files, file_kb, total_kb }, folder) = (&manifest.limits, folder.display());
+    if cut_off || taken.len() > *files {
+        return Err(format!("{folder} has more than {files} files; hand in your own sources only"));
     }
-    if let Some((path, bytes)) = taken.iter().find(|(_, bytes)| *bytes > limits.file_kb << 10) {
-        let size = bytes >> 10;
+    if let Some((path, bytes)) = taken.iter().find(|(_, bytes)| *bytes > file_kb << 10) {
         return Err(format!(
-            "{} has {size} KB; a source file may have {} KB",
+            "{} has {} KB; a source file may have {file_kb} KB",
             path.display(),
-            limits.file_kb
+            bytes >> 10
         ));
     }
     let total = taken.iter().map(|(_, bytes)| bytes >> 10).sum::<u64>();
-    if total > limits.total_kb {
-        return Err(format!(
-            "{} has {total} KB; all sources together may have {} KB",
-            folder.display(),
-            limits.total_kb
-        ));
+    if total > *total_kb {
+        return Err(format!("{folder} has {total} KB; all sources together may have {total_kb} KB"));
     }
     Ok(())
 }
@@ -266,10 +256,8 @@ pub(super) fn packed(dir: &Path, manifest: &Manifest) -> Option<PathBuf> {
     let is_archive = |path: &&PathBuf| {
         path.file_name().is_some_and(|name| archive::stem(&name.to_string_lossy()).is_some())
     };
-    let mut archives = found.files.iter().map(|(path, _)| path).filter(is_archive);
-    let (only, others) = (archives.next()?, archives.next());
-    let is_near = only.components().count() <= WRAPPED_MAX + 1;
-    (others.is_none() && is_near).then(|| dir.join(only))
+    let only = found.files.iter().map(|(path, _)| path).filter(is_archive).exactly_one().ok()?;
+    (only.components().count() <= WRAPPED_MAX + 1).then(|| dir.join(only))
 }
 
 fn present(root: &Path, manifest: &Manifest) -> Vec<Lab> {

@@ -38,14 +38,15 @@ pub(super) fn notes(
 }
 
 fn edited(root: &Path, manifest: &Manifest, pristine: &Files, workspace: &Path) -> Vec<String> {
-    let student = |path: &Path| Lab::ALL.iter().any(|&lab| manifest.takes(lab, path));
     let changed = |path: &Path, ours: &[u8]| {
         let there = root.join(path).symlink_metadata().is_ok_and(|found| found.is_file());
         there && !walk::file(root, path, FILE_BYTES_MAX).is_some_and(|theirs| is_same_text(&theirs, ours))
     };
     let mut paths: Vec<&Path> = pristine
         .iter()
-        .filter(|(path, bytes)| !student(path) && *path != Path::new(BY_CARGO) && changed(path, bytes))
+        .filter(|(path, bytes)| {
+            !manifest.is_students(path) && *path != Path::new(BY_CARGO) && changed(path, bytes)
+        })
         .map(|(path, _)| path.as_path())
         .collect();
     // A handout differs from the workspace that it was made from, and that is nobody's fault.
@@ -84,7 +85,7 @@ fn handed_out(workspace: &Path, scope: &Scope) -> Files {
     handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect()
 }
 
-/// Labs that somebody wrote, but that are not graded: ours stands in their place.
+/// Labs that somebody wrote, but that are not graded: ours is used instead.
 fn not_graded(root: &Path, labs: &[Lab], manifest: &Manifest, pristine: &Files) -> Vec<String> {
     let others = Lab::ALL.into_iter().filter(|lab| !labs.contains(lab));
     let changed = others.filter(|&lab| {

@@ -146,7 +146,7 @@ fn links_are_not_followed() {
         found.notes,
         ["raft/src/file.rs: a link, not followed", "raft/src/folder: a link, not followed"]
     );
-    // Nor where they stand for a whole folder.
+    // Nor where they replace a whole folder.
     let dir = folder(&[]);
     symlink(secret.path().join("raft"), dir.path().join("raft")).expect("a link can be made");
     assert!(refusal(dir.path()).contains("none of the folders"));
@@ -163,7 +163,7 @@ fn junk_is_not_read() {
     assert!(refusal(folder(&files).path()).contains("more than 500 files"));
 }
 
-/// Goal: whoever has packed their work in an odd way is graded, or told what is odd about it.
+/// Goal: work that is packed in an odd way is graded, or the refusal says what is odd about it.
 #[test]
 fn odd_shapes_are_taken_or_named() {
     let manifest = Manifest::shipped();
@@ -191,7 +191,7 @@ fn odd_shapes_are_taken_or_named() {
     assert!(text.contains("several of its folders have labs, hand in one of them: new, old"), "{text}");
 }
 
-/// Goal: nobody is told of edits that an archive or an editor has made. Method: the same text as Windows writes it.
+/// Goal: what an archive or an editor has changed is not reported as an edit. Method: the same text as Windows writes it.
 #[test]
 fn other_line_ends_are_no_edits() {
     let crlf = "\u{feff}[dependencies]\r\nbytes = \"1\"\r\n";

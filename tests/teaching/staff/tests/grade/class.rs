@@ -246,7 +246,7 @@ fn a_class_gets_what_is_fair() {
         let told = row["reason"].clone() + &row["look_at"];
         assert!(told.contains(reason), "{name}: {row:#?}");
         assert_eq!(told.is_empty(), reason.is_empty(), "{name}: {row:#?}");
-        assert!(reason.is_empty() || to_look_at.contains(&format!("<li>{name}\n")), "{name}: {to_look_at}");
+        assert!(reason.is_empty() || to_look_at.contains(&format!("<li>{name}<ul>")), "{name}: {to_look_at}");
         if name != "Jon" {
             page_is_fair(&rig, name, points);
         }

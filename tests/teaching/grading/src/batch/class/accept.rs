@@ -1,25 +1,20 @@
-//! `lab grade-accept`: staff give a student other points than the tests, with a reason. They stand in the list of the class, and nothing else in it changes.
+//! `lab grade-accept`: staff give a student other points than the tests, with a reason. They are written into the list of the class, and nothing else in it changes.
 
-use std::{
-    fs::{self, OpenOptions},
-    io,
-    ops::Range,
-    path::{Path, PathBuf},
-};
+use std::{fs, io, path::PathBuf};
 
 use clap::Args;
+use itertools::Itertools;
 use plain_text::Encoding;
-use runner::{
-    exit::{PASSED, USAGE},
-    output::{line, note},
-    select::most_alike,
-};
+use runner::{exit::PASSED, output::line, select::most_alike};
 
 use super::{
-    super::super::report::{points, table::plain},
     Student, join,
-    list::{self, BYTES_MAX, Column, List, about, number_of},
+    list::{self, BYTES_MAX, Column, List, Row, about, number_of},
     refuse_results,
+};
+use crate::{
+    files, refuse,
+    text::{no_formula, points},
 };
 
 /// Below the options.
@@ -33,9 +28,6 @@ Then repeat the call of `lab grade-all`: it grades nothing again, and puts them 
 Exit codes:
   0  it is in the list
   2  wrong usage: nobody or several are called so, no points, no reason, a list that cannot be read or written";
-
-/// What a list without these columns gets.
-const HEADINGS: [(Column, &str); 2] = [(Column::Points, "points"), (Column::Reason, "reason")];
 
 /// `lab grade-accept`.
 #[derive(Args)]
@@ -55,18 +47,12 @@ pub struct Options {
 /// Writes accepted points into the list, and returns the exit code.
 ///
 /// # Errors
-/// If nobody takes what it says.
+/// If standard output is closed.
 pub fn accept(options: &Options) -> io::Result<u8> {
-    match enter(options) {
-        Ok(told) => line(&told).map(|()| PASSED),
-        Err(refusal) => {
-            note(&format!("error: {refusal}"));
-            Ok(USAGE)
-        }
-    }
+    enter(options).map_or_else(refuse, |done| line(&done).map(|()| PASSED))
 }
 
-/// Says what has become of the list.
+/// Returns what is to be printed.
 fn enter(options: &Options) -> Result<String, String> {
     let Options { class, student, points: given, reason } = options;
     let reason = reason.trim();
@@ -74,18 +60,22 @@ fn enter(options: &Options) -> Result<String, String> {
         return Err("points that are given by hand need a reason".to_owned());
     }
     refuse_results(class)?;
-    let told = |why: &dyn std::fmt::Display| about(class, why);
-    // Refuses what is too large. What is written again are the bytes.
-    plain_text::read(class, BYTES_MAX).map_err(|error| told(&error))?;
-    let bytes = fs::read(class).map_err(|error| told(&error))?;
-    let text = plain_text::decode(&bytes).map_err(|error| told(&error))?;
-    let list = list::parse(&text).map_err(|why| told(&why))?;
-    let place = only(&list, student).map_err(|why| told(&why))?;
-    let changed = changed(&text, &list, place, [&given.to_string(), reason]);
+    let wrong = |why: &dyn std::fmt::Display| about(class, why);
+    // Refuses what is too large. What is written again are the bytes, with their own line ends.
+    plain_text::read(class, BYTES_MAX).map_err(|error| wrong(&error))?;
+    let bytes = fs::read(class).map_err(|error| wrong(&error))?;
+    let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
+    let list = list::parse(&text).map_err(|why| wrong(&why))?;
+    let index = only(&text, &list, student).map_err(|why| wrong(&why))?;
+    let changed = changed(&text, &list, index, *given, reason);
     let (encoding, mark) = Encoding::of(&bytes);
-    let changed = [&bytes[..mark], encoded(encoding, &changed).as_slice()].concat();
-    replace(class, &changed).map_err(|error| told(&error))?;
-    let student = &list.students[place];
+    let changed = match encoding {
+        Encoding::Utf8 => changed.into_bytes(),
+        Encoding::Utf16Le => changed.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        Encoding::Utf16Be => changed.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+    };
+    files::rewrite(class, &[&bytes[..mark], &changed].concat()).map_err(|error| wrong(&error))?;
+    let student = &list.students[index];
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
         format!(" (in the place of {}: {reason})", points(*before))
     });
@@ -98,7 +88,7 @@ fn enter(options: &Options) -> Result<String, String> {
 }
 
 /// The one student who is called so.
-fn only(list: &List, called: &str) -> Result<usize, String> {
+fn only(text: &str, list: &List, called: &str) -> Result<usize, String> {
     let students = &list.students;
     match join::called(students, called).as_slice() {
         [only] => Ok(*only),
@@ -108,59 +98,47 @@ fn only(list: &List, called: &str) -> Result<usize, String> {
             Err(format!("nobody is called {called}{hint}"))
         }
         several => {
-            let told = |&place: &usize| {
-                let Student { number, email, .. } = &students[place];
-                let known = [students[place].called(), number.as_str(), email.as_str()];
-                let known = known.into_iter().filter(|one| !one.is_empty()).collect::<Vec<_>>().join(", ");
-                format!("{known} (line {})", list.rows[place + 1].line)
+            let named = |&index: &usize| {
+                let student @ Student { number, email, .. } = &students[index];
+                let known = [student.called(), number, email].iter().filter(|one| !one.is_empty()).join(", ");
+                format!("{known} (line {})", list.rows[index + 1].line(text))
             };
-            let all: Vec<String> = several.iter().map(told).collect();
-            Err(format!("{called} could be {}; say the number or the e-mail", all.join(" or ")))
+            let all = several.iter().map(named).join(" or ");
+            Err(format!("{called} could be {all}; say the number or the e-mail"))
         }
     }
 }
 
-/// The text of the list with other points and another reason for the student in this place.
-fn changed(text: &str, list: &List, student: usize, [points, reason]: [&str; 2]) -> String {
-    // Where a comma is in the numbers, spreadsheets put a semicolon between the cells.
-    let points = if list.separator == b';' { points.replace('.', ",") } else { points.to_owned() };
-    let width = list.rows.iter().map(|row| row.cells.len()).max().unwrap_or_default();
-    let missing: Vec<_> = HEADINGS.into_iter().filter(|(column, _)| list.place(*column).is_none()).collect();
-    let new =
-        |column: Column| missing.iter().position(|(other, _)| *other == column).map(|place| width + place);
-    let place = |column: Column| list.place(column).or(new(column)).unwrap_or(width);
-    let values = [(place(Column::Points), points), (place(Column::Reason), plain(reason))];
-    let heads: Vec<_> =
-        missing.iter().map(|(column, heading)| (place(*column), (*heading).to_owned())).collect();
-    let mut edits = Vec::new();
-    for (index, row) in list.rows.iter().enumerate() {
-        let values = if index == 0 { &heads[..] } else { &values[..] };
-        let values = if index == 0 || index == student + 1 { values } else { &[] };
-        let end = if missing.is_empty() { 0 } else { width + missing.len() };
-        edits.extend(edits_of(&row.places, values, end, list.separator));
+/// The text of the list with other points and another reason for one student. Missing columns are appended to all rows.
+fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -> String {
+    let separator = char::from(list.separator).to_string();
+    // Where numbers have a decimal comma, spreadsheets put a semicolon between the cells.
+    let points = points.to_string().replace('.', if separator == ";" { "," } else { "." });
+    let mut rows = list.rows.iter().map(|row| as_written(text, row, &separator)).collect_vec();
+    for (column, heading, value) in
+        [(Column::Points, "points", points), (Column::Reason, "reason", no_formula(reason))]
+    {
+        let index = list.index(column).unwrap_or_else(|| {
+            let width = rows.iter().map(Vec::len).max().unwrap_or_default();
+            rows.iter_mut().for_each(|cells| cells.resize(width + 1, String::new()));
+            rows[0][width] = heading.to_owned();
+            width
+        });
+        let cells = &mut rows[student + 1];
+        cells.resize(cells.len().max(index + 1), String::new());
+        cells[index] = quoted(&value, list.separator);
     }
     let mut text = text.to_owned();
-    edits.into_iter().rev().for_each(|(place, new)| text.replace_range(place, &new));
+    for (row, cells) in list.rows.iter().zip(rows).rev() {
+        text.replace_range(row.span.clone(), &cells.join(&separator));
+    }
     text
 }
 
-/// What to write where, so that a row has these values in these columns, and at least `width` cells. In the order of the text.
-fn edits_of(
-    cells: &[Range<usize>],
-    values: &[(usize, String)],
-    width: usize,
-    separator: u8,
-) -> Vec<(Range<usize>, String)> {
-    let value = |place: usize| values.iter().find(|(other, _)| *other == place);
-    let written = |place| value(place).map_or_else(String::new, |(_, text)| quoted(text, separator));
-    let there = |(place, cell): (usize, &Range<usize>)| value(place).map(|_| (cell.clone(), written(place)));
-    let mut edits: Vec<_> = cells.iter().enumerate().filter_map(there).collect();
-    let width = values.iter().map(|(place, _)| place + 1).max().unwrap_or_default().max(width);
-    let more: String =
-        (cells.len()..width).map(|place| char::from(separator).to_string() + &written(place)).collect();
-    let end = cells.last().map_or(0, |cell| cell.end);
-    edits.extend((!more.is_empty()).then_some((end..end, more)));
-    edits
+/// The cells of a row with their quotation marks. Each reaches over as many separators as its value contains.
+fn as_written(text: &str, row: &Row, separator: &str) -> Vec<String> {
+    let mut pieces = text[row.span.clone()].split(separator);
+    row.cells.iter().map(|cell| pieces.by_ref().take(cell.split(separator).count()).join(separator)).collect()
 }
 
 /// A value as a cell.
@@ -169,28 +147,6 @@ fn quoted(value: &str, separator: u8) -> String {
     writer.write_record([value]).expect("memory can be written");
     let cell = writer.into_inner().expect("memory can be written");
     String::from_utf8_lossy(&cell).trim_end_matches('\n').to_owned()
-}
-
-/// A text as it stands in a file.
-fn encoded(encoding: Encoding, text: &str) -> Vec<u8> {
-    match encoding {
-        Encoding::Utf8 => text.as_bytes().to_vec(),
-        Encoding::Utf16Le => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        Encoding::Utf16Be => text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-    }
-}
-
-/// Writes the list in one step. Who may read it stays as it is, and so does a link to it.
-fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    let file = file.canonicalize()?;
-    // What is protected from being written is not replaced either.
-    let permissions = OpenOptions::new().write(true).open(&file)?.metadata()?.permissions();
-    let folder = file.parent().unwrap_or(Path::new("."));
-    let temporary = tempfile::Builder::new().prefix(".lab-").tempfile_in(folder)?;
-    fs::write(temporary.path(), bytes)?;
-    fs::set_permissions(temporary.path(), permissions)?;
-    temporary.persist(file)?;
-    Ok(())
 }
 
 #[cfg(test)]
@@ -202,8 +158,8 @@ mod tests {
         let class = folder.path().join("list.csv");
         fs::write(&class, list).expect("written");
         let (student, reason) = (student.to_owned(), reason.to_owned());
-        let told = enter(&Options { class: class.clone(), student, points, reason });
-        (told, fs::read(class).expect("it is there"))
+        let printed = enter(&Options { class: class.clone(), student, points, reason });
+        (printed, fs::read(class).expect("it is there"))
     }
 
     /// Goal: the list is what it was but for two cells. Method: lists as programs save them, with columns of the staff's own, blank rows and quotation marks.
@@ -215,10 +171,10 @@ mod tests {
             ("42", "\"3;a\";;\"Zoë\";;0042", "\"3;a\";9,5;\"Zoë\";\"2B; at \"\"home\"\"\";0042"),
             ("Byron, Ada", "=\"4\";7;Ada Byron;ill;5", "=\"4\";9,5;Ada Byron;\"2B; at \"\"home\"\"\";5"),
         ] {
-            let (told, changed) = accepted(list.as_bytes(), student, 9.5, " 2B; at \"home\" ");
-            let told = told.expect(student);
-            assert_eq!(String::from_utf8_lossy(&changed), list.replace(old, new), "{told}");
-            assert_eq!(told.contains("in the place of 7: ill"), student == "Byron, Ada", "{told}");
+            let (printed, changed) = accepted(list.as_bytes(), student, 9.5, " 2B; at \"home\" ");
+            let printed = printed.expect(student);
+            assert_eq!(String::from_utf8_lossy(&changed), list.replace(old, new), "{printed}");
+            assert_eq!(printed.contains("in the place of 7: ill"), student == "Byron, Ada", "{printed}");
         }
         let wide = |text: &str| -> Vec<u8> {
             format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect()
@@ -233,8 +189,8 @@ mod tests {
             ("name,room\nAda,3\nBob\n", "name,room,points,reason\nAda,3,,\nBob,,1.5,ill\n"),
             ("points,name,\n,Bob,\n,Ada,", "points,name,,reason\n1.5,Bob,,ill\n,Ada,,"),
         ] {
-            let (told, changed) = accepted(list.as_bytes(), "bob", 1.5, "ill");
-            assert_eq!(String::from_utf8_lossy(&changed), expected, "{told:?}");
+            let (printed, changed) = accepted(list.as_bytes(), "bob", 1.5, "ill");
+            assert_eq!(String::from_utf8_lossy(&changed), expected, "{printed:?}");
             let list = list::parse(expected).expect("a list");
             let bob = list.students.iter().find(|student| student.name == "Bob").expect("he is there");
             assert_eq!(bob.corrected, Some((1.5, "ill".to_owned())));
@@ -243,7 +199,7 @@ mod tests {
 
     /// Goal: nobody gets the points of another, and what is refused leaves the list as it was.
     #[test]
-    fn who_is_not_certain_is_refused_by_name() {
+    fn an_ambiguous_name_is_refused() {
         let list = "name,number,email\nJan Novak,100,jn1@x.edu\nJan Novak,200,\nAda Byron,5,\n";
         for (student, reason, part) in [
             (
@@ -256,8 +212,8 @@ mod tests {
             ("???", "ill", "nobody is called ???"),
             ("Ada Byron", " ", "need a reason"),
         ] {
-            let (told, after) = accepted(list.as_bytes(), student, 3.0, reason);
-            let why = told.expect_err(student);
+            let (printed, after) = accepted(list.as_bytes(), student, 3.0, reason);
+            let why = printed.expect_err(student);
             assert!(why.contains(part), "`{part}` is missing in {why}");
             assert_eq!(after, list.as_bytes());
         }

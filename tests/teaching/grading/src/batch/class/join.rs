@@ -1,8 +1,10 @@
 //! Whose is which submission. Learning platforms put names, numbers or addresses into the names of folders and archives, with marks of their own.
 
+use itertools::Itertools;
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
-use super::{super::super::submission::archive, Student};
+use super::Student;
+use crate::submission::archive;
 
 /// For each student the places of the submissions; and places of submissions without a student, with the reason.
 type Join = (Vec<Vec<usize>>, Vec<(usize, String)>);
@@ -13,7 +15,7 @@ struct Marks {
     name: Vec<String>,
     number: Vec<String>,
     email: Vec<String>,
-    /// What stands before the `@`.
+    /// What is before the `@`.
     account: Vec<String>,
 }
 
@@ -42,15 +44,15 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
             [only] => of[*only].push(place),
             [] => strangers.push((place, "nobody on the list has this name, number or address".to_owned())),
             several => {
-                let names: Vec<&str> = several.iter().map(|&student| students[student].called()).collect();
-                strangers.push((place, format!("it could be the work of {}", names.join(" or "))));
+                let names = several.iter().map(|&student| students[student].called()).join(" or ");
+                strangers.push((place, format!("it could be the work of {names}")));
             }
         }
     }
     (of, strangers)
 }
 
-/// All whom staff could mean by this: a whole name, in any order, a number, an address, or what stands before its `@`.
+/// All students that staff could mean by this: a whole name, in any order, a number, an address, or the part before its `@`.
 pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
     let (marks, by): (Vec<Marks>, _) = (students.iter().map(Marks::new).collect(), words(by));
     let is_name = |name: &[String]| name.len() == by.len() && has_name(&by, name);
@@ -58,7 +60,7 @@ pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
     if by.is_empty() { Vec::new() } else { places(&marks, is_meant) }
 }
 
-/// All whose work a submission of this name could be. Who has another one in the list's column has this one not.
+/// All whose work a submission of this name could be. A student for whom the list names another one is left out.
 fn owners(marks: &[Marks], submission: &[String]) -> Vec<usize> {
     let free = |one: &Marks| one.submission.is_empty();
     let by_mark =
@@ -71,13 +73,12 @@ fn owners(marks: &[Marks], submission: &[String]) -> Vec<usize> {
     if !by_both.is_empty() {
         return by_both;
     }
-    let mut all = [by_mark, by_name].concat();
-    all.sort_unstable();
+    let all = by_mark.into_iter().merge(by_name).collect_vec();
     if all.is_empty() { places(marks, |one| free(one) && is_in(&one.account, submission)) } else { all }
 }
 
 fn places(marks: &[Marks], is_meant: impl Fn(&Marks) -> bool) -> Vec<usize> {
-    marks.iter().enumerate().filter(|(_, one)| is_meant(one)).map(|(place, _)| place).collect()
+    marks.iter().positions(is_meant).collect()
 }
 
 fn is_in(words: &[String], all: &[String]) -> bool {
@@ -174,6 +175,6 @@ mod tests {
         }
         let (of, strangers) = join(&class, &["Team 7", "Zoë Müller_1", "Jan Novak_3"]);
         assert_eq!([&of[0], &of[2], &of[3]], [&vec![0], &vec![0], &vec![2]]);
-        assert_eq!(strangers.len(), 1, "who is in a team has handed in nothing else: {strangers:?}");
+        assert_eq!(strangers.len(), 1, "a member of a team has handed in nothing else: {strangers:?}");
     }
 }

@@ -1,30 +1,29 @@
 //! The list as a spreadsheet or the registrar's office saves it: columns are found by their headings.
 
-use std::path::Path;
+use std::{ops::Range, path::Path};
 
+use itertools::Itertools;
 use runner::output::note;
-
-use super::cells::{self, Row};
 
 /// A university's list is a thousandth of it.
 pub(super) const BYTES_MAX: u64 = 10_000_000;
-/// What may stand between two cells.
 const SEPARATORS: [u8; 3] = [b'\t', b';', b','];
+const LINE_ENDS: [char; 2] = ['\r', '\n'];
 
-/// Somebody on the list.
+/// A row of the list.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Student {
-    pub(super) name: String,
-    pub(super) number: String,
-    pub(super) email: String,
+pub(in crate::batch) struct Student {
+    pub(in crate::batch) name: String,
+    pub(in crate::batch) number: String,
+    pub(in crate::batch) email: String,
     /// The name of the submission, if staff have written it down.
-    pub(super) submission: String,
+    pub(in crate::batch) submission: String,
     /// Days after the deadline.
-    pub(super) late: u32,
+    pub(in crate::batch) late: u32,
     /// Days that staff have granted.
-    pub(super) extension: u32,
-    /// Points in the place of those of the tests, and why.
-    pub(super) corrected: Option<(f64, String)>,
+    pub(in crate::batch) extension: u32,
+    /// Points that replace those of the tests, and why.
+    pub(in crate::batch) corrected: Option<(f64, String)>,
 }
 
 impl Student {
@@ -64,63 +63,98 @@ const HEADINGS: [(Column, &[&str]); 10] = [
     (Column::Reason, &["reason"]),
 ];
 
-/// What stands in a list.
-#[derive(Debug, Default)]
+/// A list that has been read.
 pub(super) struct List {
     pub(super) students: Vec<Student>,
-    /// Headings that say nothing to us.
-    unused: Vec<String>,
-    /// What stands between two cells.
     pub(super) separator: u8,
     /// The headings, and then a row for each student.
     pub(super) rows: Vec<Row>,
     columns: Vec<(Column, usize)>,
 }
 
+/// A row that is not blank.
+pub(super) struct Row {
+    /// Its bytes in the text, without line ends.
+    pub(super) span: Range<usize>,
+    /// Without quotation marks.
+    pub(super) cells: csv::StringRecord,
+}
+
 impl List {
-    /// Where a column is, if the list has it.
-    pub(super) fn place(&self, column: Column) -> Option<usize> {
-        self.columns.iter().find(|(other, _)| *other == column).map(|(_, place)| *place)
+    /// The index of a column, if the list has it.
+    pub(super) fn index(&self, column: Column) -> Option<usize> {
+        self.columns.iter().find(|(other, _)| *other == column).map(|(_, index)| *index)
     }
 }
 
-/// Reads the students of a list.
-///
-/// # Errors
-/// What is wrong with it, and in which line.
+impl Row {
+    /// Its line in the text, from 1. Some programs end lines with CR alone.
+    pub(super) fn line(&self, text: &str) -> usize {
+        text[..self.span.start].replace("\r\n", "\n").matches(LINE_ENDS).count() + 1
+    }
+
+    fn values(&self) -> impl Iterator<Item = &str> {
+        self.cells.iter().map(value)
+    }
+}
+
+/// What a cell means: some programs write text that could be a number or a formula as `="0042"` or `'=Eve`.
+fn value(cell: &str) -> &str {
+    let cell = cell.trim();
+    let quoted = cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"'));
+    let marked = cell.strip_prefix('\'').filter(|rest| rest.starts_with(['=', '+', '-', '@']));
+    quoted.or(marked).unwrap_or(cell)
+}
+
+/// Reads the students of a list. An error says what is wrong with it, and in which line.
 pub(super) fn read(file: &Path) -> Result<Vec<Student>, String> {
     let text = plain_text::read(file, BYTES_MAX).map_err(|error| about(file, &error))?;
-    let List { students, unused, .. } = parse(&text).map_err(|why| about(file, &why))?;
+    let List { students, rows, .. } = parse(&text).map_err(|why| about(file, &why))?;
+    let unused = rows[0].values().filter(|head| !head.is_empty() && !is_heading(head)).join(", ");
     if !unused.is_empty() {
-        note(&about(file, &format!("these columns are not used: {}", unused.join(", "))));
+        note(&about(file, &format!("these columns are not used: {unused}")));
     }
     Ok(students)
 }
 
-/// What is to be said of a list.
+/// A message about a list.
 pub(super) fn about(file: &Path, what: &dyn std::fmt::Display) -> String {
     format!("--class {}: {what}", file.display())
 }
 
-/// Reads the text of a list.
-///
-/// # Errors
-/// What is wrong with it, and in which line.
+/// Reads the text of a list, with the separator that gives the most known headings.
 pub(super) fn parse(text: &str) -> Result<List, String> {
-    let known = |heads: &[String]| heads.iter().filter(|head| column(head).is_some()).count();
-    let readings = SEPARATORS.map(|separator| (separator, cells::rows(text, separator)));
-    let best = readings.into_iter().max_by_key(|(_, rows)| rows.first().map_or(0, |row| known(&row.cells)));
-    let (separator, rows) = best.unwrap_or_default();
-    let (first, others) = rows.split_first().ok_or("the list is empty")?;
-    let at = |row: &Row, why: String| format!("line {}: {why}", row.line);
-    let columns = columns(&first.cells).map_err(|why| at(first, why))?;
-    let student = |row: &Row| student(&columns, &row.cells).map_err(|why| at(row, why));
-    let students = others.iter().map(student).collect::<Result<Vec<_>, _>>()?;
-    if students.is_empty() {
-        return Err("there is nobody below the headings".to_owned());
+    let known = |row: &Row| row.values().filter(|head| is_heading(head)).count();
+    let readings = SEPARATORS.into_iter().map(|separator| (separator, rows(text, separator)));
+    let (separator, rows) =
+        readings.max_by_key(|(_, rows)| rows.first().map_or(0, known)).unwrap_or_default();
+    let at = |row: &Row, why: String| format!("line {}: {why}", row.line(text));
+    let first = rows.first().ok_or("the list is empty")?;
+    let columns = columns(&first.values().collect_vec()).map_err(|why| at(first, why))?;
+    let mut list = List { students: Vec::new(), separator, rows, columns };
+    list.students =
+        list.rows[1..].iter().map(|row| student(&list, row).map_err(|why| at(row, why))).try_collect()?;
+    if list.students.is_empty() { Err("there is nobody below the headings".to_owned()) } else { Ok(list) }
+}
+
+fn rows(text: &str, separator: u8) -> Vec<Row> {
+    let mut reader = csv::ReaderBuilder::new();
+    let mut reader =
+        reader.delimiter(separator).has_headers(false).flexible(true).from_reader(text.as_bytes());
+    let (mut rows, mut cells, mut from) = (Vec::new(), csv::StringRecord::new(), 0);
+    while reader.read_record(&mut cells).expect("it is text in memory, and rows may differ in length") {
+        let to = reader.position().byte() as usize;
+        let read = text[from..to].trim_start_matches(LINE_ENDS);
+        let start = to - read.len();
+        rows.push(Row { span: start..start + read.trim_end_matches(LINE_ENDS).len(), cells: cells.clone() });
+        from = to;
     }
-    let unused = first.cells.iter().filter(|head| !head.is_empty() && column(head).is_none()).cloned();
-    Ok(List { students, unused: unused.collect(), separator, rows, columns })
+    rows.retain(|row| row.values().any(|cell| !cell.is_empty()));
+    // Excel names the separator in a line before the headings.
+    if rows.first().is_some_and(|row| value(&row.cells[0]).starts_with("sep=")) {
+        rows.remove(0);
+    }
+    rows
 }
 
 /// A heading without case, spaces and signs.
@@ -128,41 +162,34 @@ fn letters(heading: &str) -> String {
     heading.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-fn column(heading: &str) -> Option<Column> {
-    let heading = letters(heading);
-    HEADINGS.iter().find(|(_, names)| names.contains(&heading.as_str())).map(|(column, _)| *column)
+fn is_heading(cell: &str) -> bool {
+    HEADINGS.iter().any(|(_, names)| names.contains(&letters(cell).as_str()))
 }
 
-/// Where each column is.
-fn columns(heads: &[String]) -> Result<Vec<(Column, usize)>, String> {
-    let letters: Vec<String> = heads.iter().map(|head| letters(head)).collect();
+/// The index of each column.
+fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>, String> {
     let mut columns = Vec::new();
     for (column, names) in HEADINGS {
-        let Some(name) = names.iter().find(|name| letters.iter().any(|head| head == *name)) else { continue };
-        let mut places = letters.iter().enumerate().filter(|(_, head)| head == name).map(|(place, _)| place);
-        let place = places.next().unwrap_or_default();
-        if places.next().is_some() {
-            return Err(format!("two columns are called {}", heads[place]));
+        let mut found =
+            names.iter().map(|name| heads.iter().positions(|head| letters(head) == *name).collect_vec());
+        match found.find(|indexes| !indexes.is_empty()).as_deref() {
+            Some([only]) => columns.push((column, *only)),
+            Some([first, ..]) => return Err(format!("two columns are called {}", heads[*first])),
+            _ => {}
         }
-        columns.push((column, place));
     }
-    let names_somebody = |(column, _): &(Column, usize)| {
-        matches!(column, Column::Name | Column::Last | Column::Number | Column::Email)
-    };
-    if columns.iter().any(names_somebody) {
+    if columns
+        .iter()
+        .any(|(one, _)| matches!(one, Column::Name | Column::Last | Column::Number | Column::Email))
+    {
         return Ok(columns);
     }
-    Err(format!(
-        "there must be a column name, number or e-mail; the headings are: {}",
-        heads.iter().filter(|head| !head.is_empty()).cloned().collect::<Vec<_>>().join(", ")
-    ))
+    let heads = heads.iter().filter(|head| !head.is_empty()).join(", ");
+    Err(format!("there must be a column name, number or e-mail; the headings are: {heads}"))
 }
 
-fn student(columns: &[(Column, usize)], cells: &[String]) -> Result<Student, String> {
-    let cell = |column| {
-        let place = columns.iter().find(|(other, _)| *other == column).map(|(_, place)| *place);
-        place.and_then(|place| cells.get(place)).map_or("", String::as_str)
-    };
+fn student(list: &List, row: &Row) -> Result<Student, String> {
+    let cell = |column| list.index(column).and_then(|index| row.cells.get(index)).map_or("", value);
     let name = match cell(Column::Name) {
         "" => format!("{} {}", cell(Column::First), cell(Column::Last)).trim().to_owned(),
         name => name.to_owned(),
@@ -242,16 +269,6 @@ mod tests {
     }
 
     #[test]
-    fn late_days_and_corrections_are_read() {
-        let list =
-            "name;late days;extension;points;reason\nAda;2,0;1;28,5;test 2C accepted at home\nBob;;;;\n";
-        let students = read_bytes(list.as_bytes()).expect("a list");
-        assert_eq!((students[0].late, students[0].extension), (2, 1));
-        assert_eq!(students[0].corrected, Some((28.5, "test 2C accepted at home".to_owned())));
-        assert_eq!(students[1], Student { name: "Bob".to_owned(), ..Student::default() });
-    }
-
-    #[test]
     fn what_is_wrong_is_named_with_its_line() {
         for (list, part) in [
             ("", "the list is empty"),
@@ -263,6 +280,7 @@ mod tests {
             ("name,Name\na,b\n", "line 1: two columns are called name"),
             ("name,late\nada,-1\n", "line 2: late days: -1 is no number"),
             ("name,late\n\n\nada,1.5\n", "line 4: late days: 1.5 is no whole number of days"),
+            ("name,late\r\"a\r\nb\",1\r\n,\rada,x", "line 5: late days: x is no number"),
             ("name,points\nada,30\n", "line 2: points that are corrected by hand need a reason"),
             ("name,points,reason\nada,many,why\n", "line 2: points: many is no number"),
             ("name,late\n,3\n", "line 2: nobody is named here"),

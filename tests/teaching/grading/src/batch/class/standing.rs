@@ -1,9 +1,7 @@
 //! How many points a student has in the end.
 
-use std::iter;
-
 use super::Student;
-use crate::result::sum;
+use crate::summary::round;
 
 /// The points of the tests, and what has become of them.
 #[derive(Clone, Debug, PartialEq)]
@@ -23,11 +21,10 @@ pub(crate) struct Standing {
 }
 
 impl Standing {
-    /// With points corrected by hand, late days cost nothing more: whoever corrects has the last word.
+    /// With points corrected by hand, late days cost nothing more: a correction is final.
     pub(super) fn new(student: &Student, tests: Option<f64>, late_percent: f64) -> Self {
         let granted = student.late.min(student.extension);
         let share = (f64::from(student.late - granted) * late_percent / 100.0).min(1.0);
-        let round = |points: f64| sum(iter::once(points));
         let (corrected, reason) = student.corrected.clone().unzip();
         let late_points =
             if corrected.is_some() { 0.0 } else { tests.map_or(0.0, |tests| round(tests * share)) };
@@ -65,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn who_corrects_has_the_last_word() {
+    fn a_correction_is_final() {
         let corrected = Some((28.0, "accepted at home".to_owned()));
         let student = Student { late: 3, corrected, ..Student::default() };
         for tests in [None, Some(10.0)] {

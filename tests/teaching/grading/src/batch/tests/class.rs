@@ -1,4 +1,4 @@
-//! A class list beside the submissions.
+//! A class list next to the submissions.
 
 use std::io::Read;
 
@@ -43,7 +43,7 @@ fn file_in_workbook(stage: &Stage, name: &str) -> String {
 fn a_class_is_joined_with_its_submissions() {
     let (stage, options) = class();
     assert_eq!(graded(&stage, &options).len(), 3);
-    let tests = report::tests::mixed().points();
+    let tests = report::tests::mixed().totals().points;
     assert_eq!(cell(&stage, "Ada Lovelace", "points_by_tests").parse(), Ok(tests));
     let points: f64 = cell(&stage, "Ada Lovelace", "points").parse().expect("a number");
     assert!((points - tests * 0.8).abs() < 1e-5, "{points}");
@@ -59,7 +59,7 @@ fn a_class_is_joined_with_its_submissions() {
     }
 }
 
-/// Goal: in a spreadsheet no name becomes a formula and no number loses its zeros. Method: look into the workbook: both are texts, as they stand in the list.
+/// Goal: in a spreadsheet no name becomes a formula and no number loses its zeros. Method: look into the workbook: both are texts, as they are in the list.
 #[test]
 fn names_and_numbers_stay_text_in_a_spreadsheet() {
     let (stage, options) = class();
@@ -67,6 +67,10 @@ fn names_and_numbers_stay_text_in_a_spreadsheet() {
     let texts = file_in_workbook(&stage, "xl/sharedStrings.xml");
     assert!(texts.contains("<t>=Eve</t>") && texts.contains("<t>0042</t>"), "{texts}");
     let sheet = file_in_workbook(&stage, "xl/worksheets/sheet1.xml");
+    fs::write(stage.path("list.csv"), "name\nZoë\n").expect("written");
+    graded(&stage, &options);
+    let table = fs::read_to_string(stage.path("out/grades.csv")).expect("a table");
+    assert!(table.starts_with("\u{feff}name,"), "a double click must open it as UTF-8: {table}");
     assert!(!sheet.contains("<f>") && sheet.contains("<c r=\"A3\" t=\"s\">"), "{sheet}");
 }
 

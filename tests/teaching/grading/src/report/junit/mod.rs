@@ -7,9 +7,10 @@ use protocol::Failure;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestRerun, TestSuite};
 use runner::failure;
 
-use super::{
-    super::result::{Build, Grade, RunGrade, Status, TestGrade, says_nothing},
-    clean, story,
+use super::describe;
+use crate::{
+    result::{Build, Grade, RunGrade, Status, TestGrade, says_nothing},
+    text::first_line,
 };
 
 /// The file. `grade` must be a copy for students.
@@ -17,12 +18,12 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let mut report = Report::new(grade.submission.as_str());
     report.set_time(seconds(grade.wall_seconds));
     report.add_test_suite(build(grade));
-    let mut rest = grade.tests.as_slice();
-    while let Some(first) = rest.first() {
-        let length = rest.iter().take_while(|test| test.part == first.part).count();
-        let (part, others) = rest.split_at(length);
-        report.add_test_suite(suite(part));
-        rest = others;
+    for part in grade.parts() {
+        let mut suite = TestSuite::new(part.name);
+        let runs = part.tests.iter().flat_map(|test| &test.runs);
+        suite.set_time(seconds(runs.fold(0.0, |sum, run| sum + run.wall_seconds)));
+        suite.add_test_cases(part.tests.iter().map(case));
+        report.add_test_suite(suite);
     }
     let mut bytes = report.to_string().expect("cleaned text is valid XML").into_bytes();
     if !bytes.ends_with(b"\n") {
@@ -33,16 +34,12 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 
 /// A suite of one case, so that a submission that does not compile is red and says why.
 fn build(grade: &Grade) -> TestSuite {
-    let mut status = TestCaseStatus::success();
-    match &grade.build {
-        Build::Done => {}
-        Build::Unfinished => status = skipped("not built yet"),
-        Build::Refused(said) | Build::Failed(said) => {
-            status = TestCaseStatus::non_success(NonSuccessKind::Error);
-            let what = if matches!(grade.build, Build::Refused(_)) { "refused" } else { "does not compile" };
-            status.set_message(what).set_type("build").set_description(said.as_str());
-        }
-    }
+    let status = match &grade.build {
+        Build::Done => TestCaseStatus::success(),
+        Build::Unfinished => skipped("not built yet"),
+        Build::Refused(reason) => failed(NonSuccessKind::Error, "build", "refused", reason),
+        Build::Failed(errors) => failed(NonSuccessKind::Error, "build", "does not compile", errors),
+    };
     let mut case = TestCase::new("build", status);
     case.set_classname("build").set_time(Duration::ZERO);
     if !grade.notes.is_empty() {
@@ -53,19 +50,9 @@ fn build(grade: &Grade) -> TestSuite {
     suite
 }
 
-fn suite(tests: &[TestGrade]) -> TestSuite {
-    let part = tests.first().map_or("", |test| &test.part);
-    let mut suite = TestSuite::new(part);
-    let time = tests.iter().flat_map(|test| &test.runs).fold(0.0, |sum, run| sum + run.wall_seconds);
-    suite.set_time(seconds(time));
-    suite.add_test_cases(tests.iter().map(case));
-    suite
-}
-
 fn case(test: &TestGrade) -> TestCase {
     let mut case = TestCase::new(test.name.as_str(), status(test));
-    let time = test.runs.iter().fold(0.0, |sum, run| sum + run.wall_seconds);
-    case.set_classname(test.part.as_str()).set_time(seconds(time));
+    case.set_classname(test.part.as_str()).set_time(seconds(test.seconds(|run| run.wall_seconds)));
     // The dialect has no points of its own.
     case.add_property(("points", test.points.to_string().as_str()));
     case.add_property(("points_max", test.points_max.to_string().as_str()));
@@ -73,26 +60,28 @@ fn case(test: &TestGrade) -> TestCase {
 }
 
 fn status(test: &TestGrade) -> TestCaseStatus {
-    let mut failures = story::failures(test);
-    match test.status {
-        Status::NotRun => skipped("not run"),
-        Status::Passed => {
-            let mut status = TestCaseStatus::success();
-            status.add_reruns(failures.map(|run| rerun(test, run)));
-            status
-        }
-        Status::Failed | Status::Ungraded => {
-            let first = failures.next();
-            let kind = first.and_then(|run| run.failure.as_ref()).map_or(NonSuccessKind::Failure, kind);
-            let mut status = TestCaseStatus::non_success(kind);
-            status
-                .set_message(message(first).unwrap_or_else(|| story::summary(test)))
-                .set_type(type_of(first));
-            let text = first.map_or_else(|| story::summary(test), |run| story::failure_of(test, run));
-            status.set_description(text).add_reruns(failures.map(|run| rerun(test, run)));
-            status
-        }
-    }
+    let mut failures = test.failures();
+    let mut status = match test.status {
+        Status::NotRun => return skipped("not run"),
+        Status::Passed => TestCaseStatus::success(),
+        Status::Failed | Status::Ungraded => match failures.next() {
+            Some((run, first)) => {
+                let text = describe::run(test, run, first);
+                failed(kind(first), failure::name(first.kind), first_line(&first.message), &text)
+            }
+            None => {
+                failed(NonSuccessKind::Failure, "points", &describe::verdict(test), &describe::verdict(test))
+            }
+        },
+    };
+    status.add_reruns(failures.map(|(run, failure)| rerun(test, run, failure)));
+    status
+}
+
+fn failed(kind: NonSuccessKind, name: &str, message: &str, text: &str) -> TestCaseStatus {
+    let mut status = TestCaseStatus::non_success(kind);
+    status.set_type(name).set_message(message).set_description(text);
+    status
 }
 
 fn skipped(why: &str) -> TestCaseStatus {
@@ -101,27 +90,16 @@ fn skipped(why: &str) -> TestCaseStatus {
     status
 }
 
-fn rerun(test: &TestGrade, run: &RunGrade) -> TestRerun {
-    let mut rerun = TestRerun::new(run.failure.as_ref().map_or(NonSuccessKind::Failure, kind));
-    rerun.set_time(seconds(run.wall_seconds)).set_type(type_of(Some(run)));
-    rerun.set_message(message(Some(run)).unwrap_or_default());
-    rerun.set_description(story::failure_of(test, run));
+fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
+    let mut rerun = TestRerun::new(kind(failure));
+    rerun.set_time(seconds(run.wall_seconds)).set_type(failure::name(failure.kind));
+    rerun.set_message(first_line(&failure.message)).set_description(describe::run(test, run, failure));
     rerun
 }
 
 /// An error is what is not the submission's doing.
 fn kind(failure: &Failure) -> NonSuccessKind {
     if says_nothing(failure) { NonSuccessKind::Error } else { NonSuccessKind::Failure }
-}
-
-fn type_of(run: Option<&RunGrade>) -> &'static str {
-    run.and_then(|run| run.failure.as_ref()).map_or("points", |failure| failure::name(failure.kind))
-}
-
-/// The first line of what went wrong: it becomes an attribute.
-fn message(run: Option<&RunGrade>) -> Option<String> {
-    let failure = run?.failure.as_ref()?;
-    Some(clean::first_line(&failure.message).to_owned())
 }
 
 /// What is no length of time, as a NaN, counts as none.

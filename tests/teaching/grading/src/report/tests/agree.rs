@@ -54,14 +54,14 @@ fn by_lines(grade: &Grade) -> Points {
     assert_eq!(header["tests"], lines.len() - 2);
     assert_eq!(
         (number(&summary["points"]), number(&summary["points_max"])),
-        (grade.points(), grade.points_max())
+        (grade.totals().points, grade.totals().points_max)
     );
     let of = |test: &Value| (number(&test["points"]), number(&test["points_max"]));
     let tests = lines[1..lines.len() - 1].iter();
     tests.map(|test| (test["test"].as_str().expect("a name").to_owned(), of(test))).collect()
 }
 
-/// Goal: whoever reads whichever file gives the same points. Method: parse each as its readers do, and compare.
+/// Goal: every reader of every file gets the same points. Method: parse each as its readers do, and compare.
 #[test]
 fn every_format_has_the_same_points() {
     for grade in examples() {
@@ -84,13 +84,21 @@ fn sums_are_the_same() {
         let read: classroom::Classroom = serde_json::from_str(&report(&grade, CLASSROOM)).expect("JSON");
         let score = read.parts.iter().fold(0.0, |sum, part| sum + part.score);
         let tests = read.parts.iter().flat_map(|part| part.tests().expect("a result"));
-        assert_eq!(crate::result::sum(tests.map(|test| test.score)), grade.points());
+        assert_eq!(crate::summary::round(tests.map(|test| test.score).sum()), grade.totals().points);
         // Each part's sum is rounded to a millionth, and so is that of all.
         let margin = 0.5e-6 * (read.parts.len() + 1) as f64 + 1e-9;
-        assert!((score - grade.points()).abs() < margin, "{score}");
-        let (points, of) = (story::points(grade.points()), story::points(grade.points_max()));
+        assert!((score - grade.totals().points).abs() < margin, "{score}");
+        let (points, of) =
+            (crate::text::points(grade.totals().points), crate::text::points(grade.totals().points_max));
         let summary = report(&grade, "summary.md");
         assert!(summary.contains(&format!(": {points} of {of} points\n")), "{summary}");
         assert!(summary.contains(&format!("| all | {points} | {of} |")), "{summary}");
     }
+}
+
+#[test]
+fn shares_add_up_to_what_was_shared() {
+    let grade = grade(vec![test("2A", "Test", 0.1, 20.0 / 6.0, Vec::new()); 6]);
+    let part = grade.parts().next().expect("a part").totals;
+    assert_eq!((part.points, part.points_max), (0.6, 20.0));
 }

@@ -28,7 +28,7 @@ const TEST: [&str; 11] = [
     "visibility",
     "extra_data",
 ];
-const WHO: [&str; 4] = ["visible", "hidden", "after_due_date", "after_published"];
+const VISIBILITIES: [&str; 4] = ["visible", "hidden", "after_due_date", "after_published"];
 const FORMATS: [&str; 5] = ["text", "html", "simple_format", "md", "ansi"];
 
 fn known<'a>(value: &'a Value, fields: &[&str]) -> &'a serde_json::Map<String, Value> {
@@ -54,7 +54,7 @@ fn check_test(test: &Value) {
         assert!(score <= max, "{score} of {max}");
         word(&fields["status"], &["passed", "failed"]);
     }
-    word(&fields["visibility"], &WHO);
+    word(&fields["visibility"], &VISIBILITIES);
     for text in ["name", "number", "output"] {
         assert!(fields[text].is_string(), "{text}");
     }
@@ -75,7 +75,7 @@ fn it_is_what_the_specification_says() {
         tests.iter().for_each(check_test);
         // A score for all would override those of the tests; where one of them has none, there must be one.
         let is_complete = !tests.is_empty() && tests.iter().all(|test| test["score"].is_number());
-        assert_eq!(fields.get("score"), (!is_complete).then(|| grade.points().into()).as_ref());
+        assert_eq!(fields.get("score"), (!is_complete).then(|| grade.totals().points.into()).as_ref());
         for entry in fields.get("leaderboard").and_then(Value::as_array).into_iter().flatten() {
             let entry = known(entry, &["name", "value", "order"]);
             assert!(entry["name"].is_string() && entry["value"].is_number());

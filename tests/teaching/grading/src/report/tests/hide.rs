@@ -45,7 +45,7 @@ fn no_report_has_control_characters() {
     }
 }
 
-/// Goal: the words of a test that is not for everybody reach only the forge that knows what hidden means.
+/// Goal: the words of a test that is not for everybody reach only Gradescope, which knows what hidden means.
 #[test]
 fn what_is_for_staff_stays_there() {
     let mut grade = mixed();

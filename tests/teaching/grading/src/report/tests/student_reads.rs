@@ -19,13 +19,13 @@ fn standing(points: f64) -> Standing {
     }
 }
 
-/// Goal: whoever has lost a point reads which rule was broken, and what to type at home.
+/// Goal: a student who has lost a point reads which rule was broken, and what to type at home.
 #[test]
 fn a_lost_point_has_its_rule_and_its_command() {
     let page = page(&mixed(), &[], Path::new("/nowhere"));
     for part in [
         "<h1>3.83 <small>of 10.5 points</small></h1>",
-        "<p class=\"rule\">no &lt;leader&gt; &amp; \"term\" at seed hidden seed\nsecond line",
+        "<p class=\"rule\">no &lt;leader&gt; &amp; &quot;term&quot; at seed hidden seed\nsecond line",
         "<code>TestBasicAgree2B</code>: 2 of 3 runs failed; points by the share of runs that pass",
         "make test-2B TEST=TestBasicAgree2B SEED=5</code>",
         "Not run yet: TestCount2B.",
@@ -68,7 +68,7 @@ fn points_that_are_not_the_tests_are_explained() {
     );
 }
 
-/// Goal: the page is safe to send. Method: a picture with all that could end the attribute in which it stands; nothing in the page loads anything.
+/// Goal: the page is safe to send. Method: a picture with all that could end the attribute that it is in; nothing in the page loads anything.
 #[test]
 fn a_picture_stays_in_its_frame() {
     let folder = tempfile::tempdir().expect("a folder");

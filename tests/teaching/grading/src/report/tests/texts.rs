@@ -1,4 +1,4 @@
-//! What people and old scripts read.
+//! What people and scripts for the course's output read.
 
 use super::*;
 
@@ -44,17 +44,17 @@ fn the_summary_has_a_row_per_part() {
     ] {
         assert!(text.contains(row), "{row} is not in\n{text}");
     }
-    let story = "\
+    let failure = "\
 ## TestBasicAgree2B (2B): 0.33 of 1 points
 
 ````text
 failed: 2 of 3 runs failed (rule: fraction)
 ";
-    assert!(text.contains(story), "{text}");
+    assert!(text.contains(failure), "{text}");
     assert!(report(&fresh(), "summary.md").contains("Not finished"));
 }
 
-/// Goal: what the machine lacked is nowhere told as a failure of the submission.
+/// Goal: what the machine lacked is nowhere reported as a failure of the submission.
 #[test]
 fn what_is_ungraded_is_called_so_everywhere() {
     let (grade, says) = (ungraded(), "ungraded: the machine lacks open files: too many");

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeSet,
+    os::unix::fs::PermissionsExt,
     sync::atomic::{AtomicBool, Ordering},
     thread,
 };
@@ -66,11 +67,4 @@ fn files_of_others_are_known() {
     // A class is graded again without them.
     fs::remove_file(folder.path().join(COMPLETE)).expect("it is there");
     assert_eq!(foreign(folder.path()), None);
-}
-
-#[test]
-fn a_folder_that_cannot_be_is_an_error() {
-    let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("file"), "").expect("written");
-    assert!(write_all(&mixed(), &folder.path().join("file")).is_err());
 }

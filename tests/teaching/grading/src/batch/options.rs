@@ -8,15 +8,15 @@ use std::{
     num::NonZeroUsize,
     path::{Path, PathBuf},
     str::FromStr,
-    thread,
 };
 
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use toml_edit::{DocumentMut, Item};
 
-use super::{
-    super::{lock::Lock, options::Isolate, submission::archive},
-    class::{Class, refuse_results},
+use super::class::Class;
+use crate::{
+    cores, files::read_report, lock::Lock, options::Isolate, policy::HIDDEN_SEEDS, report::COMPLETE,
+    result::Grade, submission::archive,
 };
 use handout::Lab;
 use runner::output::note;
@@ -61,7 +61,7 @@ pub struct Options {
     /// Submissions at the same time [default: the number of cores]
     #[arg(long, value_name = "N")]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// Who takes the course: a table with the columns name, number or e-mail, and if wanted submission, late days, extension, points and reason
+    /// The students of the course: a table with the columns name, number or e-mail, and if wanted submission, late days, extension, points and reason
     #[arg(long, value_name = "FILE")]
     pub(super) class: Option<PathBuf>,
     /// Only every K-th submission, beginning with the I-th
@@ -83,17 +83,6 @@ pub struct Options {
 pub(crate) struct Shard {
     index: usize,
     of: usize,
-}
-
-impl Shard {
-    fn has(self, place: usize) -> bool {
-        place % self.of == self.index - 1
-    }
-
-    /// As part of a file name.
-    fn name(self) -> String {
-        format!("{}-of-{}", self.index, self.of)
-    }
 }
 
 impl FromStr for Shard {
@@ -122,6 +111,18 @@ pub(super) struct Submission {
     pub(super) ours: bool,
 }
 
+impl Submission {
+    /// Its grade, as far as it goes.
+    pub(super) fn grade(&self) -> Option<Grade> {
+        read_report(&self.out.join(COMPLETE), "").ok()
+    }
+
+    /// Whether its grade is complete.
+    pub(super) fn is_finished(&self) -> bool {
+        self.grade().is_some_and(|grade| grade.finished)
+    }
+}
+
 /// What is to be done.
 pub(super) struct Batch {
     /// All of them, those of other shards too, by name.
@@ -132,7 +133,7 @@ pub(super) struct Batch {
     pub(super) arguments: Vec<String>,
     /// The text of the policy, and the hidden seeds; empty without.
     pub(super) rules: Vec<u8>,
-    /// Who takes the course, if staff have said it.
+    /// The students, if staff have given their list.
     pub(super) class: Option<Class>,
     /// Where [slots](super::slot) are.
     pub(super) cache: PathBuf,
@@ -141,29 +142,31 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// Looks whether all that is needed is there.
-    ///
-    /// # Errors
-    ///
-    /// What is wrong and what to do, for a person.
+    /// Checks the options. An error says what is wrong and what to do.
     pub(super) fn new(options: &Options) -> Result<Self, String> {
-        let folder = existing(&options.submissions)?;
-        options.merge.iter().try_for_each(|other| existing_results(other))?;
+        let folder = &options.submissions;
+        if !folder.is_dir() {
+            return Err(format!(
+                "{} is no folder; give the one that has a folder per submission",
+                folder.display()
+            ));
+        }
+        let folder = folder.canonicalize().map_err(|error| refused(folder, &error))?;
+        if let Some(other) = options.merge.iter().find(|other| !other.join("graded").is_dir()) {
+            return Err(format!("--merge {}: nothing was graded there", other.display()));
+        }
         let (rules, late_percent) = rules(options.policy.as_deref())?;
         let out = apart(&folder, &options.out)?;
         let submissions = find(&folder, &out, options.shard)?;
         let names: Vec<&str> = submissions.iter().map(|submission| submission.name.as_str()).collect();
-        let read =
-            |file: &PathBuf| refuse_results(file).and_then(|()| Class::read(file, &names, late_percent));
-        let class = options.class.as_ref().map(read).transpose()?;
-        let lock = lock(&out.join(format!(".lock-{}", options.shard.name())))?;
-        let cores = thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        let jobs = options.jobs.map_or(cores, NonZeroUsize::get);
-        // Other machines may see OUT too, and not every file system tells them of our locks.
-        let own = || out.join(".cache").join(options.shard.name());
-        let cache = options.cache.clone().unwrap_or_else(own);
+        let class = options.class.as_ref().map(|file| Class::read(file, &names, late_percent)).transpose()?;
+        let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
+        let lock = lock(&out.join(format!(".lock-{shard}")))?;
+        let jobs = options.jobs.map_or_else(cores, NonZeroUsize::get);
+        // Other machines may see OUT too, and not every file system shares our locks with them.
+        let cache = options.cache.clone().unwrap_or_else(|| out.join(".cache").join(shard));
         let cache = std::path::absolute(&cache).map_err(|error| refused(&cache, &error))?;
-        let arguments = arguments(options, (cores / jobs).max(1))?;
+        let arguments = arguments(options, (cores() / jobs).max(1))?;
         Ok(Self { submissions, out, jobs, arguments, rules, class, cache, _lock: lock })
     }
 }
@@ -172,25 +175,10 @@ fn refused(path: &Path, error: &io::Error) -> String {
     format!("{}: {error}", path.display())
 }
 
-fn existing(folder: &Path) -> Result<PathBuf, String> {
-    if !folder.is_dir() {
-        return Err(format!(
-            "{} is no folder; give the one that has a folder per submission",
-            folder.display()
-        ));
-    }
-    folder.canonicalize().map_err(|error| refused(folder, &error))
-}
-
-fn existing_results(folder: &Path) -> Result<(), String> {
-    let is_one = folder.join("graded").is_dir();
-    is_one.then_some(()).ok_or_else(|| format!("--merge {}: nothing was graded there", folder.display()))
-}
-
 /// All that decides on the points of tests and is no argument: the policy, and the hidden seeds, wherever `lab grade` finds them. And what a late day
-/// costs, in percent: that is taken from those points, and no reason to grade anew. Nor is more time: whoever had too little is not graded yet.
+/// costs, in percent: that is taken from those points, and no reason to grade again. Nor is more time: a submission that had too little is not graded yet.
 fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64), String> {
-    let mut rules = env::var_os("LAB_HIDDEN_SEEDS").unwrap_or_default().into_encoded_bytes();
+    let mut rules = env::var_os(HIDDEN_SEEDS).unwrap_or_default().into_encoded_bytes();
     let Some(policy) = policy else { return Ok((rules, 0.0)) };
     let bytes = fs::read(policy).map_err(|error| refused(policy, &error))?;
     let table = plain_text::decode(&bytes).ok().and_then(|text| text.parse::<DocumentMut>().ok());
@@ -228,26 +216,16 @@ fn apart(submissions: &Path, out: &Path) -> Result<PathBuf, String> {
     // Before it is made: what is refused leaves nothing behind.
     let wanted = std::path::absolute(out).map_err(|error| refused(out, &error))?;
     let around = wanted.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
+    let (given, inputs) = (out.display(), submissions.display());
     if around.starts_with(submissions) {
-        return Err(format!(
-            "--out {} is inside of the submissions; choose a folder next to {}",
-            out.display(),
-            submissions.display()
-        ));
+        return Err(format!("--out {given} is inside of the submissions; choose a folder next to {inputs}"));
     }
     if submissions.starts_with(around.join("graded")) && wanted.exists() {
-        return Err(format!(
-            "{} has the reports of --out {}, not submissions",
-            submissions.display(),
-            out.display()
-        ));
+        return Err(format!("{inputs} has the reports of --out {given}, not submissions"));
     }
     let foreign = ["summary.csv", "index.html"].into_iter().find(|name| wanted.join(name).exists());
     if let Some(file) = foreign.filter(|_| !wanted.join("graded").is_dir()) {
-        return Err(format!(
-            "--out {}: {file} there is no summary of ours; choose another folder",
-            out.display()
-        ));
+        return Err(format!("--out {given}: {file} there is no summary of ours; choose another folder"));
     }
     fs::create_dir_all(wanted.join("graded")).map_err(|error| refused(out, &error))?;
     wanted.canonicalize().map_err(|error| refused(out, &error))
@@ -260,11 +238,7 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>, Stri
     for entry in entries {
         let path = entry.map_err(|error| refused(folder, &error))?.path();
         let Some(file) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else { continue };
-        let name = if path.is_dir() {
-            Some(file.as_str())
-        } else {
-            archive::stem(&file).or_else(|| archive::foreign_stem(&file))
-        };
+        let name = if path.is_dir() { Some(&*file) } else { archive::any_stem(&file) };
         match name {
             _ if file.starts_with('.') => {}
             None => note(&format!("{file}: neither a folder nor a zip or tar archive, left out")),
@@ -282,19 +256,22 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>, Stri
     let submission = |(index, (name, place)): (usize, (String, PathBuf))| {
         let reports =
             place.file_name().filter(|_| place.is_dir()).map_or_else(|| name.clone().into(), OsString::from);
-        Submission { out: out.join("graded").join(reports), ours: shard.has(index), name, place }
+        Submission {
+            out: out.join("graded").join(reports),
+            ours: index % shard.of == shard.index - 1,
+            name,
+            place,
+        }
     };
     Ok(found.into_iter().enumerate().map(submission).collect())
 }
 
 fn lock(file: &Path) -> Result<Lock, String> {
-    match Lock::take(file).map_err(|error| refused(file, &error))? {
-        Some(lock) => Ok(lock),
-        None => Err(format!(
-            "another lab grade-all is at work here ({}); wait for it, or share the work by --shard",
-            file.display()
-        )),
-    }
+    let (lock, fix) = (
+        Lock::take(file).map_err(|error| refused(file, &error))?,
+        "wait for it, or share the work by --shard",
+    );
+    lock.ok_or_else(|| format!("another lab grade-all is at work here ({}); {fix}", file.display()))
 }
 
 fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>, String> {

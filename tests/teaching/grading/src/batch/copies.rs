@@ -1,6 +1,6 @@
 //! Submissions that have too much in common.
 
-use std::collections::HashMap;
+use itertools::Itertools;
 
 use super::row::Row;
 use crate::own_lines::{LINES_MIN, MUCH};
@@ -8,26 +8,21 @@ use crate::own_lines::{LINES_MIN, MUCH};
 /// A line that more have than this, and than half of the class, is the course's: from the lecture, or an older handout.
 const HOLDERS: usize = 5;
 
-/// For each row, with whom it has how much of its own lines in common.
+/// For each row, the submissions that have much of its own lines too.
 pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
-    let mut holders: HashMap<u64, Vec<usize>> = HashMap::new();
-    for (place, row) in rows.iter().enumerate() {
-        row.own_lines.iter().for_each(|line| holders.entry(*line).or_default().push(place));
-    }
-    let most = HOLDERS.max(rows.len() / 2);
-    let (mut own, mut common) = (vec![0; rows.len()], HashMap::<(usize, usize), usize>::new());
-    for places in holders.values().filter(|places| places.len() <= most) {
-        for (number, &one) in places.iter().enumerate() {
-            own[one] += 1;
-            places[number + 1..].iter().for_each(|&other| *common.entry((one, other)).or_default() += 1);
-        }
-    }
+    let lines = rows
+        .iter()
+        .enumerate()
+        .flat_map(|(index, row)| row.grade.own_lines.iter().map(move |line| (line, index)));
+    let mut holders = lines.into_group_map();
+    holders.retain(|_, rows_with_it| rows_with_it.len() <= HOLDERS.max(rows.len() / 2));
+    let own = holders.values().flatten().copied().counts();
+    let common =
+        holders.values().flat_map(|rows| rows.iter().copied().tuple_combinations::<(_, _)>()).counts();
     let mut notes = vec![Vec::new(); rows.len()];
-    let mut pairs: Vec<_> = common.into_iter().filter(|(_, lines)| *lines >= LINES_MIN).collect();
-    pairs.sort_unstable();
-    for ((one, other), lines) in pairs {
+    for ((one, other), lines) in common.into_iter().filter(|(_, lines)| *lines >= LINES_MIN).sorted() {
         for (here, there) in [(one, other), (other, one)] {
-            let percent = lines * 100 / own[here];
+            let percent = lines * 100 / own[&here];
             if percent >= MUCH {
                 notes[here].push(format!("{percent} % of its own lines are in {} too", rows[there].name));
             }
@@ -39,22 +34,19 @@ pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::result::Grade;
 
-    /// Goal: a copy is found although half the class has lines of the lecture. Method: who has copied, and has changed a quarter of it.
+    fn row(name: String, own_lines: impl Iterator<Item = u64>) -> Row {
+        Row::new(name, Some(Grade { own_lines: own_lines.collect(), ..Grade::default() }))
+    }
+
+    /// Goal: a copy is found although half the class has lines of the lecture. Method: a copy of which a quarter is changed.
     #[test]
     fn a_copy_is_named_and_the_lecture_is_not() {
-        let row = |number: u64| {
-            let lecture = 0..100;
-            let own = (number * 1000)..(number * 1000 + 80);
-            Row {
-                name: format!("student {number}"),
-                own_lines: lecture.chain(own).collect(),
-                ..Row::default()
-            }
-        };
+        let row = |n: u64| row(format!("student {n}"), (0..100).chain(n * 1000..n * 1000 + 80));
         let mut rows: Vec<Row> = (1..=20).map(row).collect();
         assert!(notes(&rows).iter().all(Vec::is_empty));
-        rows[7].own_lines = (0..100).chain(3000..3060).chain(8000..8020).collect();
+        rows[7].grade.own_lines = (0..100).chain(3000..3060).chain(8000..8020).collect();
         let notes = notes(&rows);
         assert_eq!(notes[7], ["75 % of its own lines are in student 3 too"]);
         assert_eq!(notes[2], ["75 % of its own lines are in student 8 too"]);
@@ -68,7 +60,7 @@ mod tests {
             let row = |number: u64| {
                 let from = if number <= 4 { 0 } else { number * 1000 };
                 let own = (from..from + 90).chain(number * 1000 + 500..number * 1000 + 510);
-                Row { name: number.to_string(), own_lines: own.collect(), ..Row::default() }
+                row(number.to_string(), own)
             };
             let notes = notes(&(1..=size).map(row).collect::<Vec<Row>>());
             let named = |number: u64| format!("90 % of its own lines are in {number} too");

@@ -4,34 +4,31 @@ use std::collections::HashSet;
 
 use protocol::Failure;
 
-use super::{
-    super::{
-        confine::GAP,
-        result::{Build, Grade, RunGrade, TestGrade, Visibility},
-    },
-    clean,
+use crate::{
+    result::{Build, Grade, RunGrade, TestGrade, Visibility},
+    text::{self, Keep, shorten},
 };
 
-/// Stands wherever a seed must not.
+/// Replaces a seed that must not be shown.
 pub(super) const HIDDEN_SEED: &str = "hidden seed";
 /// So much of what the compiler says is shown.
 const COMPILER_LINES_MAX: usize = 200;
-/// A number below this stands in texts for many things; it is taken for a seed only where the text calls it one.
-const TELLING_SEED: u64 = 1000;
+/// A number below this may mean many things in a text; it is taken for a seed only where the text calls it one.
+const DISTINCT_SEED: u64 = 1000;
 
-/// A copy without hidden seeds, escape sequences and control characters. Whoever writes from it need not think of them.
+/// A copy without hidden seeds, escape sequences and control characters. Writers of reports need not think of them.
 pub(super) fn copy(grade: &Grade) -> Grade {
-    let hidden = hidden_seeds(grade);
-    let clean = |text: &str| without(&clean::text(text), &hidden);
+    let hidden = grade.runs().filter(|run| run.hidden).map(|run| run.seed).collect();
+    let clean = |text: &str| without(&text::clean(text), &hidden);
     let mut shown = grade.clone();
     shown.submission = clean(&grade.submission);
     shown.look_at.clear();
-    shown.additional.clear();
+    shown.findings.clear();
     shown.own_lines.clear();
     shown.notes = grade.notes.iter().map(|note| clean(note)).collect();
     shown.build = match &grade.build {
         Build::Refused(reason) => Build::Refused(clean(reason)),
-        Build::Failed(said) => Build::Failed(clean::first_lines(&clean(said), COMPILER_LINES_MAX)),
+        Build::Failed(errors) => Build::Failed(shorten(&clean(errors), Keep::Lines(COMPILER_LINES_MAX))),
         other => other.clone(),
     };
     for test in &mut shown.tests {
@@ -39,11 +36,6 @@ pub(super) fn copy(grade: &Grade) -> Grade {
         test.cause.iter_mut().for_each(|line| *line = clean(line));
     }
     shown
-}
-
-fn hidden_seeds(grade: &Grade) -> HashSet<u64> {
-    let runs = grade.tests.iter().flat_map(|test| &test.runs);
-    runs.filter(|run| run.hidden).map(|run| run.seed).collect()
 }
 
 fn clean_run(run: &mut RunGrade, clean: &impl Fn(&str) -> String) {
@@ -76,7 +68,7 @@ fn without(text: &str, hidden: &HashSet<u64>) -> String {
         let (digits, after) = from.split_at(end);
         kept.push_str(before);
         let seed = digits.parse().ok().filter(|number| hidden.contains(number));
-        let is_seed = seed.is_some_and(|seed| seed >= TELLING_SEED || calls_it_seed(&kept));
+        let is_seed = seed.is_some_and(|seed| seed >= DISTINCT_SEED || calls_it_seed(&kept));
         kept.push_str(if is_seed { HIDDEN_SEED } else { digits });
         rest = after;
     }
@@ -89,26 +81,18 @@ fn calls_it_seed(before: &str) -> bool {
     word.get(word.len().saturating_sub(4)..).is_some_and(|end| end.eq_ignore_ascii_case("seed"))
 }
 
-/// A copy for readers that do not know who may see what. The points of what is not for everybody stay, so that all reports
+/// A copy for readers that do not know about visibility. The points of what is not for everybody stay, so that all reports
 /// agree; its words go.
 pub(super) fn public(shown: &Grade) -> Grade {
     let mut public = shown.clone();
     if public.visibility != Visibility::Visible {
         public.notes.clear();
-        match &mut public.build {
-            Build::Refused(text) | Build::Failed(text) => *text = "not shown\n".to_owned(),
-            Build::Unfinished | Build::Done => {}
+        if let Build::Refused(text) | Build::Failed(text) = &mut public.build {
+            *text = "not shown\n".to_owned();
         }
     }
     public.tests.iter_mut().filter(|test| test.visibility != Visibility::Visible).for_each(silence);
     public
-}
-
-/// A copy for the student's own page: what the machine lacks is the staff's business.
-pub(super) fn own(grade: &Grade) -> Grade {
-    let mut own = public(&copy(grade));
-    own.notes.retain(|note| !note.starts_with(GAP));
-    own
 }
 
 fn silence(test: &mut TestGrade) {
@@ -133,12 +117,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_found_where_it_stands_alone() {
+    fn a_seed_is_found_as_a_whole_number() {
         let hidden = HashSet::from([4711, 7]);
-        let told = without("SEED=4711, 2A-TestX-4711.jsonl, 14711, 47110, seed 7, index 7", &hidden);
+        let cleaned = without("SEED=4711, 2A-TestX-4711.jsonl, 14711, 47110, seed 7, index 7", &hidden);
         let expected =
             "SEED=hidden seed, 2A-TestX-hidden seed.jsonl, 14711, 47110, seed hidden seed, index 7";
-        assert_eq!(told, expected);
+        assert_eq!(cleaned, expected);
         assert_eq!(without("é7 and 99999999999999999999", &hidden), "é7 and 99999999999999999999");
     }
 }

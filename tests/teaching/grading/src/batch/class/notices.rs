@@ -1,0 +1,57 @@
+//! What staff must know of the class: missing submissions, those without a student, late days and corrections.
+
+use itertools::Itertools;
+
+use super::{Class, Entry, Row, Student};
+use crate::text::{days, points};
+
+/// So many names are printed on the terminal; the page has all of them, and folds longer lists.
+pub(crate) const NAMED_MAX: usize = 10;
+
+impl Class {
+    /// Headings, and what belongs below each.
+    pub(in crate::batch) fn notices(&self, rows: &[Row]) -> [(&'static str, Vec<String>); 5] {
+        let entries = self.entries(rows);
+        let all = |notice: fn(&Entry<'_>) -> Option<String>| entries.iter().filter_map(notice).collect();
+        let strangers = self.strangers.iter().map(|(index, why)| format!("{} ({why})", rows[*index].name));
+        [
+            ("nothing handed in", all(|one| one.rows.is_empty().then(|| address(one.student)))),
+            ("handed in more than once", all(several)),
+            ("submissions without a student", strangers.collect()),
+            ("late", all(late)),
+            ("corrected by hand", all(corrected)),
+        ]
+    }
+
+    /// The first three of them need a decision: a line each, for the terminal.
+    pub(in crate::batch) fn warnings(&self, rows: &[Row]) -> impl Iterator<Item = String> + use<> {
+        self.notices(rows).into_iter().take(3).filter(|(_, all)| !all.is_empty()).map(|(heading, all)| {
+            let more = all.len().saturating_sub(NAMED_MAX);
+            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+            format!("{heading}: {}{more}", all.iter().take(NAMED_MAX).join("; "))
+        })
+    }
+}
+
+/// Name and e-mail, to write to.
+fn address(student: &Student) -> String {
+    match (student.called(), student.email.as_str()) {
+        (name, email) if email.is_empty() || email == name => name.to_owned(),
+        (name, email) => format!("{name} <{email}>"),
+    }
+}
+
+fn several(one: &Entry<'_>) -> Option<String> {
+    let fix = "name one of them in the list's column submission";
+    (one.rows.len() > 1).then(|| format!("{} ({}; {fix})", one.standing.name, one.submissions()))
+}
+
+fn late(Entry { standing: one, .. }: &Entry<'_>) -> Option<String> {
+    (one.late > 0).then(|| format!("{}: {}, {} of them granted", one.name, days(one.late), one.granted))
+}
+
+fn corrected(one: &Entry<'_>) -> Option<String> {
+    let (corrected, reason) = one.student.corrected.as_ref()?;
+    let by_tests = one.standing.tests.map_or("nothing".to_owned(), points);
+    Some(format!("{}: {} points, by the tests {by_tests}: {reason}", one.standing.name, points(*corrected)))
+}

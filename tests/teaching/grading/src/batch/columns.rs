@@ -1,0 +1,81 @@
+//! The columns of the tables of a class. A new column is a new row in one of the two lists.
+
+use itertools::Itertools;
+
+use super::{
+    class::Entry,
+    row::Row,
+    table::{
+        Cell::{self, Empty, Link, Number, Points, Seconds},
+        Table, text,
+    },
+};
+use Column::{One, Parts};
+
+/// `grades.xlsx` and `grades.csv`, with a row for each student on the list: heading, cell.
+const STUDENTS: &[(&str, CellOf)] = &[
+    ("name", |one| text(&one.student.name)),
+    ("number", |one| text(&one.student.number)),
+    ("e-mail", |one| text(&one.student.email)),
+    ("submission", |one| text(one.submissions())),
+    ("state", |one| text(one.state())),
+    ("points", |one| one.standing.points.map_or(Empty, Points)),
+    ("points_max", |one| one.graded().map_or(Empty, |row| Points(row.totals.points_max))),
+    ("points_by_tests", |one| one.standing.tests.map_or(Empty, Points)),
+    ("late_days", |one| Number(one.student.late.into())),
+    ("extension", |one| Number(one.student.extension.into())),
+    ("reason", |one| text(one.reason())),
+    ("page", |one| text(one.graded().map(Row::page).unwrap_or_default())),
+];
+
+/// A row for each submission: heading in `summary.csv`, heading in `index.html`, cell. With an empty heading, that file does not have the column.
+const SUBMISSIONS: &[Column] = &[
+    One("submission", "submission", |row| Link(row.name.clone(), row.page())),
+    One("state", "", |row| text(row.state)),
+    One("build", "", |row| text(row.build)),
+    One("points", "points", |row| Points(row.totals.points)),
+    One("points_max", "of", |row| Points(row.totals.points_max)),
+    Parts("", "PART"),
+    One("passed", "passed", |row| Number(row.totals.passed as f64)),
+    One("failed", "failed", |row| Number(row.totals.failed as f64)),
+    One("not_run", "not run", |row| Number(row.totals.not_run as f64)),
+    One("wall_seconds", "seconds", |row| Seconds(row.grade.wall_seconds)),
+    Parts("points_PART", ""),
+    One("reason", "", |row| text(&row.reason)),
+    One("look_at", "", |row| text(row.look_at())),
+    One("", "state", |row| text(row.state_in_full())),
+];
+
+type CellOf = fn(&Entry<'_>) -> Cell;
+
+enum Column {
+    One(&'static str, &'static str, fn(&Row) -> Cell),
+    /// The points of each part, whose name replaces `PART`.
+    Parts(&'static str, &'static str),
+}
+
+/// The table of students.
+pub(super) fn students(entries: &[Entry<'_>]) -> Table {
+    let mut table = Table::new(entries.len());
+    STUDENTS.iter().for_each(|(heading, cell)| table.add(heading, entries.iter().map(cell)));
+    table
+}
+
+/// The table of submissions, for `index.html` or for `summary.csv`.
+pub(super) fn submissions(rows: &[Row], is_page: bool) -> Table {
+    let mut table = Table::new(rows.len());
+    for column @ (One(csv, page, _) | Parts(csv, page)) in SUBMISSIONS {
+        match (if is_page { *page } else { *csv }, column) {
+            ("", _) => {}
+            (heading, One(.., cell)) => table.add(heading, rows.iter().map(cell)),
+            (heading, Parts(..)) => {
+                for name in rows.iter().flat_map(|row| row.grade.parts()).map(|part| part.name).unique() {
+                    let parts = rows.iter().map(|row| row.grade.parts().find(|part| part.name == name));
+                    let cells = parts.map(|part| part.map_or(Empty, |part| Points(part.totals.points)));
+                    table.add(&heading.replace("PART", name), cells);
+                }
+            }
+        }
+    }
+    table
+}

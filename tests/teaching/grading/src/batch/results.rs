@@ -1,0 +1,54 @@
+//! The files and the last lines that sum up a class.
+
+use std::io;
+
+use runner::output::{line, note};
+
+use super::{
+    class::RESULTS,
+    columns,
+    options::Batch,
+    page,
+    row::{GRADED, NOT_GRADED, Row, count},
+};
+use crate::{
+    files::replace,
+    report::{PAGE, write_page},
+};
+
+/// How many are graded so far.
+pub(super) fn progress(rows: &[Row]) -> String {
+    format!("{} graded, {} not graded", count(rows, GRADED), count(rows, NOT_GRADED))
+}
+
+/// Writes the tables and `index.html`.
+pub(super) fn write(batch: &Batch, rows: &[Row]) -> io::Result<()> {
+    replace(&batch.out.join("summary.csv"), &columns::submissions(rows, false).csv()?)?;
+    if let Some(class) = &batch.class {
+        let ([workbook, csv], table) = (RESULTS, columns::students(&class.entries(rows)));
+        replace(&batch.out.join(workbook), &table.workbook().map_err(io::Error::other)?)?;
+        replace(&batch.out.join(csv), &table.csv()?)?;
+    }
+    replace(&batch.out.join("index.html"), page::page(rows, batch.class.as_ref()).as_bytes())
+}
+
+/// The last summary, with what other machines have done meanwhile. `before`: how many of ours an earlier call has graded.
+pub(super) fn close(batch: &Batch, rows: &mut [Row], before: usize) -> io::Result<()> {
+    for (row, submission) in rows.iter_mut().zip(&batch.submissions).filter(|(_, one)| !one.ours) {
+        *row = Row::read(submission);
+    }
+    write(batch, rows)?;
+    // Late days and corrections may have changed since a submission was graded, and what another machine has graded comes without its page.
+    for (index, submission) in batch.submissions.iter().enumerate() {
+        let is_due = batch.class.is_some() || !submission.out.join(PAGE).exists();
+        if is_due && let Some(grade) = submission.grade() {
+            let standings = batch.class.as_ref().map(|class| class.standings(index, rows));
+            write_page(&grade, &standings.unwrap_or_default(), &submission.out)?;
+        }
+    }
+    let warnings = batch.class.iter().flat_map(|class| class.warnings(rows));
+    warnings.chain(page::versions(rows)).for_each(|warning| note(&warning));
+    let ours = batch.submissions.iter().filter(|submission| submission.ours).count();
+    let (progress, index) = (progress(rows), batch.out.join("index.html"));
+    line(&format!("{ours} submissions here, {before} of them graded before; {progress}: {}", index.display()))
+}

@@ -1,0 +1,106 @@
+//! A table as CSV, as a workbook, and in HTML. In each of them, text stays text.
+
+use std::io;
+
+use maud::{Markup, html};
+use rust_xlsxwriter::{Workbook, XlsxError};
+
+use crate::text::{clean, no_formula};
+
+/// The content of a cell.
+pub(super) enum Cell {
+    Text(String),
+    /// A text, and the file that it links to on a page.
+    Link(String, String),
+    Number(f64),
+    /// With two decimals on a page.
+    Points(f64),
+    /// With three decimals in CSV, and none on a page.
+    Seconds(f64),
+    Empty,
+}
+
+/// A cell with text.
+pub(super) fn text(text: impl Into<String>) -> Cell {
+    Cell::Text(text.into())
+}
+
+/// Headings and rows.
+pub(super) struct Table {
+    headings: Vec<String>,
+    rows: Vec<Vec<Cell>>,
+}
+
+impl Table {
+    /// With so many rows, and no column yet.
+    pub(super) fn new(rows: usize) -> Self {
+        Self { headings: Vec::new(), rows: (0..rows).map(|_| Vec::new()).collect() }
+    }
+
+    /// Appends a column.
+    pub(super) fn add(&mut self, heading: &str, cells: impl Iterator<Item = Cell>) {
+        self.headings.push(heading.to_owned());
+        self.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
+    }
+
+    /// CSV has no types, so a `'` marks text that looks like a formula.
+    pub(super) fn csv(&self) -> io::Result<Vec<u8>> {
+        let mut writer = csv::Writer::from_writer(Vec::new());
+        writer.write_record(&self.headings)?;
+        for row in &self.rows {
+            writer.write_record(row.iter().map(|cell| match cell {
+                Cell::Text(text) | Cell::Link(text, _) => no_formula(text),
+                Cell::Number(number) | Cell::Points(number) => number.to_string(),
+                Cell::Seconds(seconds) => format!("{seconds:.3}"),
+                Cell::Empty => String::new(),
+            }))?;
+        }
+        let table = writer.into_inner().map_err(csv::IntoInnerError::into_error)?;
+        // A double click opens it as UTF-8 only with a byte order mark. ASCII needs none, and programs that read the first heading are spared it.
+        Ok(if table.is_ascii() { table } else { [b"\xEF\xBB\xBF", table.as_slice()].concat() })
+    }
+
+    /// In a workbook a name may begin with `=`, and a student's number keeps its leading zeros.
+    pub(super) fn workbook(&self) -> Result<Vec<u8>, XlsxError> {
+        let mut workbook = Workbook::new();
+        let sheet = workbook.add_worksheet().set_name("grades")?.write_row(0, 0, &self.headings)?;
+        for (row, cells) in (1..).zip(&self.rows) {
+            for (column, cell) in (0..).zip(cells) {
+                match cell {
+                    Cell::Text(text) | Cell::Link(text, _) => sheet.write_string(row, column, text)?,
+                    Cell::Number(n) | Cell::Points(n) | Cell::Seconds(n) => {
+                        sheet.write_number(row, column, *n)?
+                    }
+                    Cell::Empty => continue,
+                };
+            }
+        }
+        sheet.set_freeze_panes(1, 0)?.autofit();
+        workbook.save_to_buffer()
+    }
+
+    /// `class` names the style of a row, by its index.
+    pub(super) fn html(&self, class: impl Fn(usize) -> Option<String>) -> Markup {
+        html! {
+            table {
+                thead { tr { @for heading in &self.headings { th { (heading) } } } }
+                tbody { @for (index, row) in self.rows.iter().enumerate() { tr class=[class(index)] { @for cell in row {
+                    td { @match cell {
+                        Cell::Text(text) => (clean(text)),
+                        Cell::Link(text, file) => { a href=(percent_encoded(file)) { (clean(text)) } }
+                        Cell::Number(number) => (number),
+                        Cell::Points(points) => (format!("{points:.2}")),
+                        Cell::Seconds(seconds) => (format!("{seconds:.0}")),
+                        Cell::Empty => {}
+                    } }
+                } } } }
+            }
+        }
+    }
+}
+
+fn percent_encoded(path: &str) -> String {
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte);
+    let letter = |byte: u8| if plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
+    path.bytes().map(letter).collect()
+}

@@ -1,0 +1,59 @@
+//! What `index.html` says of the class as a whole.
+
+use super::{
+    super::{page::page, row::Row},
+    *,
+};
+use crate::result::Status;
+
+/// The page of thirteen who have all points but for one test, after a change to each grade by its number.
+fn class(change: impl Fn(usize, &mut Grade)) -> String {
+    let row = |number| {
+        let mut grade = report::tests::mixed();
+        (grade.submission, grade.notes, grade.look_at) =
+            (format!("student {number}"), Vec::new(), Vec::new());
+        grade.tests[..4]
+            .iter_mut()
+            .for_each(|test| (test.status, test.points) = (Status::Passed, test.points_max));
+        change(number, &mut grade);
+        Row::new(grade.submission.clone(), Some(grade))
+    };
+    page(&(0..13).map(row).collect::<Vec<_>>(), None)
+}
+
+/// Goal: what many have is no reason to look at anybody, and points by different tests are not taken for comparable.
+#[test]
+fn a_class_that_is_alike_has_no_outliers() {
+    let page = class(|number, grade| {
+        grade.notes.push(format!("raft/src/f{number}.rs: edited, ignored: ours is used"));
+        grade.version.tests = (number / 12).to_string();
+    });
+    assert!(!page.contains("To look at"), "{page}");
+    for part in [
+        // 6.5 of 10.5 points: all in one bar.
+        "<li>60 to 70 %<span style=\"width: 300px\"></span>13</li>",
+        "<td>TestCount2B</td><td>2B</td><td>0</td><td>0</td><td>13</td><td>52.00</td>",
+        "2 versions of the tests have graded them (12 by 0, 1 by 1)",
+    ] {
+        assert!(page.contains(part), "`{part}` is missing in\n{page}");
+    }
+}
+
+/// Goal: an outlier is named with the reasons, and no name or note can be markup.
+#[test]
+fn an_outlier_is_named() {
+    let page = class(|number, grade| {
+        if number == 7 {
+            grade.submission = "<i>eve</i>\u{202e}".to_owned();
+            grade.notes.push("edited <script>".to_owned());
+            grade.look_at.push("passed with 3 messages".to_owned());
+            grade.processor_seconds = 500.0;
+            (grade.tests[0].status, grade.tests[0].points) = (Status::Failed, 0.0);
+        }
+    });
+    let expected = "<h2>To look at</h2><ul><li>&lt;i&gt;eve&lt;/i&gt;<ul>\
+                    <li>passed with 3 messages</li><li>edited &lt;script&gt;</li>\
+                    <li>far fewer points than the others</li><li>it took 500 s of processor time, far more than the others</li>\
+                    <li>fails TestInitialElection2A, which 12 of 13 pass</li></ul></li></ul>";
+    assert!(page.contains(expected) && !page.contains('\u{202e}') && !page.contains("versions"), "{page}");
+}

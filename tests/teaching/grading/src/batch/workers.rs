@@ -1,0 +1,137 @@
+//! Which submissions are graded at the same time, and how it all ends.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::VecDeque,
+    ffi::OsString,
+    io,
+    path::PathBuf,
+    pin::pin,
+    time::Duration,
+};
+
+use futures::future::try_join_all;
+use runner::{
+    bar::Bar,
+    exit::{FAILED, PASSED},
+    output::{line, note},
+    signals::Signals,
+};
+use tokio::{sync::watch::Sender, time::interval};
+
+use super::{
+    one::{self, Ending},
+    options::Batch,
+    results,
+    row::{NOT_GRADED, Row},
+    slot::Slot,
+};
+use crate::scratch;
+
+/// What all workers share. They are tasks of one thread: the work is done by the processes that they start.
+struct Work<'a> {
+    batch: &'a Batch,
+    command: &'a [OsString],
+    rows: RefCell<Vec<Row>>,
+    /// Indexes of the submissions that no worker has taken yet.
+    left: RefCell<VecDeque<usize>>,
+    /// A slot in which a build has come to its end, as soon as there is one: the first build takes minutes, and the others take it over.
+    built: Sender<Option<PathBuf>>,
+    stop: Sender<bool>,
+    bar: Bar,
+    done: Cell<u64>,
+}
+
+/// Grades all that is not graded yet, and returns the exit code.
+pub(super) async fn run(batch: &Batch, command: &[OsString], earlier: Option<PathBuf>) -> io::Result<u8> {
+    // Before the first process: from here on a signal ends them too.
+    let mut signals = Signals::new()?;
+    let rows: Vec<Row> = batch.submissions.iter().map(Row::read).collect();
+    results::write(batch, &rows)?;
+    let ours = || (0..rows.len()).filter(|&index| batch.submissions[index].ours);
+    let left: VecDeque<usize> =
+        ours().filter(|&index| !one::is_graded(batch, &batch.submissions[index])).collect();
+    let before = ours().count() - left.len();
+    let slots: Vec<Slot> =
+        left.iter().take(batch.jobs).map(|_| Slot::take(&batch.cache)).collect::<io::Result<_>>()?;
+    let built =
+        slots.iter().map(|slot| slot.folder.clone()).chain(earlier).find(|cache| scratch::is_built(cache));
+    if built.is_none() && !slots.is_empty() {
+        note("the first submission takes some minutes more: the tests are built for all");
+    }
+    let bar = Bar::of(left.len() as u64, "submissions");
+    let (built, stop) = (Sender::new(built), Sender::new(false));
+    let work =
+        Work { batch, command, rows: rows.into(), left: left.into(), built, stop, bar, done: Cell::new(0) };
+    let mut workers =
+        pin!(try_join_all(slots.iter().enumerate().map(|(number, slot)| work.grade(slot, number == 0))));
+    let (mut interrupted, mut now_and_then) = (None, interval(Duration::from_secs(10)));
+    loop {
+        tokio::select! {
+            code = signals.next(), if interrupted.is_none() => {
+                interrupted = Some(code);
+                work.stop.send_replace(true);
+            }
+            _ = now_and_then.tick() => work.show(),
+            ended = &mut workers => break ended.map(drop)?,
+        }
+    }
+    work.bar.clear();
+    let mut rows = work.rows.take();
+    results::close(batch, &mut rows, before)?;
+    let is_complete = rows.iter().zip(&batch.submissions).all(|(row, one)| row.is_graded() || !one.ours);
+    Ok(interrupted.unwrap_or(if is_complete { PASSED } else { FAILED }))
+}
+
+impl Work<'_> {
+    /// One worker. The first one takes over what is built, but waits for no other.
+    async fn grade(&self, slot: &Slot, is_first: bool) -> io::Result<()> {
+        let (mut built, mut stop) = (self.built.subscribe(), self.stop.subscribe());
+        let is_there = built.borrow().is_some();
+        if !scratch::is_built(&slot.folder) && (is_there || !is_first) {
+            tokio::select! {
+                _ = built.wait_for(Option::is_some) => {}
+                _ = stop.wait_for(|stop| *stop) => return Ok(()),
+            }
+            let other = built.borrow().clone().filter(|_| !self.left.borrow().is_empty());
+            if let Some(other) = other
+                && let Err(error) = slot.take_over(other).await
+            {
+                note(&format!("{}: built again: {error}", slot.folder.display()));
+            }
+        }
+        while !*stop.borrow() {
+            let Some(index) = self.left.borrow_mut().pop_front() else { break };
+            let submission = &self.batch.submissions[index];
+            let ending = one::run(self.batch, submission, self.command, &slot.folder, &mut stop).await;
+            // If nothing is left, those that wait for a build may go.
+            if scratch::is_built(&slot.folder) || self.left.borrow().is_empty() {
+                self.built.send_modify(|built| _ = built.get_or_insert_with(|| slot.folder.clone()));
+            }
+            self.enter(index, ending)?;
+        }
+        Ok(())
+    }
+
+    /// Updates the summary, and prints a line: the log of a remote machine shows what was going on.
+    fn enter(&self, index: usize, ending: Ending) -> io::Result<()> {
+        let mut row = Row::read(&self.batch.submissions[index]);
+        let result = match ending {
+            Ending::Graded => row.score(),
+            Ending::Interrupted => "interrupted".to_owned(),
+            Ending::NotGraded(why) => {
+                (row.state, row.reason) = (NOT_GRADED, why);
+                format!("not graded: {}", row.reason)
+            }
+        };
+        self.bar.suspend(|| line(&format!("{}: {result}", row.name)))?;
+        self.rows.borrow_mut()[index] = row;
+        self.done.set(self.done.get() + 1);
+        self.show();
+        results::write(self.batch, &self.rows.borrow())
+    }
+
+    fn show(&self) {
+        self.bar.show(self.done.get(), results::progress(&self.rows.borrow()));
+    }
+}

@@ -1,0 +1,56 @@
+//! What the extra tests find in a part that has all its points: for staff and student to know, without points.
+//!
+//! `lab test` does the same after a green part. Each test is run once, with the first public seed.
+
+use std::cell::RefCell;
+
+use protocol::Kind;
+use runner::suites;
+use tokio::time::{Instant, timeout_at};
+
+use super::{
+    conduct::Conductor,
+    judge::Way,
+    policy::{Planned, Rule, Seed},
+    result::says_nothing,
+    sheet::Sheet,
+    text::first_line,
+};
+
+impl Conductor {
+    /// Notes the failures, as far as the time goes.
+    pub(super) async fn run_extra_tests(&self, sheet: &RefCell<Sheet>, deadline: Instant) {
+        let tests = planned(&sheet.borrow());
+        let all = async {
+            for test in tests {
+                let slot = self.take_slot();
+                let run = self.run(&test, test.seeds[0], slot, Way::Shared).await;
+                self.give_back(slot);
+                let Some(failure) = run.failure.filter(|failure| !says_nothing(failure)) else { continue };
+                let (part, name, seed) = (test.case.part, test.case.name, run.seed);
+                let what = first_line(&failure.message);
+                sheet.borrow_mut().add_finding(format!(
+                    "{part}: a rule is broken, which costs no points: {what}; make test-{part} TEST={name} SEED={seed}"
+                ));
+            }
+        };
+        timeout_at(deadline, all).await.ok();
+    }
+}
+
+/// The quick extra tests of each part whose tests have all passed.
+fn planned(sheet: &Sheet) -> Vec<Planned> {
+    let tests = &sheet.grade.tests;
+    let is_whole =
+        |name| sheet.grade.parts().any(|part| part.name == name && part.totals.passed == part.tests.len());
+    let mut cases = suites::cases();
+    cases.retain(|case| case.early && case.kind == Kind::Extra && is_whole(case.part));
+    cases.retain(|case| tests.iter().all(|test| test.name != case.name));
+    let like_its_part = |case: protocol::TestCase| {
+        let one = sheet.planned(tests.iter().position(|test| test.part == case.part)?);
+        let seed = one.seeds.iter().find(|seed| !seed.hidden).map_or(1, |seed| seed.value);
+        let seeds = vec![Seed { value: seed, hidden: false }];
+        Some(Planned { case, points: 0.0, rule: Rule::All, seeds, faults: 0, ..one })
+    };
+    cases.into_iter().filter_map(like_its_part).collect()
+}

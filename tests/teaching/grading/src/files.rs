@@ -1,0 +1,74 @@
+//! Files that are whole at any time, and their hashes.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, OpenOptions, Permissions},
+    io::{self, ErrorKind},
+    os::unix::fs::PermissionsExt,
+    path::Path,
+};
+
+use itertools::Itertools;
+use serde::de::DeserializeOwned;
+use sha2::{Digest, Sha256};
+use tempfile::NamedTempFile;
+
+use crate::submission::Files;
+
+/// Writes a file in one step: even after `kill -9` it is the old one or the new one.
+pub(crate) fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
+    temporary(file, bytes, 0o644)?.persist(file)?;
+    Ok(())
+}
+
+/// The same for a file of the user's: its permissions stay as they are, and so does a link to it.
+pub(crate) fn rewrite(file: &Path, bytes: &[u8]) -> io::Result<()> {
+    let file = file.canonicalize()?;
+    // What is write-protected is not replaced either.
+    let permissions = OpenOptions::new().write(true).open(&file)?.metadata()?.permissions();
+    let temporary = temporary(&file, bytes, 0o600)?;
+    temporary.as_file().set_permissions(permissions)?;
+    temporary.persist(file)?;
+    Ok(())
+}
+
+fn temporary(next_to: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFile> {
+    let (folder, mode) = (next_to.parent().unwrap_or(Path::new(".")), Permissions::from_mode(mode));
+    let temporary = tempfile::Builder::new().prefix(".lab-").permissions(mode).tempfile_in(folder)?;
+    fs::write(&temporary, bytes).map(|()| temporary)
+}
+
+/// The result of a removal, for which it is no error that nothing was there.
+pub(crate) fn if_there(removed: io::Result<()>) -> io::Result<()> {
+    removed.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+/// A report in JSON. `hint` follows the message if the file cannot be read.
+pub(crate) fn read_report<T: DeserializeOwned>(file: &Path, hint: &str) -> Result<T, String> {
+    let bytes = fs::read(file).map_err(|error| format!("{}: {error}{hint}", file.display()))?;
+    serde_json::from_slice(&bytes)
+        .map_err(|error| format!("{} is not what lab grade writes: {error}", file.display()))
+}
+
+/// Writes `fingerprint.json`, for tools that look for copies: SHA-256 by path.
+pub(crate) fn write_fingerprints(files: &Files, out: &Path) -> io::Result<()> {
+    let hashes: BTreeMap<String, String> =
+        files.iter().map(|(path, bytes)| (path.display().to_string(), hash(bytes))).collect();
+    replace(&out.join("fingerprint.json"), &serde_json::to_vec_pretty(&hashes)?)
+}
+
+/// The first digits of the hash of these files, which differ from one version of them to another.
+pub(crate) fn version(files: impl IntoIterator<Item = (impl AsRef<Path>, impl AsRef<[u8]>)>) -> String {
+    let lines =
+        files.into_iter().map(|(path, bytes)| format!("{} {}\n", path.as_ref().display(), hash(bytes)));
+    hash(lines.collect::<String>())[..12].to_owned()
+}
+
+fn hash(bytes: impl AsRef<[u8]>) -> String {
+    hex(&Sha256::digest(bytes))
+}
+
+/// Two digits for each byte.
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    format!("{:02x}", bytes.iter().format(""))
+}

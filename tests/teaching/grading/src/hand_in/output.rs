@@ -1,0 +1,46 @@
+//! What a student reads on the terminal.
+
+use std::path::Path;
+
+use handout::Lab;
+use itertools::Itertools;
+
+use crate::{
+    manifest::Manifest,
+    result::{Grade, Status},
+    submission::Submission,
+    text::{self, clean, first_line},
+};
+
+/// What is in the archive, and what is not, and why.
+pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab], manifest: &Manifest) -> String {
+    let files = &submission.files;
+    let bytes: usize = files.values().map(Vec::len).sum();
+    let kilobytes = bytes.div_ceil(1 << 10);
+    let contents: String = files.keys().map(|path| format!("  {}\n", path.display())).collect();
+    let notes: String = submission.notes.iter().map(|note| format!("  {note}\n")).collect();
+    let given: String = submission.given.iter().map(|path| format!("{}, ", path.display())).collect();
+    let folders = labs.iter().map(|&lab| manifest.folder(lab).display()).join(", ");
+    format!(
+        "{}: hand in this file. Its contents, {kilobytes} KB:\n{contents}\
+         Left out:\n{notes}  {given}everything outside of {folders}: the course has its own",
+        archive.display()
+    )
+}
+
+/// Points by part, and the first line on each test that has lost some.
+pub(super) fn points(grade: &Grade) -> String {
+    if let Some(why) = grade.build.error() {
+        return clean(why);
+    }
+    let mut lines = Vec::new();
+    for part in grade.parts() {
+        let (got, most) = (text::points(part.totals.points), text::points(part.totals.points_max));
+        lines.push(format!("{:<3} {got} of {most}", part.name));
+        for test in part.tests.iter().filter(|test| test.status != Status::Passed) {
+            let why = test.failures().next().map_or("not run", |(_, failure)| &failure.message);
+            lines.push(format!("    {}: {}", test.name, first_line(&clean(why))));
+        }
+    }
+    lines.join("\n")
+}

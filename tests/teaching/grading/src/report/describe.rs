@@ -1,0 +1,83 @@
+//! The result of a test, in words for people.
+
+use protocol::{Clock, Failure, Kind};
+use runner::{failure, output::indented, select, suites};
+
+use super::redact::HIDDEN_SEED;
+use crate::{
+    result::{RunGrade, Status, TestGrade},
+    text::first_line,
+};
+
+/// So many failed runs of a test are shown in full. The rest are probably the same again.
+const RUNS_MAX: usize = 3;
+
+/// One line: how many runs failed, and what the rule asks for.
+pub(super) fn verdict(test: &TestGrade) -> String {
+    let (failed, done) = (test.failures().count(), test.runs.len());
+    // Where the verdict is certain, or the time is over, runs are left out.
+    let planned =
+        if (done as u64) < test.planned { format!(", {} were planned", test.planned) } else { String::new() };
+    let fault = first_line(test.fault().unwrap_or_default());
+    match test.status {
+        Status::NotRun => "not run".to_owned(),
+        Status::Ungraded => format!("ungraded: {fault}; it has to be run again"),
+        Status::Passed => format!("passed: {failed} of {done} runs failed{planned} (rule: {})", test.rule),
+        Status::Failed => format!("failed: {failed} of {done} runs failed{planned} (rule: {})", test.rule),
+    }
+}
+
+/// Everything: the verdict, the first failures in full, and the smallest cause.
+pub(super) fn test(test: &TestGrade) -> String {
+    runs(test) + &cause(test, usize::MAX)
+}
+
+/// The smallest cause of the first failure. It ends with the failure, so if it has too many lines the first ones are left out.
+pub(super) fn cause(test: &TestGrade, lines_max: usize) -> String {
+    let more = test.cause.len().saturating_sub(lines_max);
+    let left_out =
+        if more > 0 { format!("        [{more} earlier lines not shown]\n") } else { String::new() };
+    match &test.cause[more..] {
+        [] => String::new(),
+        lines => format!("    the smallest cause:\n{left_out}{}", indented(&lines.join("\n"), 8)),
+    }
+}
+
+/// The verdict, and the first failures in full; or what helps if there is no verdict.
+pub(super) fn runs(test: &TestGrade) -> String {
+    let mut text = verdict(test) + "\n";
+    if let Some((_, fix)) = test.fault().and_then(|fault| fault.split_once('\n')) {
+        return text + &indented(fix, 4);
+    }
+    text.extend(test.failures().take(RUNS_MAX).map(|(one, failure)| run(test, one, failure)));
+    match test.failures().skip(RUNS_MAX).count() {
+        0 => text,
+        more => text + &format!("and {more} further runs that failed\n"),
+    }
+}
+
+/// A run that failed.
+pub(super) fn run(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String {
+    let mut text = failure::told(&test.name, failure);
+    if !run.output.is_empty() {
+        text += &format!("    printed:\n{}", indented(&run.output, 8));
+    }
+    text + &format!("    replay: {}\n", replay(test, run))
+}
+
+/// The command by which a student repeats the run.
+pub(super) fn replay(test: &TestGrade, run: &RunGrade) -> String {
+    if run.hidden {
+        return HIDDEN_SEED.to_owned();
+    }
+    let cases = suites::cases();
+    let case = cases.iter().find(|case| case.part == test.part && case.name == test.name);
+    if case.is_some_and(|case| case.kind == Kind::World) {
+        return format!("make explore-{} SEED={}", test.part, run.seed);
+    }
+    let pattern = case.map_or_else(|| test.name.clone(), |case| select::pattern(case, &cases));
+    let always_real = case.is_some_and(|case| case.real_clock);
+    let clock = if test.clock == Clock::Real && !always_real { " CLOCK=real" } else { "" };
+    let isolated = if run.isolated { " ISOLATE=1" } else { "" };
+    format!("make test-{} TEST={pattern} SEED={}{clock}{isolated}", test.part, run.seed)
+}

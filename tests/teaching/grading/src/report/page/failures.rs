@@ -1,0 +1,104 @@
+//! What has cost points.
+
+use std::{fs, path::Path};
+
+use itertools::Itertools;
+use maud::{Markup, html};
+use protocol::Failure;
+
+use crate::{
+    report::describe,
+    result::{Grade, RunGrade, Status, TestGrade},
+    text::{first_line, points},
+};
+
+/// Lines of a failure message that are shown as the rule.
+const RULE_LINES_MAX: usize = 3;
+/// Of all diagrams in a page: it is sent by mail. The other causes are there in words.
+const DIAGRAMS_BYTES_MAX: usize = 500_000;
+
+/// A card for each rule that was broken, and the tests without a verdict.
+pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
+    let with = |status| grade.tests.iter().filter(move |test| test.status == status);
+    let names = |status| Some(with(status).map(|test| &test.name).join(", ")).filter(|all| !all.is_empty());
+    let fault = grade.ungraded().map_or("", |(_, fault)| first_line(fault));
+    let mut bytes_left = DIAGRAMS_BYTES_MAX;
+    html! {
+        @if grade.tests.iter().any(|test| test.status != Status::Passed) { h2 { "Lost points" } }
+        @for tests in cards(with(Status::Failed)) { (card(&tests, diagram(tests[0], out, &mut bytes_left))) }
+        @if let Some(names) = names(Status::NotRun) { p { "Not run yet: " (names) "." } }
+        @if let Some(names) = names(Status::Ungraded) { p { "Not graded yet, and to be run again (" (fault) "): " (names) "." } }
+    }
+}
+
+/// Tests that have broken the same rule share a card, unless one has a cause of its own.
+fn cards<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGrade>> {
+    let mut cards: Vec<Vec<&TestGrade>> = Vec::new();
+    for test in failed {
+        let is_alike =
+            |one: &TestGrade| rule(one) == rule(test) && one.cause.is_empty() && test.cause.is_empty();
+        match cards.iter_mut().find(|card| is_alike(card[0])) {
+            Some(card) => card.push(test),
+            None => cards.push(vec![test]),
+        }
+    }
+    cards
+}
+
+/// The beginning of the failure message, without the consequences.
+fn rule(test: &TestGrade) -> &str {
+    let message = shown(test).map_or("", |(_, failure)| &failure.message);
+    let lines = message.split_inclusive('\n').take_while(|line| !line.starts_with("then, at "));
+    message[..lines.take(RULE_LINES_MAX).map(str::len).sum()].trim_end()
+}
+
+/// The failure to be shown: one that can be repeated at home, if there is any.
+fn shown(test: &TestGrade) -> Option<(&RunGrade, &Failure)> {
+    test.failures().find_or_first(|(run, _)| !run.hidden)
+}
+
+fn card(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
+    let test = tests[0];
+    html! {
+        section {
+            @for test in tests { (heading(test)) }
+            p.rule { (rule(test)) }
+            @if !test.cause.is_empty() { h4 { "The smallest cause" } pre { (test.cause.join("\n")) } }
+            // In a frame it cannot reach what is around it.
+            @if let Some(page) = diagram { iframe title="The servers over time" sandbox="allow-scripts" srcdoc=(page) {} }
+            @if let Some((run, failure)) = shown(test) {
+                @if run.hidden {
+                    p { "The seed of this run is secret. Others may fail too; look for one: " code.command { "make soak-" (test.part) " TEST=" (test.name) } }
+                } @else {
+                    p { "Do this run again at home: " code.command { (describe::replay(test, run)) } }
+                }
+                details { summary { "All that is known of this run" } pre { (describe::run(test, run, failure).trim_end()) } }
+            }
+        }
+    }
+}
+
+fn heading(test: &TestGrade) -> Markup {
+    let title = if test.title.is_empty() { &test.name } else { &test.title };
+    let rule = match test.rule.as_str() {
+        "fraction" => "points by the share of runs that pass".to_owned(),
+        rule => format!("{rule} must pass"),
+    };
+    let runs = match (test.runs.len(), test.planned) {
+        (1, 1) => "its run failed".to_owned(),
+        (1, _) => format!("the first run failed; {rule}"),
+        (done, _) => format!("{} of {done} runs failed; {rule}", test.failures().count()),
+    };
+    html! {
+        h3 { (title) " " span { (points(test.points)) " of " (points(test.points_max)) " points" } }
+        p.runs { code { (test.name) } ": " (runs) }
+    }
+}
+
+/// The page that `lab view` draws of the smallest cause, if there is one and it fits.
+fn diagram(test: &TestGrade, out: &Path, bytes_left: &mut usize) -> Option<String> {
+    let is_there = !test.picture.is_empty() && !test.cause.is_empty();
+    let page = is_there.then(|| fs::read_to_string(out.join(&test.picture)))?.ok()?;
+    *bytes_left = bytes_left.checked_sub(page.len())?;
+    Some(page)
+}

@@ -1,0 +1,64 @@
+//! Points and verdicts, summed by part and in all. Every report, table and page takes its sums from here.
+
+use serde::Serialize;
+
+use crate::result::Status;
+
+/// A test that is worth points: one that is graded, or one that a policy plans.
+pub(crate) trait Scored {
+    /// Its part of the course, e.g. `2A`.
+    fn part(&self) -> &str;
+    /// Its status, the points that it has got, and those that it could get.
+    fn score(&self) -> (Status, f64, f64);
+}
+
+/// The sums of some tests. The names of the fields are keys in `results.jsonl`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+pub(crate) struct Totals {
+    pub(crate) points: f64,
+    pub(crate) points_max: f64,
+    pub(crate) passed: usize,
+    pub(crate) failed: usize,
+    /// Tests without a verdict, ungraded ones included.
+    pub(crate) not_run: usize,
+}
+
+impl Totals {
+    /// Sums these tests.
+    pub(crate) fn of<'a, T: Scored + 'a>(tests: impl IntoIterator<Item = &'a T>) -> Self {
+        let mut all = Self::default();
+        for (status, points, points_max) in tests.into_iter().map(T::score) {
+            all.points += points;
+            all.points_max += points_max;
+            match status {
+                Status::Passed => all.passed += 1,
+                Status::Failed => all.failed += 1,
+                Status::NotRun | Status::Ungraded => all.not_run += 1,
+            }
+        }
+        Self { points: round(all.points), points_max: round(all.points_max), ..all }
+    }
+
+    /// The share of the points that were got, from 0 to 1.
+    pub(crate) fn share(&self) -> f64 {
+        if self.points_max > 0.0 { (self.points / self.points_max).clamp(0.0, 1.0) } else { 0.0 }
+    }
+}
+
+/// A part of the course with its tests.
+pub(crate) struct Part<'a, T> {
+    pub(crate) name: &'a str,
+    pub(crate) tests: &'a [T],
+    pub(crate) totals: Totals,
+}
+
+/// The parts of tests that are in the course's order.
+pub(crate) fn parts<T: Scored>(tests: &[T]) -> impl Iterator<Item = Part<'_, T>> {
+    let parts = tests.chunk_by(|one, next| one.part() == next.part());
+    parts.map(|tests| Part { name: tests[0].part(), tests, totals: Totals::of(tests) })
+}
+
+/// To a millionth: twenty points shared by six tests are twenty again.
+pub(crate) fn round(points: f64) -> f64 {
+    (points * 1e6).round() / 1e6
+}

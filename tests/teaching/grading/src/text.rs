@@ -1,0 +1,105 @@
+//! Text for reports: what others have written is cleaned and shortened here, and nowhere else.
+
+use std::ops::RangeInclusive;
+
+use console::strip_ansi_codes;
+use itertools::Itertools;
+
+/// The most that a report has of one text. A student's panic may carry megabytes.
+const BYTES_MAX: usize = 64 << 10;
+
+/// These change the direction of text: a verdict could be read backwards.
+const DIRECTIONS: [RangeInclusive<char>; 4] =
+    ['\u{61c}'..='\u{61c}', '\u{200e}'..='\u{200f}', '\u{2028}'..='\u{202e}', '\u{2066}'..='\u{2069}'];
+
+/// XML forbids these although they are no control characters.
+const FORBIDDEN: [char; 2] = ['\u{FFFE}', '\u{FFFF}'];
+
+/// `raw` without escape sequences and control characters, apart from line breaks and tabs: fit for a terminal and for every report.
+pub(crate) fn clean(raw: &str) -> String {
+    let lines = strip_ansi_codes(raw).replace("\r\n", "\n").replace(FORBIDDEN, "\u{FFFD}");
+    let turns = |letter: &char| DIRECTIONS.iter().any(|range| range.contains(letter));
+    let kept = |letter: &char| !letter.is_control() && !turns(letter) || matches!(letter, '\n' | '\t');
+    shorten(&lines.chars().filter(kept).collect::<String>(), Keep::Page(BYTES_MAX))
+}
+
+/// What is kept of a long text.
+#[derive(Clone, Copy)]
+pub(crate) enum Keep {
+    /// So many bytes at its beginning; the mark follows in the same line.
+    Start(usize),
+    /// So many bytes at its beginning; the mark has a line of its own.
+    Page(usize),
+    /// So many bytes at its end.
+    End(usize),
+    /// So many lines at its beginning.
+    Lines(usize),
+}
+
+/// `text`, or as much as is to be kept of it and a mark for the rest.
+pub(crate) fn shorten(text: &str, keep: Keep) -> String {
+    let start = |bytes| text.split_at(text.floor_char_boundary(bytes));
+    match keep {
+        Keep::Start(most) if text.len() > most => {
+            let (kept, rest) = start(most);
+            format!("{kept}… [{} more bytes]", rest.len())
+        }
+        Keep::Page(most) if text.len() > most => format!("{}\n[the rest is not shown]", start(most).0),
+        Keep::End(most) if text.len() > most => {
+            let dropped = text.ceil_char_boundary(text.len() - most);
+            format!("[{dropped} earlier bytes dropped]…{}", &text[dropped..])
+        }
+        Keep::Lines(most) if text.lines().count() > most => {
+            let (kept, more) = (text.lines().take(most).join("\n"), text.lines().count() - most);
+            format!("{kept}\n[{more} further lines not shown]\n")
+        }
+        _ => text.to_owned(),
+    }
+}
+
+/// The first line of `text`.
+pub(crate) fn first_line(text: &str) -> &str {
+    text.lines().next().unwrap_or_default()
+}
+
+/// A number of points as people write it: at most two decimals.
+pub(crate) fn points(points: f64) -> String {
+    format!("{points:.2}").trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
+/// `1 day`, `2 days`.
+pub(crate) fn days(days: u32) -> String {
+    format!("{days} day{}", if days == 1 { "" } else { "s" })
+}
+
+/// A cell that no spreadsheet takes for a formula. Students choose the names of their submissions.
+pub(crate) fn no_formula(cell: &str) -> String {
+    if cell.starts_with(['=', '+', '-', '@']) { format!("'{cell}") } else { cell.to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn colours_and_control_characters_go() {
+        assert_eq!(clean("\u{1b}[31mred\u{1b}[0m\u{7}\u{0}\tand\r\nnext\u{9b}"), "red\tand\nnext");
+        assert_eq!(clean("\u{1b}]8;;http://x\u{7}link\u{1b}]8;;\u{7} ü"), "link ü");
+        assert_eq!(clean("a\u{fffe}b\u{ffff}"), "a\u{fffd}b\u{fffd}");
+        assert_eq!(clean("\u{202e}dessap\u{202c} \u{2067}x"), "dessap x");
+    }
+
+    #[test]
+    fn long_text_is_cut_between_letters() {
+        for (keep, expected) in [
+            (Keep::Start(1), "… [7 more bytes]"),
+            (Keep::Page(4), "ü\nb\n[the rest is not shown]"),
+            (Keep::End(1), "[7 earlier bytes dropped]…"),
+            (Keep::Lines(2), "ü\nb\n[1 further lines not shown]\n"),
+            (Keep::Start(7), "ü\nb\nü"),
+            (Keep::Lines(3), "ü\nb\nü"),
+        ] {
+            assert_eq!(shorten("ü\nb\nü", keep), expected);
+        }
+    }
+}
