@@ -22,7 +22,7 @@ pub(crate) enum Request {
     Pop,
 }
 
-/// What it is told: the job that was taken out, if there was one.
+/// Its answer: the job that was taken out, if there was one.
 pub(crate) type Answer = Option<u32>;
 
 impl Model for Queue {

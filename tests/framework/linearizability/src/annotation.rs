@@ -13,7 +13,7 @@ pub struct Annotation {
     pub kind: AnnotationKind,
 }
 
-/// The sorts of event that the page tells apart by colour.
+/// The sorts of event that the page distinguishes by colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AnnotationKind {
     /// Servers could not reach each other.

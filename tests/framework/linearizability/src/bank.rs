@@ -12,7 +12,7 @@ use super::part::Part;
 pub struct BankModel {
     /// What each account is called, for the reader. One without a name shows its number.
     pub names: Vec<String>,
-    /// What the accounts held before the first operation. `None` if nobody knows: then the first read tells, which takes a longer search.
+    /// What the accounts held before the first operation. `None` if nobody knows: then the first read determines it, which takes a longer search.
     pub opening: Option<Vec<i64>>,
 }
 
@@ -23,9 +23,9 @@ pub enum BankInput {
     Read,
     /// Take `amount` from one account and give it to another.
     Transfer {
-        /// Who has less afterwards.
+        /// The account that has less afterwards.
         from: u32,
-        /// Who has more.
+        /// The account that has more.
         to: u32,
         /// How much.
         amount: i64,

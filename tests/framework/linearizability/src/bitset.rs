@@ -46,7 +46,7 @@ impl Bitset {
         self.words[number / BITS] >> (number % BITS) & 1 == 1
     }
 
-    /// The number of full words, and the words after them that tell this set from others. Equal windows mean equal sets.
+    /// The number of full words, and the words after them that distinguish this set from others. Equal windows mean equal sets.
     pub fn window(&self) -> (usize, &[u64]) {
         (self.low, &self.words[self.low..self.high])
     }
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
     use std::collections::{BTreeSet, HashMap};
 
-    /// Goal: the window names the set. Method: a walk through random sets, with a plain set beside.
+    /// Goal: the window names the set. Method: a walk through random sets, compared with a plain set.
     #[test]
     fn equal_windows_mean_equal_sets() {
         let mut bits = Bitset::new(200);

@@ -1,6 +1,6 @@
-//! The verdict where answers have told the order of all that was seen: no search, two sorts and a walk.
+//! The verdict where the order of all that was seen is inferred from the answers: no search, two sorts and a walk.
 //!
-//! Small histories in great numbers, judged by brute force as well, guard every change here: `cargo test -p linearizability told`.
+//! Small histories in great numbers, judged by brute force as well, guard every change here: `cargo test -p linearizability inference`.
 //!
 //! # What must stand together
 //!
@@ -29,9 +29,9 @@
 //! What was seen up to some moment is a history as well: operations that had not returned by then are pending, and
 //! changes that nobody had seen by then may be left out. If it has no legal order, no longer one has. So the moment from which on there is none
 //! is found by halving.
+use super::inference::{End, INITIAL, Inferred};
 use super::model::Model;
 use super::part::{NEVER, Part};
-use super::told::{End, INITIAL, Told};
 
 /// What the blocks say.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub(super) enum Finding {
     Ok(Vec<u32>),
     /// None is. `order` is one of what was seen before `bad` returned; there is none of what was seen after.
     Illegal { bad: u32, order: Vec<u32> },
-    /// Not enough was told.
+    /// Not enough could be inferred.
     Unclear,
 }
 
@@ -74,7 +74,7 @@ struct Seen {
     since: u32,
 }
 
-/// All that was told about a part, ready to be looked at from any moment.
+/// All that was inferred about a part, ready to be looked at from any moment.
 struct Blocks<'a, M: Model> {
     part: &'a Part<'a, M>,
     /// The operations that have a place, by place.
@@ -87,16 +87,16 @@ struct Blocks<'a, M: Model> {
     reach: Vec<u32>,
 }
 
-/// Decides `part`, about which the answers have `told` so much.
-pub(super) fn decide<M: Model>(model: &M, part: &Part<'_, M>, told: &Told) -> Finding {
-    let mut blocks = Blocks::new(model, part, told);
+/// Decides `part` by what was `inferred` from its answers.
+pub(super) fn decide<M: Model>(model: &M, part: &Part<'_, M>, inferred: &Inferred) -> Finding {
+    let mut blocks = Blocks::new(model, part, inferred);
     let whole = part.moments();
-    let stopped_by = match told.end() {
+    let stopped_by = match inferred.end() {
         End::All => None,
         End::Impossible(read) | End::Unclear(read) => Some(read),
     };
     let known = stopped_by.map_or(whole, |read| part.ret[read as usize]);
-    match (blocks.fit(known), told.end()) {
+    match (blocks.fit(known), inferred.end()) {
         (false, _) => blocks.first_misfit(known),
         (true, End::All) => Finding::Ok(blocks.order(known)),
         (true, End::Impossible(bad)) => Finding::Illegal { bad, order: blocks.order(known) },
@@ -105,11 +105,11 @@ pub(super) fn decide<M: Model>(model: &M, part: &Part<'_, M>, told: &Told) -> Fi
 }
 
 impl<'a, M: Model> Blocks<'a, M> {
-    fn new(model: &M, part: &'a Part<'a, M>, told: &Told) -> Self {
+    fn new(model: &M, part: &'a Part<'a, M>, inferred: &Inferred) -> Self {
         let (mut seen, mut changes) = (Vec::new(), Vec::new());
         for number in 0..part.operations.len() as u32 {
             let is_read = part.only_reads(model, number);
-            let place = told.place(number);
+            let place = inferred.place(number);
             let at = number as usize;
             let operation = Seen {
                 number,
@@ -117,7 +117,7 @@ impl<'a, M: Model> Blocks<'a, M> {
                 level: place.map_or(0, |place| 2 * place.level + u32::from(is_read)),
                 call: part.call[at],
                 ret: part.ret[at],
-                since: told.since(number),
+                since: inferred.since(number),
             };
             seen.extend(place.map(|_| operation));
             changes.extend((!is_read && operation.ret != NEVER).then_some(operation));
@@ -210,7 +210,7 @@ impl<'a, M: Model> Blocks<'a, M> {
     /// A legal order of what was seen before `now`, if there is one.
     ///
     /// A stretched block stands where its last call is. Any other can stand where its own last call is; where that is within a stretched
-    /// one, right after that. So who must come before whom does.
+    /// one, right after that. So a block that must precede another one does.
     fn order(&mut self, now: u32) -> Vec<u32> {
         let blocks = self.at(now);
         self.fill_reach(&blocks);
@@ -250,7 +250,7 @@ impl<'a, M: Model> Blocks<'a, M> {
 }
 
 impl Block {
-    /// True if it cannot stand in one moment.
+    /// True if it cannot take place in one moment.
     fn is_stretched(&self) -> bool {
         self.first_return < self.last_call
     }

@@ -219,7 +219,7 @@ mod tests {
 
     /// Goal: set and state are both part of the key, in full. Method: equal hashes, different states and sets.
     #[test]
-    fn configurations_are_told_apart_by_set_and_state() {
+    fn configurations_differ_by_set_and_state() {
         let (mut placed, mut pending) = (Bitset::new(100), Bitset::new(100));
         let mut cache = Cache::new([&placed, &pending], Clash(0), 0);
         placed.set(70);

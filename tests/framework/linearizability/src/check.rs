@@ -1,4 +1,4 @@
-//! The whole check: what answers have told, then the search, in which parts take turns. The first illegal part ends it.
+//! The whole check: inference from the answers, then the search, in which parts take turns. The first illegal part ends it.
 //!
 //! Turns instead of threads: the outcome does not depend on scheduling, and one core is enough. Most parts of a real history are
 //! decided in their first turn or two, so a part that explodes gets its turns at the end, alone.
@@ -20,7 +20,7 @@ pub(super) const MOVES_PER_TURN: u64 = 1_024;
 
 /// Decides whether `history` is linearizable with respect to `model`.
 ///
-/// The operations may stand in any order. The report is a function of the arguments as long as the wall time of the budget is
+/// The operations may be in any order. The report is a function of the arguments as long as the wall time of the budget is
 /// not reached.
 ///
 /// # Panics
@@ -58,7 +58,7 @@ pub fn check<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], bu
     Report { verdict, parts, states_explored, stopped_by }
 }
 
-/// The parts by key: where the operations of each stand in the history.
+/// The parts by key: where the operations of each are in the history.
 fn partition<'a, M: Model>(
     model: &M,
     history: &'a [Operation<M::Input, M::Output>],
@@ -123,9 +123,9 @@ impl<M: Model> Look<'_, M> {
     }
 }
 
-/// Decides a part by what its answers tell, or gets ready to search it.
+/// Decides a part by inference from its answers, or gets ready to search it.
 fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
-    let finding = model.tell(&part).map_or(Finding::Unclear, |told| decide(model, &part, &told));
+    let finding = model.infer(&part).map_or(Finding::Unclear, |inferred| decide(model, &part, &inferred));
     match finding {
         Finding::Unclear => Look::Searched(Box::new(Search::new(model, part, model.init()))),
         Finding::Ok(order) => {

@@ -6,7 +6,7 @@ use super::part::Part;
 use super::report::{PartReport, Report, Verdict};
 use super::search::Search;
 
-/// How many of the operations before the one that fits nowhere are placed anew, to see what else could have been.
+/// How many of the operations before the one that fits nowhere are placed again, to see what else could have been.
 const NEAR: usize = 200;
 
 /// How many states may be explored for that: some milliseconds.
@@ -19,8 +19,8 @@ const MEMORY: usize = 200 << 20;
 /// search: orders of what happened shortly before [`first_bad`](PartReport::first_bad) returned.
 pub fn explain<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], report: &Report) -> Report {
     let mut report = report.clone();
-    let told = report.parts.iter_mut().find(|part| part.verdict == Verdict::Illegal);
-    if let Some(part) = told
+    let illegal = report.parts.iter_mut().find(|part| part.verdict == Verdict::Illegal);
+    if let Some(part) = illegal
         && let Some(bad) = part.first_bad
         && part.states_explored == 0
     {

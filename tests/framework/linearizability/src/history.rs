@@ -11,7 +11,7 @@ pub const PENDING: u64 = u64::MAX;
 /// anywhere after its call, or leave it out. A *read* without an answer constrains nothing, so do not record it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
-    /// Who asked: the lane of the page. Any number; the checker does not look at it.
+    /// The caller: the lane of the page. Any number; the checker does not look at it.
     pub client: usize,
     /// What was asked.
     pub input: I,

@@ -1,8 +1,8 @@
 //! The key/value service of the labs, one key at a time.
+use super::inference::Inferred;
 use super::model::Model;
 use super::part::Part;
 use super::spelling::spell;
-use super::told::Told;
 use super::value::Value;
 
 /// Get, Put and Append on one key; a missing key is an empty value. Histories are partitioned by key.
@@ -75,8 +75,12 @@ impl Model for KvModel {
         }))
     }
 
-    fn tell(&self, part: &Part<'_, Self>) -> Option<Told> {
+    fn infer(&self, part: &Part<'_, Self>) -> Option<Inferred> {
         Some(spell(part))
+    }
+
+    fn tell(&self, part: &Part<'_, Self>) -> Option<Inferred> {
+        self.infer(part)
     }
 
     fn heap_size(&self, state: &Value) -> usize {

@@ -14,17 +14,17 @@
 //! is never a pass. The [`Report`] explains an illegal history: how far an order can be found, and the first operation
 //! that fits into none. [`explain()`] looks for more such orders, [`write_html`] draws them.
 //!
-//! # What answers tell
+//! # Inference from answers
 //!
-//! A read of a value that was appended to tells in which order; if what was written differs, that is enough to decide a history of any length
-//! without a search ([`told`], `blocks`, `spelling`). Where it is not, the order is searched.
+//! A read of a value that was appended to shows in which order; if what was written differs, that is enough to decide a history of any length
+//! without a search ([`inference`], `blocks`, `spelling`). Where it is not, the order is searched.
 //!
 //! # How the order is searched
 //!
 //! Wing and Gong (1993): try, as the next operation, each one that was called before anything still unplaced returned; go back
 //! when nothing fits ([`list`], [`search`]). Lowe (2017): remember every pair of *set of placed operations* and *state*, since
 //! two prefixes with the same pair have the same future ([`cache`], [`bitset`]). A read that fits is placed at once and stays, since
-//! it changes nothing for what follows ([`Model::only_reads`]); what else need not be tried stands in [`search`]. Herlihy and Wing's locality, Horn and
+//! it changes nothing for what follows ([`Model::only_reads`]); what else need not be tried is in [`search`]. Herlihy and Wing's locality, Horn and
 //! Kroening (2015): a key/value history is linearizable if every key's history is, so keys are searched
 //! apart ([`Model::partition`]). All of them advance together, a slice at a time, and the first illegal one ends the
 //! check ([`mod@check`]); a hard key cannot hide an easy one.
@@ -46,6 +46,7 @@ pub mod check;
 mod explain;
 pub mod generate;
 mod history;
+pub mod inference;
 pub mod kv;
 pub mod list;
 mod model;
@@ -57,8 +58,13 @@ pub mod search;
 mod spelling;
 #[cfg(test)]
 mod tests;
-pub mod told;
 pub mod value;
+
+/// The released name of [`inference`].
+#[doc(hidden)]
+pub mod told {
+    pub use super::inference::{Inferred as Told, *};
+}
 
 pub use annotation::{Annotation, AnnotationKind};
 pub use check::check;

@@ -2,8 +2,8 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use super::inference::Inferred;
 use super::part::Part;
-use super::told::Told;
 
 /// What the service does when operations come one after the other.
 pub trait Model: Sized {
@@ -11,7 +11,7 @@ pub trait Model: Sized {
     type State: Clone + Eq + Hash + Debug;
     /// What a client asks.
     type Input: Clone + Debug;
-    /// What it is told.
+    /// What it is answered.
     type Output: Clone + Debug;
 
     /// The state before the first operation (of every part, if the history is partitioned).
@@ -56,9 +56,15 @@ pub trait Model: Sized {
         None
     }
 
-    /// What the answers in `part` tell about the order of its operations, in **every** legal order. `None`: nothing that
-    /// spares the search. See [`told`](super::told).
-    fn tell(&self, part: &Part<'_, Self>) -> Option<Told> {
+    /// What the answers in `part` imply for the order of its operations, in **every** legal order. `None`: nothing that
+    /// spares the search. See [`inference`](super::inference).
+    fn infer(&self, part: &Part<'_, Self>) -> Option<Inferred> {
+        self.tell(part)
+    }
+
+    /// The released name of [`infer`](Self::infer).
+    #[doc(hidden)]
+    fn tell(&self, part: &Part<'_, Self>) -> Option<Inferred> {
         let _ = part;
         None
     }

@@ -1,5 +1,5 @@
 "use strict";
-// Whatever goes wrong is shown on the page itself, for readers without a console and for the test.
+// Every error is shown on the page itself, for readers without a console and for the test.
 window.addEventListener("error", (event) => {
   document.getElementById("errors").textContent += `${event.message} (line ${event.lineno})\n`;
 });
@@ -28,7 +28,7 @@ let colours = {};
 // For every operation: where it takes effect in the order drawn, or undefined.
 let placed = new Map();
 
-// Annotations that overlap get rows of their own; one that is a moment needs room for its text.
+// Annotations that overlap get rows of their own; one that is a moment needs space for its text.
 function layTracks(annotations) {
   const ends = [];
   return annotations.map((mark) => {
@@ -143,7 +143,7 @@ function drawAnnotations(pen) {
   });
 }
 
-// Inside its bar where there is room, else after it, up to the next annotation of the row.
+// Inside its bar where there is space, else after it, up to the next annotation of the row.
 function drawAnnotationText(pen, mark, index) {
   const { from, to, top } = annotationBox(mark, index), start = Math.max(from, GUTTER) + 6;
   const inside = mark.to !== null && to - start > pen.measureText(mark.text).width + 6;
@@ -291,9 +291,9 @@ function placeMarker() {
 const limited = (scale) => Math.min(Math.max(scale, (view.width - GUTTER) / (end + 2 * MARGIN)), SCALE_MAX);
 
 function clampView() {
-  const room = view.width - GUTTER;
+  const space = view.width - GUTTER;
   view.scale = limited(view.scale);
-  view.left = Math.min(Math.max(view.left, -MARGIN), Math.max(end + MARGIN - room / view.scale, -MARGIN));
+  view.left = Math.min(Math.max(view.left, -MARGIN), Math.max(end + MARGIN - space / view.scale, -MARGIN));
   redraw();
 }
 
@@ -323,10 +323,10 @@ function showBad() {
 
 // An operation in the middle, in its part, with what stands around it.
 function showOperation(index) {
-  const op = data.operations[index], room = view.width - GUTTER;
+  const op = data.operations[index], space = view.width - GUTTER;
   if (!isDrawn(op)) choosePart(op.part);
-  view.scale = Math.min(room / Math.max(3 * (op.to - op.from), Math.min(end + 2 * MARGIN, 60)), SCALE_MAX);
-  view.left = (op.from + op.to) / 2 - room / view.scale / 2;
+  view.scale = Math.min(space / Math.max(3 * (op.to - op.from), Math.min(end + 2 * MARGIN, 60)), SCALE_MAX);
+  view.left = (op.from + op.to) / 2 - space / view.scale / 2;
   clampView();
 }
 

@@ -6,7 +6,7 @@
 mod caption;
 mod data;
 mod order;
-mod room;
+mod space;
 mod text;
 
 use std::io;

@@ -209,9 +209,9 @@ function explain() {
   const op = data.operations[bad], cut = explanation.operation.indexOf(" -> ");
   const answer = cut < 0 ? undefined : explanation.operation.slice(cut + 4);
   const closest = explanation.states.at(-1);
-  const who = `client ${op.client}`;
-  if (answer === undefined) evidence(who, "", explanation.operation);
-  else evidence(who, explanation.operation.slice(0, cut + 4), answer, closest);
+  const caller = `client ${op.client}`;
+  if (answer === undefined) evidence(caller, "", explanation.operation);
+  else evidence(caller, explanation.operation.slice(0, cut + 4), answer, closest);
   element("bad-in-view").hidden = linkToView(op) === null;
   offer(element("bad-in-view").firstElementChild, op);
   explanation.states.forEach((state, at) => evidence(at ? "then" : "state, while it ran", "", state, answer));

@@ -17,7 +17,7 @@ pub const NEVER: u32 = u32::MAX;
 pub struct Part<'a, M: Model> {
     /// The part's key; `None` if the model does not partition.
     pub key: Option<&'a str>,
-    /// Where each operation stands in the history.
+    /// Where each operation is in the history.
     pub indices: Vec<u32>,
     /// The operations.
     pub operations: Vec<&'a Operation<M::Input, M::Output>>,
@@ -102,7 +102,7 @@ impl<'a, M: Model> Part<'a, M> {
         self.operations.iter().map(number).collect()
     }
 
-    /// Where these operations stand in the history.
+    /// Where these operations are in the history.
     pub fn in_history(&self, numbers: &[u32]) -> Vec<usize> {
         numbers.iter().map(|&number| self.indices[number as usize] as usize).collect()
     }
@@ -142,7 +142,7 @@ mod tests {
         intervals.iter().map(read).collect()
     }
 
-    /// Goal: calls come before returns of the same stamp, numbers go by call, and who never returned has no rank.
+    /// Goal: calls come before returns of the same stamp, numbers go by call, and an operation that never returned has no rank.
     #[test]
     fn ranks_order_the_moments() {
         let history = reads(&[(5, 9), (0, 5), (5, 5), (7, PENDING), (9, 9)]);

@@ -129,7 +129,7 @@ impl Model for SetModel {
             (SetInput::Add(member), _) => Some(state.iter().copied().chain([*member]).collect()),
             (SetInput::Read, None) => Some(state.clone()),
             (SetInput::Read, Some(read)) => {
-                // Each member once: a double may stand in the place of one that is missing.
+                // Each member once: a duplicate may replace one that is missing.
                 let exact =
                     read.len() == state.len() && read.iter().copied().collect::<BTreeSet<_>>() == *state;
                 exact.then(|| state.clone())

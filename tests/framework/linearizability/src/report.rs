@@ -130,7 +130,7 @@ impl PartReport {
     }
 
     /// Names the first operation that fits nowhere, and the longest order known of what was seen before. Of the maximal orders those remain
-    /// that are, beside this one, still the longest for one of their operations.
+    /// that are, with this one added, still the longest for one of their operations.
     pub(super) fn set_first_bad(&mut self, bad: usize, best: Vec<usize>) {
         let mut orders = std::mem::take(&mut self.linearizations);
         orders.push(best.clone());

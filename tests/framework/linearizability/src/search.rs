@@ -3,7 +3,7 @@
 //! Random histories, judged by brute force as well, guard every change here: `cargo test -p linearizability random`.
 //!
 //! The search extends an order, operation by operation. What was called before the first return that is left may come next; where none of that fits, an
-//! operation has returned that cannot be placed, and no extension of the present order can mend that: the last placed operation
+//! operation has returned that cannot be placed, and no extension of the present order can fix that: the last placed operation
 //! is taken back, and the next one tried in its place. Tried are, one phase after the other:
 //!
 //! 1. **Reads.** One that fits is placed at once, and for good: what can follow with the read placed later can follow with the read placed
@@ -14,7 +14,7 @@
 //! # What need not be tried
 //!
 //! Among all legal orders, if there are any, look at those with the fewest pending changes, and among these at one in which changes that
-//! are alike stand in the order of their calls where they can (exchanging two of them changes no state, see `alike`). Then place its reads as early as they
+//! are alike are in the order of their calls where they can (exchanging two of them changes no state, see `alike`). Then place its reads as early as they
 //! fit, which leaves changes where they are. This one order is never cut off by these rules:
 //!
 //! * A pending change that leaves the state as it is: without it, the order would have fewer.
@@ -23,6 +23,21 @@
 //! * A change before one that is alike, was called earlier and did not return later.
 //! * A state from which the next read, by return, cannot become legal, if all that forgets was called after that read returned
 //!   ([`Model::can_become`]).
+//!
+//! # Which history needs what
+//!
+//! The plain algorithm (`benches/peer/porcupine.rs`) gives the same verdicts where it ends. `tests/pruning.rs` has a history for each of the last
+//! three rows.
+//!
+//! | what | without it |
+//! | --- | --- |
+//! | the window of [`bitset`](super::bitset) | each state of a long history on one key copies a bit for every operation |
+//! | reads first | an illegal history of ten clients on a register is refuted in every order of its reads |
+//! | `alike` | compare-and-set on a few values, with a fifth of the calls unanswered, may stay undecided |
+//! | [`Model::forgets`] | every subset of the unanswered writes is tried |
+//! | [`Model::can_become`] | ten clients that append equal values to one key stay undecided |
+//!
+//! Trying pending changes last has a price: where many of them took effect at once and were seen late, the plain algorithm finds an order sooner.
 use std::cell::Cell;
 
 use super::alike::Alike;

@@ -1,25 +1,25 @@
 //! Which Put and which Appends spell the value that a Get read?
 //!
-//! Small histories in great numbers, judged by brute force as well, guard every change here: `cargo test -p linearizability told`.
+//! Small histories in great numbers, judged by brute force as well, guard every change here: `cargo test -p linearizability inference`.
 //!
-//! If all written values differ, there is hardly ever more than one answer, and a read then tells the order of all that it saw. The answers are
+//! If all written values differ, there is hardly ever more than one answer, and a read then shows the order of all that it saw. The answers are
 //! found by walking over the read value: a *cut* is a place up to which some values spell it, and the number of ways to do so is
 //! counted, up to *more than one*. Every Put and Append counts as a way of its own, whether it returned or not. So one way
 //! means: in every legal order that explains the read, just these operations came before it since the last Put.
 //!
-//! A read usually begins like the one before it. So the cuts of what both share are kept, and what they told is not told again.
+//! A read usually begins like the one before it. So the cuts of what both share are kept, and what was inferred from them is not inferred again.
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
 use super::cache::Mixer;
 use super::history::Operation;
+use super::inference::{Contradiction, End, Inferred, Place, START};
 use super::kv::{Input, KvModel, Op};
 use super::part::Part;
-use super::told::{Contradiction, End, Place, START, Told};
 
-/// Tells what the Gets of a part saw, one after the other by return, until one is not clear or not possible.
-pub(super) fn spell(part: &Part<'_, KvModel>) -> Told {
-    let mut told = Told::new(part.operations.len());
+/// Infers what the Gets of a part saw, one after the other by return, until one is not clear or not possible.
+pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
+    let mut inferred = Inferred::new(part.operations.len());
     let mut reader = Reader::new(part);
     let adds_nothing = |operation: &&Operation<Input, String>| {
         operation.input.op == Op::Append && operation.input.value.is_empty()
@@ -32,22 +32,22 @@ pub(super) fn spell(part: &Part<'_, KvModel>) -> Told {
         }
         let since = part.ret[number as usize];
         if nothing_is_clear {
-            told.ends(End::Unclear(number));
+            inferred.ends(End::Unclear(number));
             break;
         }
-        match reader.read(&operation.output, &mut told, since) {
-            Ok(Some(last)) => told.saw(number, last, since),
+        match reader.read(&operation.output, &mut inferred, since) {
+            Ok(Some(last)) => inferred.saw(number, last, since),
             Ok(None) => {
-                told.ends(End::Unclear(number));
+                inferred.ends(End::Unclear(number));
                 break;
             }
             Err(Contradiction) => {
-                told.ends(End::Impossible(number));
+                inferred.ends(End::Impossible(number));
                 break;
             }
         }
     }
-    told
+    inferred
 }
 
 /// The values written by operations of one kind.
@@ -58,7 +58,7 @@ struct Words<'a> {
     lengths: Vec<usize>,
 }
 
-/// Who wrote a value.
+/// The operation that wrote a value.
 #[derive(Clone, Copy)]
 enum Writer {
     One(u32),
@@ -78,7 +78,7 @@ impl<'a> Words<'a> {
         all
     }
 
-    /// The words at the beginning of `text` that are longer than `known`: each word's length, and who wrote it.
+    /// The words at the beginning of `text` that are longer than `known`: each word's length, and its writer.
     fn at_start_of(&self, text: &[u8], known: usize) -> impl Iterator<Item = (usize, Writer)> {
         let first = self.lengths.partition_point(|&length| length <= known);
         let lengths = self.lengths[first..].iter().take_while(|&&length| length <= text.len());
@@ -95,7 +95,7 @@ struct Cut {
     is_unclear: bool,
     /// What ends there: the place of the cut before it, and the operation. `None`: nothing was written before.
     by: Option<(Option<usize>, u32)>,
-    /// What was told about it.
+    /// Its inferred place.
     place: Option<Place>,
 }
 
@@ -121,8 +121,13 @@ impl<'a> Reader<'a> {
         Self { puts, appends: words(Op::Append), text: &[], cuts: vec![start] }
     }
 
-    /// Reads `text`, tells what it tells, and returns the place of the last change that it shows. `None` if that is not clear.
-    fn read(&mut self, text: &'a str, told: &mut Told, since: u32) -> Result<Option<Place>, Contradiction> {
+    /// Reads `text`, records what follows from it, and returns the place of the last change that it shows. `None` if that is not clear.
+    fn read(
+        &mut self,
+        text: &'a str,
+        inferred: &mut Inferred,
+        since: u32,
+    ) -> Result<Option<Place>, Contradiction> {
         self.cut(text.as_bytes());
         let last = self.cuts.len() - 1;
         if self.cuts[last].at < text.len() {
@@ -131,7 +136,7 @@ impl<'a> Reader<'a> {
         if self.cuts[last].is_unclear {
             return Ok(None);
         }
-        self.tell(last, told, since).map(Some)
+        self.record(last, inferred, since).map(Some)
     }
 
     /// Finds the cuts of `text`.
@@ -153,9 +158,9 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Tells how the text before a cut came about, as far as that was not told before.
-    fn tell(&mut self, cut: usize, told: &mut Told, since: u32) -> Result<Place, Contradiction> {
-        let mut untold = Vec::new();
+    /// Records how the text before a cut came about, as far as that is not known yet.
+    fn record(&mut self, cut: usize, inferred: &mut Inferred, since: u32) -> Result<Place, Contradiction> {
+        let mut unplaced = Vec::new();
         let mut at = cut;
         let mut place = loop {
             let Cut { by, place, .. } = self.cuts[at];
@@ -163,15 +168,15 @@ impl<'a> Reader<'a> {
                 break place;
             }
             let Some((before, _)) = by else { unreachable!("the start has a place") };
-            untold.push(at);
+            unplaced.push(at);
             let Some(before) = before else { break None };
             at = self.cuts.partition_point(|cut| cut.at < before);
         };
-        for at in untold.into_iter().rev() {
+        for at in unplaced.into_iter().rev() {
             let Some((_, change)) = self.cuts[at].by else { unreachable!("see above") };
             place = Some(match place {
-                None => told.begins(change, since)?,
-                Some(before) => told.follows(before, change, since)?,
+                None => inferred.begins(change, since)?,
+                Some(before) => inferred.follows(before, change, since)?,
             });
             self.cuts[at].place = place;
         }

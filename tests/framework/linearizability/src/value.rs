@@ -1,4 +1,4 @@
-//! A string that grows by appending: cheap to copy, to extend, to hash and to tell from others.
+//! A string that grows by appending: cheap to copy, to extend, to hash and to compare.
 //!
 //! The states of an append history are long and share their beginnings. A [`Value`] is the last link of a chain of pieces, each
 //! of which knows the length and the hash of all text up to its end: copying is a reference count, appending

@@ -7,9 +7,9 @@ mod queue;
 use linearizability::{Budget, Operation, Verdict, check};
 use queue::{Queue, Request, record};
 
-/// Goal: the example says what it promises. Method: a queue passes, and one that gives a job out that was never put in does not.
+/// Goal: the example does what it says. Method: a queue passes, and one that gives a job out that was never put in does not.
 #[test]
-fn the_example_tells_a_queue_from_another_store() {
+fn the_example_distinguishes_a_queue_from_another_store() {
     let verdict = |history: &[_]| check(&Queue, history, &Budget::default()).verdict;
     let mut history = record(std::collections::VecDeque::pop_front);
     assert_eq!((history.len(), verdict(&history)), (40, Verdict::Ok));

@@ -1,4 +1,4 @@
-//! This checker beside the algorithm that Porcupine publishes, in the same run: public histories, hard ones, and growth.
+//! This checker compared with the algorithm that Porcupine publishes, in the same run: public histories, hard ones, and growth.
 //!
 //! `cargo bench -p linearizability --bench peer`; a word behind `--` chooses the rows whose name contains it. Porcupine's public histories are
 //! measured if `PORCUPINE_DATA` is the folder `test_data` of its repository. Each row is a process of its own, so that the
@@ -188,15 +188,15 @@ fn both<M: Model, P: Model<Input = M::Input, Output = M::Output>>(
     peer.map(|(_, time)| (time, time.as_secs_f64() / ours.as_secs_f64()))
 }
 
-/// The processor time of this thread, where the system tells; else the time since the first call. Both checkers have one thread.
+/// The processor time of this thread, where the system reports it; else the time since the first call. Both checkers have one thread.
 fn now() -> Duration {
     static BEGIN: OnceLock<Instant> = OnceLock::new();
-    let told = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
-    let nanoseconds = told.and_then(|told| told.split_whitespace().next()?.parse().ok());
+    let stat = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
+    let nanoseconds = stat.and_then(|stat| stat.split_whitespace().next()?.parse().ok());
     nanoseconds.map_or_else(|| BEGIN.get_or_init(Instant::now).elapsed(), Duration::from_nanos)
 }
 
-/// The most memory that this process ever had, in bytes; 0 where the system does not tell.
+/// The most memory that this process ever had, in bytes; 0 where the system does not report it.
 fn peak_memory() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

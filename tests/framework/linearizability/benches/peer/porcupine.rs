@@ -1,5 +1,5 @@
 //! The peer: the algorithm that Porcupine publishes (Wing and Gong, Lowe; the state hashed along with the set, as it does today), written
-//! anew in Rust, on the models of its own tests. Parts follow each other, on one core, as ours do; the first illegal one ends the check.
+//! again in Rust, on the models of its own tests. Parts follow each other, on one core, as ours do; the first illegal one ends the check.
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Instant;

@@ -44,7 +44,7 @@ pub(crate) fn kv(text: &str) -> Vec<Operation<Input, String>> {
     history
 }
 
-/// A history of a register: lines such as `INFO  jepsen.util - 2 :invoke :cas [2 4]`, with tabs. A read that timed out told nothing.
+/// A history of a register: lines such as `INFO  jepsen.util - 2 :invoke :cas [2 4]`, with tabs. A read that timed out is left out.
 pub(crate) fn register(text: &str) -> Vec<Operation<RegisterInput, RegisterOutput>> {
     let mut open: HashMap<usize, Operation<RegisterInput, RegisterOutput>> = HashMap::new();
     let mut history = Vec::new();

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::caption::Caption;
 use super::order::{Order, points, replay};
-use super::room::{Room, orders};
+use super::space::{Space, orders};
 use super::text::{FULL_MAX, abbreviate};
 use crate::{Annotation, Model, Operation, PENDING, PartReport, Report};
 
@@ -13,7 +13,7 @@ use crate::{Annotation, Model, Operation, PENDING, PartReport, Report};
 const STATES_MAX: usize = 6;
 
 /// The whole page. Times are positions on the axis: 0, 1, 2, … for the distinct stamps in order, so that a long silence takes no
-/// room, and scripts, which know no 64-bit integers, stay exact.
+/// space, and scripts, which know no 64-bit integers, stay exact.
 #[derive(Serialize)]
 pub(super) struct Page {
     title: String,
@@ -83,8 +83,8 @@ impl Page {
     ) -> Self {
         let axis = Axis::new(history, annotations);
         let bad = report.first_bad().map(|bad| axis.interval(&history[bad]));
-        let room = Room::new(history.len(), report, bad);
-        let parts: Vec<_> = report.parts.iter().map(|part| axis.part(model, history, part, &room)).collect();
+        let space = Space::new(history.len(), report, bad);
+        let parts: Vec<_> = report.parts.iter().map(|part| axis.part(model, history, part, &space)).collect();
         Self {
             title: caption.title.clone(),
             run: caption.run.clone(),
@@ -92,7 +92,7 @@ impl Page {
             view: caption.view.clone(),
             verdict: report.verdict.to_string(),
             states: report.states_explored,
-            operations: axis.boxes(model, history, report, &room),
+            operations: axis.boxes(model, history, report, &space),
             annotations: annotations.iter().map(|annotation| axis.mark(annotation)).collect(),
             first_bad: report.first_bad(),
             explanation: report.illegal_part().and_then(|part| axis.explain(model, history, part)),
@@ -133,7 +133,7 @@ impl Axis {
         model: &M,
         history: &[Operation<M::Input, M::Output>],
         report: &Report,
-        room: &Room,
+        space: &Space,
     ) -> Vec<Box> {
         let mut part_of = vec![0; history.len()];
         for (part, found) in report.parts.iter().enumerate() {
@@ -142,7 +142,7 @@ impl Axis {
         let draw = |(operation, part): (&Operation<M::Input, M::Output>, usize)| {
             let (from, to) = self.interval(operation);
             let text = model.describe_operation(&operation.input, &operation.output);
-            let text = abbreviate(&text, room.characters(from));
+            let text = abbreviate(&text, space.characters(from));
             Box { client: operation.client, from, to, pending: operation.is_pending(), text, part }
         };
         history.iter().zip(part_of).map(draw).collect()
@@ -153,11 +153,11 @@ impl Axis {
         model: &M,
         history: &[Operation<M::Input, M::Output>],
         part: &PartReport,
-        room: &Room,
+        space: &Space,
     ) -> Part {
         let orders = orders(part);
         let draw = |order: &Vec<usize>| {
-            Order::new(model, history, order, |index| self.interval(&history[index]), room)
+            Order::new(model, history, order, |index| self.interval(&history[index]), space)
         };
         Part {
             key: part.key.clone(),

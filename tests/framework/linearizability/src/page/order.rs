@@ -1,7 +1,7 @@
 //! One order, placed on the time axis.
 use serde::Serialize;
 
-use super::room::Room;
+use super::space::Space;
 use super::text::{SHORT_MAX, abbreviate};
 use crate::{Model, Operation};
 
@@ -17,19 +17,19 @@ pub(super) struct Order {
 }
 
 impl Order {
-    /// Replays `operations`. `interval` tells an operation's call and return on the axis.
+    /// Replays `operations`. `interval` returns an operation's call and return on the axis.
     pub(super) fn new<M: Model>(
         model: &M,
         history: &[Operation<M::Input, M::Output>],
         operations: &[usize],
         interval: impl Fn(usize) -> (usize, usize),
-        room: &Room,
+        space: &Space,
     ) -> Self {
         let points = points(operations.iter().map(|&index| interval(index).0));
         let states = replay(model, history, operations);
         // The state before all stands where the first operation does.
         let characters =
-            std::iter::once(SHORT_MAX).chain(points.iter().map(|&point| room.characters(point as usize)));
+            std::iter::once(SHORT_MAX).chain(points.iter().map(|&point| space.characters(point as usize)));
         let states = states
             .iter()
             .zip(characters)

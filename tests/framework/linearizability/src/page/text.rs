@@ -18,7 +18,7 @@ pub(super) fn abbreviate(text: &str, characters_max: usize) -> String {
     format!("{start} … {} characters … {end}", characters - front - back)
 }
 
-/// JSON that may stand in an HTML script element: without `<` there is no `</script>` and no `<!--`.
+/// JSON that may appear in an HTML script element: without `<` there is no `</script>` and no `<!--`.
 pub(super) fn embeddable(json: &str) -> String {
     json.replace('<', "\\u003c")
 }

@@ -41,7 +41,7 @@ fn reads_see_whole_transfers() {
         (vec![transfer(4, 1, PENDING), read(&[10], 2, 3), read(&[6, 4], 4, 5)], [Ok, Ok]),
         // Two reads that no order explains, unless there was 9 at first.
         (vec![transfer(1, 1, 9), transfer(2, 1, 9), read(&[9, 1], 2, 8), read(&[8, 2], 2, 8)], [Illegal, Ok]),
-        // Only who knows the opening balances sees that money is missing.
+        // Only the opening balances show that money is missing.
         (vec![transfer(4, 1, 2), read(&[6, 3], 3, 4)], [Illegal, Ok]),
         (vec![transfer(i64::MAX, 1, 2), transfer(i64::MAX, 3, 4), transfer(-i64::MAX, 5, 6)], [Ok, Ok]),
     ] {
@@ -49,7 +49,7 @@ fn reads_see_whole_transfers() {
     }
 }
 
-/// Goal: a reader sees who gave what to whom, and all accounts that have a name.
+/// Goal: a reader sees amount, source and destination of a transfer, and all accounts that have a name.
 #[test]
 fn transfers_and_balances_are_described() {
     let bank = BankModel { names: vec!["ann".into(), "bob".into()], opening: None };

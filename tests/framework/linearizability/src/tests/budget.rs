@@ -9,7 +9,7 @@ use crate::{Budget, Limit, Operation, Verdict, check};
 
 const SMALL: Budget = Budget { states: 50_000, memory: usize::MAX, wall: Duration::from_secs(600) };
 
-/// Twenty concurrent appends and a Get that none of their 20! orders explains. (For a search that does not know what Gets tell.)
+/// Twenty concurrent appends and a Get that none of their 20! orders explains. (For a search that infers nothing from Gets.)
 fn hard(key: &str) -> Vec<Kv> {
     let appends = (0..20).map(|number| append(key, &format!("<{number}>"), 1, 100));
     appends.chain([get(key, "never written", 200, 210)]).collect()
@@ -17,7 +17,7 @@ fn hard(key: &str) -> Vec<Kv> {
 
 /// Goal: a hard key does not hide an easy illegal one, wherever it stands among the keys. Method: hard keys before and after.
 #[test]
-fn an_easy_illegal_key_is_found_beside_hard_ones() {
+fn an_easy_illegal_key_is_found_among_hard_ones() {
     let easy = [put("m", "new", 300, 310), get("m", "", 320, 330)];
     let history = [hard("a"), easy.to_vec(), hard("z")].concat();
     let report = check(&Unaided(&KvModel), &history, &SMALL);
@@ -33,7 +33,7 @@ fn a_spent_budget_is_unknown() {
     let report = check(&Unaided(&KvModel), &hard("a"), &SMALL);
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Unknown, None));
     assert_eq!(report.states_explored, SMALL.states + 1, "the state that was one too many ended it");
-    assert!(!report.parts[0].best.is_empty(), "how far it got is told");
+    assert!(!report.parts[0].best.is_empty(), "how far it got is reported");
 }
 
 /// Goal: a limit below what is needed is Unknown, one that suffices gives the verdict. Method: a legal and an illegal history that
@@ -65,7 +65,7 @@ fn memory_ends_the_search() {
     assert_eq!((spent.verdict, spent.stopped_by), (Verdict::Unknown, Some(Limit::States)));
 }
 
-/// Goal: what states hold counts as memory, too. Method: a hundred appends of ten kilobytes, which are all alike, so that the answer tells nothing.
+/// Goal: what states hold counts as memory, too. Method: a hundred appends of ten kilobytes, which are all alike, so that nothing can be inferred from the answer.
 #[test]
 fn long_values_take_memory() {
     let text = "x".repeat(10_000);

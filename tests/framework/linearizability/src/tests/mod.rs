@@ -1,14 +1,15 @@
-//! The checker against what is known about histories: brute force on small ones, published vectors, and its own promises.
+//! The checker against what is known about histories: brute force on small ones, published vectors, and its own guarantees.
 mod bank;
 mod budget;
 mod generated;
+mod inference;
 mod models;
 mod oracle;
 mod page;
 mod partial;
+mod pruning;
 mod random;
 mod ties;
-mod told;
 mod vectors;
 
 use super::kv::{Input, Op};

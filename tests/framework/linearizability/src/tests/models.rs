@@ -119,7 +119,7 @@ impl Model for SlowModel {
     }
 }
 
-/// The key/value model without what its answers tell: every part is searched.
+/// The key/value model without inference: every part is searched.
 pub(super) struct SearchedKv;
 
 impl Model for SearchedKv {
@@ -162,4 +162,42 @@ impl Model for SearchedKv {
     fn describe_state(&self, state: &Value) -> String {
         KvModel.describe_state(state)
     }
+}
+
+/// A model that knows inference by its released names only.
+struct ReleasedKv;
+
+impl Model for ReleasedKv {
+    type State = Value;
+    type Input = Input;
+    type Output = String;
+
+    fn init(&self) -> Value {
+        KvModel.init()
+    }
+
+    fn step(&self, state: &Value, input: &Input, output: &String) -> Option<Value> {
+        KvModel.step(state, input, output)
+    }
+
+    fn tell(&self, part: &Part<'_, Self>) -> Option<crate::told::Told> {
+        let history: Vec<_> = part.operations.iter().copied().cloned().collect();
+        KvModel.tell(&Part::new(&history, None, (0..history.len() as u32).collect()))
+    }
+
+    fn describe_operation(&self, input: &Input, output: &String) -> String {
+        KvModel.describe_operation(input, output)
+    }
+
+    fn describe_state(&self, state: &Value) -> String {
+        KvModel.describe_state(state)
+    }
+}
+
+/// Goal: inference works under its released names. Method: such a model decides without a state.
+#[test]
+fn the_released_names_of_inference_work() {
+    let history = [super::append("k", "a", 1, 2), super::append("k", "b", 3, 4)];
+    let report = crate::check(&ReleasedKv, &history, &crate::Budget::default());
+    assert_eq!((report.verdict, report.states_explored), (crate::Verdict::Ok, 0));
 }

@@ -43,7 +43,7 @@ fn maximal_orders_of_the_published_history() {
     assert_eq!((&part.best, part.first_bad), (&part.linearizations[0], Some(5)));
 }
 
-/// Goal: a legal part beside it is explained in full, and the whole is illegal.
+/// Goal: a legal part next to it is explained in full, and the whole is illegal.
 #[test]
 fn a_legal_part_is_explained_in_full() {
     let report = check(&KvModel, &history(), &Budget::default());

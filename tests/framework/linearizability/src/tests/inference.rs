@@ -146,7 +146,7 @@ fn agree(history: &[Kv], seed: u64) -> bool {
     expected
 }
 
-/// Goal: with what answers tell, and without it, verdicts are those of brute force; the operation that is named is the first one that
+/// Goal: with inference and without it, verdicts are those of brute force; the operation that is named is the first one that
 /// fits nowhere, and the orders are legal. Method: many small histories. `LAB_HISTORIES` asks for more of them than a
 /// test may take.
 #[test]
@@ -159,7 +159,7 @@ fn small_histories_agree_with_search_and_brute_force() {
 
 /// Goal: it is the answers that decide, not the search. Method: count states, where values differ.
 #[test]
-fn told_orders_need_no_search() {
+fn inferred_orders_need_no_search() {
     let appends = (0..30).map(|number| append("k", &format!("<{number}>"), 1, 100));
     let backwards: String = (0..30).rev().map(|number| format!("<{number}>")).collect();
     let mut history: Vec<_> = appends.collect();

@@ -14,20 +14,20 @@ const ORDERED_MAX: usize = 30_000;
 /// How many characters all texts may have together.
 const CHARACTERS_MAX: usize = 2_000_000;
 
-/// The least room for a text, in characters.
+/// The least space for a text, in characters.
 const SHORT_MIN: usize = 40;
 
 /// How far from the operation that fits nowhere texts are in full, in moments.
 const NEAR: usize = 200;
 
-/// The room for texts.
-pub(super) struct Room {
+/// The space for texts.
+pub(super) struct Space {
     characters: usize,
     near: Range<usize>,
 }
 
-impl Room {
-    /// The room on the page of so many operations. `bad`: call and return of the operation that fits nowhere, on the axis.
+impl Space {
+    /// The space on the page of so many operations. `bad`: call and return of the operation that fits nowhere, on the axis.
     pub(super) fn new(operations: usize, report: &Report, bad: Option<(usize, usize)>) -> Self {
         let near = bad.map_or(0..0, |(from, to)| from.saturating_sub(NEAR)..to + NEAR);
         let ordered = |part: &PartReport| orders(part).into_iter().map(Vec::len).sum::<usize>();
@@ -41,7 +41,7 @@ impl Room {
     }
 }
 
-/// The orders of a part that there is room for: the best one, then other maximal ones.
+/// The orders of a part that there is space for: the best one, then other maximal ones.
 pub(super) fn orders(part: &PartReport) -> Vec<&Vec<usize>> {
     let others = part.linearizations.iter().filter(|&order| *order != part.best);
     let count = (ORDERED_MAX / part.best.len().max(1)).clamp(1, ORDERS_MAX);
@@ -55,10 +55,10 @@ mod tests {
 
     /// Goal: of a very long history, the texts near the fault are long, and those far from it short.
     #[test]
-    fn there_is_room_near_the_fault() {
+    fn there_is_space_near_the_fault() {
         let report = check(&RegisterModel, &[], &Budget::default());
-        let room = Room::new(1_000_000, &report, Some((500, 510)));
-        let characters = [0, 299, 300, 505, 709, 710].map(|position| room.characters(position));
+        let space = Space::new(1_000_000, &report, Some((500, 510)));
+        let characters = [0, 299, 300, 505, 709, 710].map(|position| space.characters(position));
         assert_eq!(characters, [SHORT_MIN, SHORT_MIN, SHORT_MAX, SHORT_MAX, SHORT_MAX, SHORT_MIN]);
     }
 }

@@ -1,11 +1,11 @@
-//! What answers tell about the order: who came directly before whom.
+//! What answers imply for the order: which operation came directly before which.
 //!
-//! A read of a value that grows by appending tells the whole order of the appends in it (the idea of Elle, Kingsbury and Alvaro
+//! A read of a value that grows by appending shows the whole order of the appends in it (the idea of Elle, Kingsbury and Alvaro
 //! 2020). A [`Model`](super::Model) that can take its answers apart says so here, one answer after the other, by return; what follows from
 //! it is the business of `blocks`.
 //!
 //! An *epoch* begins with an operation that forgets the state before it (a Put), or with the initial state. A *level* is the number of
-//! operations since then that have changed it. A model may only tell what is so in **every** legal order: the read of `x` saw
+//! operations since then that have changed it. A model may only record what is so in **every** legal order: the read of `x` saw
 //! just this Put and just these Appends after it, because no others spell its value.
 use super::part::NEVER;
 
@@ -24,9 +24,9 @@ pub const INITIAL: u32 = 0;
 /// The place of a read of the initial state, and what the first change of it follows.
 pub const START: Place = Place { epoch: INITIAL, level: 0 };
 
-/// What was told so far about one part.
+/// What was inferred so far about one part.
 #[derive(Debug)]
-pub struct Told {
+pub struct Inferred {
     places: Vec<Option<Place>>,
     since: Vec<u32>,
     /// The highest level of each epoch so far.
@@ -39,9 +39,9 @@ pub struct Told {
 pub enum End {
     /// All of them.
     All,
-    /// What this operation saw contradicts what was told before, or nothing can make it.
+    /// What this operation saw contradicts what was inferred before, or nothing can make it.
     Impossible(u32),
-    /// This operation can have seen different changes: nothing is told from here on.
+    /// This operation can have seen different changes: nothing is inferred from here on.
     Unclear(u32),
 }
 
@@ -49,8 +49,8 @@ pub enum End {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contradiction;
 
-impl Told {
-    /// Nothing is told yet about so many operations.
+impl Inferred {
+    /// Nothing is inferred yet about so many operations.
     pub fn new(operations: usize) -> Self {
         Self {
             places: vec![None; operations],
@@ -60,7 +60,7 @@ impl Told {
         }
     }
 
-    /// `change`, an operation that forgets what was before it, begins an epoch. `since` is the rank of the return that tells
+    /// `change`, an operation that forgets what was before it, begins an epoch. `since` is the rank of the return that shows
     /// it (the first one, if several do). Returns its place.
     pub fn begins(&mut self, change: u32, since: u32) -> Result<Place, Contradiction> {
         match self.places[change as usize] {
@@ -95,7 +95,7 @@ impl Told {
         self.put(read, last, since);
     }
 
-    /// Nothing more will be told.
+    /// Nothing more will be inferred.
     pub fn ends(&mut self, end: End) {
         self.end = end;
     }
@@ -105,12 +105,12 @@ impl Told {
         self.end
     }
 
-    /// The operation's place, if it was told.
+    /// The operation's place, if it was inferred.
     pub fn place(&self, operation: u32) -> Option<Place> {
         self.places[operation as usize]
     }
 
-    /// The rank of the return that told the operation's place; [`NEVER`] if none did.
+    /// The rank of the return that showed the operation's place; [`NEVER`] if none did.
     pub fn since(&self, operation: u32) -> u32 {
         self.since[operation as usize]
     }

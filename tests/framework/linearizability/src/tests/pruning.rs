@@ -1,0 +1,42 @@
+//! For each rule that shortens the search, a history that is decided only with it.
+use super::{append, get};
+use crate::bank::{BankInput, BankModel};
+use crate::explain::Unaided;
+use crate::kv::KvModel;
+use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
+use crate::{Budget, Model, Operation, Verdict, check};
+
+/// The verdicts within 5,000 states: with the model's rules, and without them.
+fn verdicts<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> [Verdict; 2] {
+    let budget = Budget { states: 5_000, ..Budget::default() };
+    [check(model, history, &budget).verdict, check(&Unaided(model), history, &budget).verdict]
+}
+
+/// Goal: of changes that are alike, one order is tried. Method: thirty equal transfers without an answer, and a read that misses money.
+#[test]
+fn equal_changes_need_alike() {
+    let transfer = BankInput::Transfer { from: 0, to: 1, amount: 1 };
+    let mut history: Vec<_> = (0..30).map(|call| Operation::pending(0, transfer, None, call)).collect();
+    history.push(Operation { client: 1, input: BankInput::Read, output: Some(vec![9]), call: 50, ret: 51 });
+    let bank = BankModel { opening: Some(vec![10]), ..BankModel::default() };
+    assert_eq!(verdicts(&bank, &history), [Verdict::Illegal, Verdict::Unknown]);
+}
+
+/// Goal: a pending write that is overwritten unseen is left out. Method: thirty different writes without an answer, and a read of another value.
+#[test]
+fn pending_writes_need_forgets() {
+    let write = |value| Operation::pending(0, RegisterInput::Write(value), RegisterOutput::Unknown, 1);
+    let output = RegisterOutput::Value(Some(-1));
+    let read = Operation { client: 1, input: RegisterInput::Read, output, call: 2, ret: 3 };
+    let history: Vec<_> = (0..30).map(write).chain([read]).collect();
+    assert_eq!(verdicts(&RegisterModel, &history), [Verdict::Illegal, Verdict::Unknown]);
+}
+
+/// Goal: a state that no read will see is given up. Method: twenty concurrent appends, read in reverse; two are equal, so nothing is inferred.
+#[test]
+fn concurrent_appends_need_can_become() {
+    let values: Vec<String> = (0..20).map(|number| format!("<{}>", number.max(1))).collect();
+    let read = get("k", &values.iter().rev().cloned().collect::<String>(), 3, 4);
+    let history: Vec<_> = values.iter().map(|value| append("k", value, 1, 2)).chain([read]).collect();
+    assert_eq!(verdicts(&KvModel, &history), [Verdict::Ok, Verdict::Unknown]);
+}
