@@ -23,7 +23,7 @@ bench-build:
 	@.ci/bench-build $(call quoted,$(value BASE)) $(or $(value ROUNDS),3)
 
 # The lab pages say that the tests need no more of a solution than its interface: solutions that have nothing else in common prove it. The services
-# stand on our Raft: the classic one saves its whole log each time, which takes half a minute for each pass of 3A. The second shardkv gives no answer to
+# stand on our Raft: the alternative one saves its whole log each time, which takes half a minute for each pass of 3A. The alternative shardkv gives no answer to
 # challenge 2. What `RAFT=stand-in` takes is tested where students have it, by `make check-handout`.
 ## test-fixtures  The alternative implementations in tests/solutions pass the tests that concern them
 test-fixtures:

@@ -80,7 +80,7 @@ pub fn copied() -> io::Result<Beginning> {
     let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     loop {
         let Some(beginning) = next_order(&orders)? else { std::process::exit(0) };
-        match fork_beside() {
+        match fork_for_parent() {
             0 => return Ok(beginning),
             // The run has the other ends, and the copy its own.
             process => (&orders).write_all(&process.to_le_bytes())?,
@@ -91,9 +91,9 @@ pub fn copied() -> io::Result<Beginning> {
 #[allow(unsafe_code, reason = "what comes by a socket is a number until somebody owns it")]
 fn next_order(orders: &UnixStream) -> io::Result<Option<Beginning>> {
     let mut seed = [0; 8];
-    let mut room = cmsg_space!([RawFd; 2]);
+    let mut space = cmsg_space!([RawFd; 2]);
     let mut order = [IoSliceMut::new(&mut seed)];
-    let order = recvmsg::<()>(orders.as_raw_fd(), &mut order, Some(&mut room), MsgFlags::MSG_CMSG_CLOEXEC)?;
+    let order = recvmsg::<()>(orders.as_raw_fd(), &mut order, Some(&mut space), MsgFlags::MSG_CMSG_CLOEXEC)?;
     if order.bytes == 0 {
         return Ok(None);
     }
@@ -110,7 +110,7 @@ fn next_order(orders: &UnixStream) -> io::Result<Option<Beginning>> {
 /// `fork`, but the new process is a child of our parent: it learns of its end, and nobody else can have its number until then. Returns 0 in the new process, and
 /// otherwise its number, or an error's below 0.
 #[allow(unsafe_code, reason = "the C library has no function for it")]
-fn fork_beside() -> i32 {
+fn fork_for_parent() -> i32 {
     let flags = libc::c_long::from(libc::CLONE_PARENT | libc::SIGCHLD);
     // SAFETY: as with `fork`, the new process has a copy of all memory. It has one thread, as this process has.
     let process = unsafe { libc::syscall(libc::SYS_clone, flags, 0_usize, 0_usize, 0_usize, 0_usize) };

@@ -5,15 +5,15 @@
 //! a function of its seed.
 //!
 //! Each message is encoded by `labgob` and has its length in front ([`Line`]). What comes from such a process was written by a student's code, and may be anything:
-//! whoever reads it must expect that.
+//! its reader must expect that.
 //!
 //! This crate must not know any lab: what only one lab has to say is [`Bytes`](bytes::Bytes) here, and read by the crates that know it (`service`).
 
 #[cfg(target_os = "linux")]
 pub mod copies;
+pub mod events;
 mod line;
 pub mod service;
-pub mod told;
 mod words;
 
 pub use line::Line;

@@ -4,9 +4,9 @@ use std::io::{self, BufReader, ErrorKind, Read, Write};
 
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Room for what comes: most messages take one system call.
+/// Space for what comes: most messages take one system call.
 const BUFFER_BYTES: usize = 32 << 10;
-/// The longest message. Those of the tests stay far below; who announces more is up to no good.
+/// The longest message. Those of the tests stay far below; a process that announces more is up to no good.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// The length in front of a message.
 const LENGTH_BYTES: usize = 4;
@@ -15,7 +15,7 @@ const LENGTH_BYTES: usize = 4;
 pub struct Line<R, W> {
     from: BufReader<R>,
     to: W,
-    /// The message that is being written, kept for its room.
+    /// The message that is being written, kept for its buffer.
     out: Vec<u8>,
 }
 
@@ -51,7 +51,7 @@ impl<R: Read, W: Write> Line<R, W> {
         if length > MESSAGE_BYTES_MAX {
             return Err(io::Error::new(ErrorKind::InvalidData, format!("a message of {length} bytes")));
         }
-        // Room is made for what has come, not for what is announced.
+        // Memory is allocated for what has come, not for what is announced.
         let mut message = Vec::with_capacity(length.min(BUFFER_BYTES));
         (&mut self.from).take(length as u64).read_to_end(&mut message)?;
         if message.len() < length {

@@ -90,7 +90,7 @@ pub struct Place {
 pub enum Role {
     /// A client. All its ends are for it.
     Clerk,
-    /// A server, with its storage as the last life has left it.
+    /// A server, with its storage as the last incarnation has left it.
     Server {
         /// Its number.
         me: u64,
@@ -112,9 +112,9 @@ pub enum Role {
 pub struct Turn {
     /// What is to happen outside, in this order.
     pub outside: Vec<Outside>,
-    /// The events among that, in the words of [`told`](crate::told).
+    /// The events among that, in the format of [`events`](crate::events).
     #[serde(with = "labgob::lent")]
-    pub told: Bytes,
+    pub events: Bytes,
     /// When it must have its next turn.
     pub wake: Wake,
 }
@@ -178,7 +178,7 @@ pub enum Outside {
     },
     /// Its term, and whether it believes to lead.
     State(u64, bool),
-    /// The same, told by itself: at its beginning, and whenever it changes. A solution need not.
+    /// The same, reported by itself: at its beginning, and whenever it changes. A solution need not.
     Changed(u64, bool),
     /// Index, term, and whether it leads.
     Started(u64, u64, bool),
@@ -193,10 +193,10 @@ pub enum Outside {
         /// What came of it, in the words of [`service`](crate::service).
         output: Bytes,
     },
-    /// A line of code that tells events. Its number is the next.
+    /// A line of code that emits events. Its number is the next.
     Site(Site),
-    /// An event for the trace and the checks: the next one of [`Turn::told`].
-    Told,
+    /// An event for the trace and the checks: the next one of [`Turn::events`].
+    Event,
     /// Its code has panicked.
     Panicked {
         /// What it said.
@@ -232,7 +232,7 @@ pub struct Status {
     pub last_term: u64,
 }
 
-/// A line of code that tells events.
+/// A line of code that emits events.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Site {
     /// Its crate.

@@ -1,4 +1,4 @@
-//! What the code under test tells of itself, for the run's checks and its trace.
+//! The events of the code under test, for the run's checks and its trace.
 
 use std::{
     fmt, mem,
@@ -7,7 +7,7 @@ use std::{
 
 use isolation::{
     Outside, Site,
-    told::{Fields, Value},
+    events::{Fields, Value},
 };
 use tracing::{
     Event, Metadata, Subscriber,
@@ -18,20 +18,20 @@ use tracing::{
 
 use crate::outside;
 
-/// The labs that tell something.
+/// The labs that emit events.
 const TARGETS: [&str; 2] = ["raft", "shardkv"];
 
 /// Passes events on: all of them, or those that the checks look at.
 pub(crate) struct Listener {
     pub(crate) is_taped: bool,
-    /// The lines of code that have told something, by their numbers.
+    /// The lines of code that have emitted an event, by their numbers.
     pub(crate) sites: Mutex<Vec<Identifier>>,
-    /// The room of the last event, for the next one.
+    /// The buffer of the last event, for the next one.
     pub(crate) spare: Mutex<Fields>,
 }
 
 impl Listener {
-    /// The number of the line that has told this.
+    /// The number of the line that has emitted this.
     fn site(&self, metadata: &Metadata<'_>) -> u32 {
         let mut sites = self.sites.lock().unwrap_or_else(PoisonError::into_inner);
         let known = sites.iter().position(|site| *site == metadata.callsite());
@@ -51,12 +51,12 @@ impl Subscriber for Listener {
     }
 
     fn event(&self, event: &Event<'_>) {
-        let room = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
-        let fields = Fields::anew(room);
+        let buffer = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
+        let fields = Fields::reusing(buffer);
         let mut row = Row { fields, unwanted: false, is_taped: self.is_taped, is_save: false };
         event.record(&mut row);
         if !row.unwanted {
-            outside::tell(self.site(event.metadata()), &row.fields);
+            outside::emit(self.site(event.metadata()), &row.fields);
         }
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = row.fields;
     }

@@ -13,7 +13,7 @@ use std::{
 use crate::outside;
 
 const SECOND: u64 = 1_000_000_000;
-/// No clock begins at zero: who subtracts an hour from now must find a moment.
+/// No clock begins at zero: code that subtracts an hour from now must find a moment.
 const MONOTONIC_START: i64 = 1_000_000;
 /// The first lecture of the course whose labs these are.
 const CALENDAR_START: i64 = 1_642_000_000;

@@ -12,17 +12,17 @@ use std::{
 
 use isolation::{
     Line, Order, Outside, Turn, Wake,
-    told::{self, Fields},
+    events::{self, Fields},
 };
 use labrpc::{Carrier, End};
 use tokio::sync::oneshot;
 
-use crate::{life, machine};
+use crate::{machine, serve};
 
-static WORLD: Mutex<World> = Mutex::new(World {
+static STATE: Mutex<State> = Mutex::new(State {
     line: None,
     said: Vec::new(),
-    told: Vec::new(),
+    events: Vec::new(),
     order: None,
     waker: None,
     ends: Vec::new(),
@@ -30,12 +30,12 @@ static WORLD: Mutex<World> = Mutex::new(World {
     next_call: 0,
 });
 
-struct World {
+struct State {
     line: Option<Line<File, File>>,
     /// What has been said in this turn.
     said: Vec<Outside>,
     /// The events among that.
-    told: Vec<u8>,
+    events: Vec<u8>,
     /// What has come while all tasks waited.
     order: Option<Order>,
     /// Of the task that carries it out.
@@ -47,8 +47,8 @@ struct World {
     next_call: u64,
 }
 
-fn world() -> MutexGuard<'static, World> {
-    WORLD.lock().unwrap_or_else(PoisonError::into_inner)
+fn state() -> MutexGuard<'static, State> {
+    STATE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// This is the pipe from now on. What the code under test prints goes the way of its complaints.
@@ -63,41 +63,42 @@ pub(crate) fn open(from: File, to: File) -> io::Result<()> {
             return Err(io::Error::last_os_error());
         }
     }
-    world().line = Some(Line::new(from, to));
+    state().line = Some(Line::new(from, to));
     Ok(())
 }
 
 /// To be done outside, after what was said before.
 pub(crate) fn say(what: Outside) {
-    world().said.push(what);
+    state().said.push(what);
 }
 
 /// An event, after what was said before.
-pub(crate) fn tell(site: u32, fields: &Fields) {
-    let mut world = world();
-    world.said.push(Outside::Told);
-    told::write(&mut world.told, site, fields);
+pub(crate) fn emit(site: u32, fields: &Fields) {
+    let mut state = state();
+    state.said.push(Outside::Event);
+    events::write(&mut state.events, site, fields);
 }
 
 /// Waits for the first order.
 pub(crate) fn first_order() -> Order {
-    receive(&mut world())
+    receive(&mut state())
 }
 
 /// Ends the turn, and waits for the next one.
 pub(crate) fn take_turns(wake: Wake) -> Order {
-    life::look_around();
-    let mut world = world();
-    let turn = Turn { outside: mem::take(&mut world.said), told: mem::take(&mut world.told).into(), wake };
-    let Some(line) = &mut world.line else { std::process::exit(1) };
+    serve::look_around();
+    let mut state = state();
+    let turn =
+        Turn { outside: mem::take(&mut state.said), events: mem::take(&mut state.events).into(), wake };
+    let Some(line) = &mut state.line else { std::process::exit(1) };
     if line.send(&turn).is_err() {
         std::process::exit(0);
     }
-    receive(&mut world)
+    receive(&mut state)
 }
 
-fn receive(world: &mut World) -> Order {
-    let received = world.line.as_mut().map(Line::receive::<Order>);
+fn receive(state: &mut State) -> Order {
+    let received = state.line.as_mut().map(Line::receive::<Order>);
     match received {
         Some(Ok(order)) => {
             machine::set_clock(order.now);
@@ -113,20 +114,20 @@ fn receive(world: &mut World) -> Order {
 pub(crate) fn stand_still(timer: Option<u32>) {
     let order = take_turns(timer.map_or(Wake::Never, Wake::After));
     let waker = {
-        let mut world = world();
-        world.order = Some(order);
-        world.waker.take()
+        let mut state = state();
+        state.order = Some(order);
+        state.waker.take()
     };
     waker.into_iter().for_each(Waker::wake);
 }
 
 /// The order that has come while all tasks waited.
 pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
-    let mut world = world();
-    match world.order.take() {
+    let mut state = state();
+    match state.order.take() {
         Some(order) => Poll::Ready(order),
         None => {
-            world.waker = Some(cx.waker().clone());
+            state.waker = Some(cx.waker().clone());
             Poll::Pending
         }
     }
@@ -134,9 +135,9 @@ pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
 
 /// The answer to a call has come, or will not.
 pub(crate) fn answered(call: u64, reply: Option<Vec<u8>>) {
-    let caller = world().calls.remove(&call);
+    let caller = state().calls.remove(&call);
     if let (Some(caller), Some(reply)) = (caller, reply) {
-        // Who waits no longer has no use for it.
+        // A caller that waits no longer has no use for it.
         drop(caller.send(reply));
     }
 }
@@ -144,16 +145,16 @@ pub(crate) fn answered(call: u64, reply: Option<Vec<u8>>) {
 /// The first ends, which the run has made.
 pub(crate) fn first_ends(names: Vec<Option<String>>) -> Vec<End> {
     let numbers = 0..names.len() as u64;
-    world().ends = names;
+    state().ends = names;
     numbers.map(|number| End::carried(Arc::new(Pipe), number)).collect()
 }
 
 /// A new end to the server of this name.
 pub(crate) fn make_end(server: &str) -> End {
-    let mut world = world();
-    world.ends.push(Some(server.to_owned()));
-    world.said.push(Outside::MakeEnd(server.to_owned()));
-    End::carried(Arc::new(Pipe), world.ends.len() as u64 - 1)
+    let mut state = state();
+    state.ends.push(Some(server.to_owned()));
+    state.said.push(Outside::MakeEnd(server.to_owned()));
+    End::carried(Arc::new(Pipe), state.ends.len() as u64 - 1)
 }
 
 /// Carries calls to the run, which makes them on its network.
@@ -162,15 +163,15 @@ struct Pipe;
 impl Carrier for Pipe {
     fn call(&self, end: u64, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
         let (caller, reply) = oneshot::channel();
-        let mut world = world();
-        let id = world.next_call;
-        world.next_call += 1;
-        world.calls.insert(id, caller);
-        world.said.push(Outside::Call { id, end, method: method.to_owned(), request: request.into() });
+        let mut state = state();
+        let id = state.next_call;
+        state.next_call += 1;
+        state.calls.insert(id, caller);
+        state.said.push(Outside::Call { id, end, method: method.to_owned(), request: request.into() });
         reply
     }
 
     fn server_name(&self, end: u64) -> Option<String> {
-        world().ends.get(end as usize).cloned().flatten()
+        state().ends.get(end as usize).cloned().flatten()
     }
 }

@@ -24,10 +24,10 @@ const ALLOWED: [libc::c_long; 24] = [
     libc::SYS_sched_yield,
     libc::SYS_getpid,
     libc::SYS_gettid,
-    // Who puts its thread to sleep holds up its run, as in a process for all; the run finds out.
+    // A server that puts its thread to sleep holds up its run, as in a process for all; the run finds out.
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
-    // The end, of one's own will or by a stack overflow, which the standard library tells about.
+    // The end, of one's own will or by a stack overflow, which the standard library reports.
     libc::SYS_sigaltstack,
     libc::SYS_rt_sigaction,
     libc::SYS_rt_sigprocmask,

@@ -21,32 +21,32 @@ struct OneClerk(shardctrler::Clerk);
 impl Clerk for OneClerk {
     async fn operate(&mut self, operation: Bytes) -> Bytes {
         let output = match labgob::decode(&operation).expect("the run says it") {
-            CtrlerOperation::Query(num) => Ok(Some(told(self.0.query(num).await))),
-            CtrlerOperation::Join(servers) => self.0.join(servers).await.told(),
-            CtrlerOperation::Leave(gids) => self.0.leave(&gids).await.told(),
-            CtrlerOperation::Move(shard, gid) => self.0.move_shard(shard as usize, gid).await.told(),
+            CtrlerOperation::Query(num) => Ok(Some(to_message(self.0.query(num).await))),
+            CtrlerOperation::Join(servers) => self.0.join(servers).await.into_output(),
+            CtrlerOperation::Leave(gids) => self.0.leave(&gids).await.into_output(),
+            CtrlerOperation::Move(shard, gid) => self.0.move_shard(shard as usize, gid).await.into_output(),
         };
         labgob::encode(&output).expect("it can be encoded").into()
     }
 }
 
-fn told(config: Config) -> Configuration {
+fn to_message(config: Config) -> Configuration {
     Configuration { num: config.num, shards: config.shards.to_vec(), groups: config.groups }
 }
 
 /// What a solution's own functions may return: nothing, or a configuration and why not.
-trait Told {
-    fn told(self) -> CtrlerOutput;
+trait IntoOutput {
+    fn into_output(self) -> CtrlerOutput;
 }
 
-impl Told for () {
-    fn told(self) -> CtrlerOutput {
+impl IntoOutput for () {
+    fn into_output(self) -> CtrlerOutput {
         Ok(None)
     }
 }
 
-impl<E: Display> Told for Result<Config, E> {
-    fn told(self) -> CtrlerOutput {
-        self.map(|config| Some(told(config))).map_err(|refusal| refusal.to_string())
+impl<E: Display> IntoOutput for Result<Config, E> {
+    fn into_output(self) -> CtrlerOutput {
+        self.map(|config| Some(to_message(config))).map_err(|refusal| refusal.to_string())
     }
 }

@@ -4,7 +4,7 @@
 
 use super::*;
 
-/// So much for somebody who wants to …
+/// So much for a server that wants to …
 const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
     (
         "start a process or a thread",

@@ -1,4 +1,4 @@
-//! Servers and clerks of Lab 3 in processes of their own, as a run sees them: see the crate `raft` beside this one, which does the work.
+//! Servers and clerks of Lab 3 in processes of their own, as a run sees them: see the crate `raft` next to this one, which does the work.
 
 #![warn(clippy::disallowed_methods)]
 

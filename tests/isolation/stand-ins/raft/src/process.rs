@@ -64,7 +64,7 @@ impl Drop for Handle {
 
 impl fmt::Debug for Process {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Process").field("life", &self.handle.0.life).finish_non_exhaustive()
+        f.debug_struct("Process").field("incarnation", &self.handle.0.incarnation).finish_non_exhaustive()
     }
 }
 
@@ -85,9 +85,9 @@ impl Process {
         };
         let (persister, apply) =
             storage.map_or((None, None), |storage| (Some(storage.persister), storage.apply));
-        let life = if persister.is_some() { Persister::next_life() } else { 0 };
+        let incarnation = if persister.is_some() { Persister::next_life() } else { 0 };
         let shared = Arc::new(Shared {
-            life,
+            incarnation,
             talk: Mutex::new(Talk::new(spawned.ok(), ends)),
             persister,
             apply,
@@ -131,7 +131,7 @@ impl Process {
         self.handle.0.lock().state
     }
 
-    /// Every change of that, if it tells.
+    /// Every change of that, if it reports them.
     pub fn changes(&self) -> Option<watch::Receiver<(Term, bool)>> {
         self.handle.0.changes.get().map(watch::Sender::subscribe)
     }
@@ -144,7 +144,7 @@ impl Process {
         talk.requests.insert(id, answer);
         self.handle
             .0
-            .tell(&mut talk, Event::Request { id, service: service.into(), request: request.into() });
+            .notify(&mut talk, Event::Request { id, service: service.into(), request: request.into() });
         answered.then(or_never).boxed()
     }
 
@@ -154,7 +154,7 @@ impl Process {
         let mut talk = self.handle.0.lock();
         let id = talk.number();
         talk.operations.insert(id, answer);
-        self.handle.0.tell(&mut talk, Event::Do { id, operation: operation.into() });
+        self.handle.0.notify(&mut talk, Event::Do { id, operation: operation.into() });
         answered.then(or_never)
     }
 
@@ -164,7 +164,7 @@ impl Process {
     }
 }
 
-/// The answer. Who has been killed owes one for ever; nobody is told that there will be none.
+/// The answer. A killed process owes one for ever; the caller does not learn that there will be none.
 async fn or_never<T>(answer: Result<T, oneshot::error::RecvError>) -> T {
     match answer {
         Ok(answer) => answer,

@@ -1,8 +1,8 @@
 //! On which processor the processes of a run are.
 //!
 //! On the virtual clock only one of them is ever awake. If all are on one processor, a turn takes two thirds of the processor time: the next one need not be
-//! woken elsewhere, and finds what it needs in the cache. But another run may be there too, and a processor beside it idle. So now and then the
-//! run is free for one turn, and the kernel puts it where there is room; the others follow when their turn comes.
+//! woken elsewhere, and finds what it needs in the cache. But another run may be there too, and another processor idle. So now and then the
+//! run is free for one turn, and the kernel puts it on a free one; the others follow when their turn comes.
 
 use std::cell::Cell;
 
@@ -27,7 +27,7 @@ struct Run {
     at: Option<usize>,
 }
 
-/// From now on no process of this run interrupts another, those that are started later included. Who is spoken to would else begin at once, before the speaker
+/// From now on no process of this run interrupts another, those that are started later included. The process that is spoken to would else begin at once, before the speaker
 /// has come to its end and waits, and each turn would take another change between the two.
 #[allow(unsafe_code, reason = "the C library's function has no other door")]
 pub(crate) fn let_each_finish() {
@@ -35,7 +35,7 @@ pub(crate) fn let_each_finish() {
         return;
     }
     let no_priority = libc::sched_param { sched_priority: 0 };
-    // SAFETY: the call reads one argument, which is ours. Whoever may not do this is slower, and nothing else.
+    // SAFETY: the call reads one argument, which is ours. A process that may not do this is slower, and nothing else.
     unsafe { libc::sched_setscheduler(0, libc::SCHED_BATCH, &raw const no_priority) };
 }
 
@@ -51,7 +51,7 @@ pub(crate) fn gather(process: u32, is_at: &mut Option<usize>) {
     }
     let mut run = RUN.get();
     if run.turns == 0 {
-        // Whoever may not do this is slower, and nothing else.
+        // A process that may not do this is slower, and nothing else.
         bind(Pid::from_raw(0), &everywhere());
         run = Run { turns: TURNS, at: None };
     } else if run.at.is_none() {

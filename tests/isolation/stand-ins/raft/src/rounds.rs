@@ -1,7 +1,7 @@
-//! Who has a turn when.
+//! The order of turns.
 //!
-//! Processes have their turns in rounds. When all tasks of the run have done what there is to do at this moment, everybody is told to whom something has happened,
-//! or who wanted to be woken; then the run does what they want done, in the order in which they were started. To go from one process to the next costs
+//! Processes have their turns in rounds. When all tasks of the run have done what there is to do at this moment, every process gets a turn to which something has happened,
+//! or which wanted to be woken; then the run does what they want done, in the order in which they were started. To go from one process to the next costs
 //! as much as what is done in a turn: a processor forgets what it does not use. In a round, the same code runs several times in a row.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -52,7 +52,7 @@ async fn go_on() {
         processes::at_rest().await;
         // All calls until now are for this round.
         CALLED.notified().now_or_never();
-        // Whoever is killed in this round, or comes up, does not change it.
+        // A process that is killed in this round, or comes up, does not change it.
         let living = living().clone();
         have_turns(&living);
     }
@@ -69,7 +69,7 @@ fn alarm() -> impl Future<Output = ()> {
     }
 }
 
-/// Tells everybody what there is to tell, and only then waits for the first.
+/// Sends every process its news, and only then waits for the first.
 fn have_turns(living: &[Arc<Shared>]) {
     let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, Talk>)> =
         living.iter().map(|process| (process, process.lock())).filter(|(_, talk)| talk.is_due()).collect();

@@ -35,7 +35,7 @@ static ORIGINALS: Mutex<BTreeMap<String, Original>> = Mutex::new(BTreeMap::new()
 /// Killed, and perhaps not yet gone. To wait for one would take as long as its memory is large.
 static ENDING: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 
-/// A process that lives.
+/// A process that is alive.
 pub(crate) struct Spawned {
     process: Option<u32>,
     line: Line<PipeReader, PipeWriter>,
@@ -85,7 +85,7 @@ impl Spawned {
     /// Kills it, if that has not been done. Its number is its own until somebody waits for it.
     fn end(&mut self) -> Option<Pid> {
         let process = Pid::from_raw(self.process.take()?.cast_signed());
-        // Who has ended already cannot be killed.
+        // A process that has ended already cannot be killed.
         kill(process, Signal::SIGKILL).ok();
         drop(self.counted.take());
         Some(process)

@@ -9,7 +9,7 @@ use std::{
 use bytes::Bytes;
 use isolation::{
     Applied, Event, Outside, Site, Turn, Wake,
-    told::{self, Value as Cell},
+    events::{self, Value as Cell},
 };
 use labrpc::End;
 use protocol::FailureKind;
@@ -26,12 +26,12 @@ use crate::{
 /// All that the run knows of a process.
 pub(crate) struct Shared {
     /// Numbers the servers of a run, for their events.
-    pub(crate) life: u64,
+    pub(crate) incarnation: u64,
     pub(crate) talk: Mutex<Talk>,
     pub(crate) persister: Option<Persister>,
     pub(crate) apply: Option<ApplySender>,
     pub(crate) make_end: Option<MakeEnd>,
-    /// If it tells of them.
+    /// If it reports them.
     pub(crate) changes: OnceLock<watch::Sender<(Term, bool)>>,
     /// Something new is on the apply channel.
     pub(crate) offered: Notify,
@@ -43,7 +43,7 @@ pub(crate) struct Talk {
     /// `None`: it has been killed.
     pub(crate) spawned: Option<Spawned>,
     pub(crate) ends: Vec<End>,
-    /// Who waits for the answer to a request, and for the output of an operation.
+    /// The callers that wait for the answer to a request, and for the output of an operation.
     pub(crate) requests: BTreeMap<u64, oneshot::Sender<Vec<u8>>>,
     pub(crate) operations: BTreeMap<u64, oneshot::Sender<Bytes>>,
     next: u64,
@@ -51,7 +51,7 @@ pub(crate) struct Talk {
     news: Vec<Event>,
     /// When it must have its next turn.
     pub(crate) wake: Option<Instant>,
-    /// The lines of its code that tell events: their crates, and the names of the fields.
+    /// The lines of its code that emit events: their crates, and the names of the fields.
     sites: Vec<(String, Vec<&'static str>)>,
     /// The last offer on the apply channel.
     turn: u64,
@@ -87,7 +87,7 @@ impl Talk {
         (self.spawned.is_some() && holds).then_some(self.state)
     }
 
-    /// Whether there is anything to tell the process.
+    /// Whether there is anything to send to the process.
     pub(crate) fn is_due(&self) -> bool {
         self.spawned.is_some()
             && (!self.news.is_empty() || self.wake.is_some_and(|wake| wake <= Instant::now()))
@@ -99,13 +99,13 @@ impl Shared {
         self.talk.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Something has happened. The process is told in the next round.
-    pub(crate) fn tell(&self, talk: &mut Talk, event: Event) {
+    /// Something has happened. It is sent to the process in the next round.
+    pub(crate) fn notify(&self, talk: &mut Talk, event: Event) {
         talk.news.push(event);
         rounds::call();
     }
 
-    /// Tells the process all that has happened, and asks it this; does what it wants done, and returns its answer.
+    /// Sends the process all that has happened, and asks it this; does what it wants done, and returns its answer.
     pub(crate) fn ask(self: &Arc<Self>, talk: &mut Talk, question: Event) -> Option<Outside> {
         talk.news.push(question);
         self.begin_turn(talk);
@@ -114,7 +114,7 @@ impl Shared {
         answer
     }
 
-    /// Tells the process all that has happened, and does not wait for it.
+    /// Sends the process all that has happened, and does not wait for it.
     pub(crate) fn begin_turn(&self, talk: &mut Talk) {
         let events = std::mem::take(&mut talk.news);
         talk.asked = None;
@@ -125,13 +125,13 @@ impl Shared {
 
     /// Waits until the process has done its turn, does what it wants done, and returns its answer, if it was asked.
     pub(crate) fn end_turn(self: &Arc<Self>, talk: &mut Talk) -> Option<Outside> {
-        let Ok(Turn { outside, told, wake }) = talk.spawned.as_mut()?.end_turn() else {
+        let Ok(Turn { outside, events, wake }) = talk.spawned.as_mut()?.end_turn() else {
             Self::is_gone(talk);
             return None;
         };
-        let mut told = &told[..];
+        let mut events = &events[..];
         let answer =
-            outside.into_iter().fold(None, |answer, what| self.carry_out(talk, what, &mut told).or(answer));
+            outside.into_iter().fold(None, |answer, what| self.carry_out(talk, what, &mut events).or(answer));
         Self::set_alarm(talk, wake);
         answer
     }
@@ -147,7 +147,7 @@ impl Shared {
     }
 
     /// Does one thing outside; returns it if it is an answer.
-    fn carry_out(self: &Arc<Self>, talk: &mut Talk, what: Outside, told: &mut &[u8]) -> Option<Outside> {
+    fn carry_out(self: &Arc<Self>, talk: &mut Talk, what: Outside, events: &mut &[u8]) -> Option<Outside> {
         match what {
             Outside::Call { id, end, method, request } => self.call(talk, id, end, &method, request),
             Outside::MakeEnd(server) => talk.ends.extend(self.make_end.as_ref().map(|make| make(&server))),
@@ -171,7 +171,7 @@ impl Shared {
             Outside::Site(Site { target, fields }) => {
                 talk.sites.push((target, fields.iter().map(|name| processes::kept(name)).collect()));
             }
-            Outside::Told => self.hear(talk, told),
+            Outside::Event => self.hear(talk, events),
             Outside::Panicked { message, file, line } => {
                 processes::fail(FailureKind::Panic, message, &file, line);
             }
@@ -192,7 +192,7 @@ impl Shared {
         let (reply, shared) = (end.forward(method, request.into()), self.clone());
         tokio::spawn(async move {
             let reply = reply.await.map(Bytes::from);
-            shared.tell(&mut shared.lock(), Event::Reply { call, reply });
+            shared.notify(&mut shared.lock(), Event::Reply { call, reply });
         });
     }
 
@@ -212,14 +212,14 @@ impl Shared {
     }
 
     /// The next event of those.
-    fn hear(&self, talk: &Talk, told: &mut &[u8]) {
-        let Some((site, fields)) = told::read(told) else { return };
+    fn hear(&self, talk: &Talk, events: &mut &[u8]) {
+        let Some((site, fields)) = events::read(events) else { return };
         let Some((target, names)) = talk.sites.get(site as usize) else { return };
-        let fields = told::fields(fields).filter_map(|(field, cell)| {
+        let fields = events::fields(fields).filter_map(|(field, cell)| {
             let name = *names.get(usize::from(field))?;
             let value = match cell {
-                // Each process has had one life only; the checks count those of the run.
-                Cell::Number(_) if name == "life" => Value::Number(self.life),
+                // Each process has had one incarnation only; the checks count those of the run.
+                Cell::Number(_) if name == "life" => Value::Number(self.incarnation),
                 Cell::Number(number) => Value::Number(number),
                 Cell::Signed(number) => Value::Signed(number),
                 Cell::Flag(flag) => Value::Flag(flag),
@@ -239,7 +239,7 @@ impl Shared {
         };
     }
 
-    /// Tells the process when its service has taken what it has applied.
+    /// Notifies the process when its service has taken what it has applied.
     pub(crate) async fn pass_on_forever(self: Arc<Self>) {
         let Some(apply) = &self.apply else { return };
         loop {
@@ -249,7 +249,7 @@ impl Shared {
             }
             let mut talk = self.lock();
             let turn = talk.turn;
-            self.tell(&mut talk, Event::Taken { turn });
+            self.notify(&mut talk, Event::Taken { turn });
         }
     }
 

@@ -1,4 +1,4 @@
-//! Servers and clerks of Lab 4A in processes of their own, as a run sees them: see the crate `raft` beside this one, which does the work.
+//! Servers and clerks of Lab 4A in processes of their own, as a run sees them: see the crate `raft` next to this one, which does the work.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -75,7 +75,7 @@ impl Clerk {
 
     /// The configuration of this number, or the newest.
     pub async fn query(&mut self, num: ConfigNum) -> Config {
-        // Whoever refuses a question has no configuration.
+        // A refused question has no configuration.
         self.operate(&CtrlerOperation::Query(num)).await.ok().flatten().unwrap_or_default()
     }
 

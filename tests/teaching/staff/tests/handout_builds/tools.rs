@@ -56,7 +56,7 @@ pub(super) fn examine(place: &Place, scope: &Scope, red: &Value) {
         let report = typed(2, &[&format!("test-{part}"), &one, &seed, "RAFT=stand-in"]);
         match scope.lab() {
             // Several groups are more than it can do, and it says so.
-            Lab::FourB => contains(&report, &["the stand-in for Raft serves one group per process"]),
+            Lab::FourB => contains(&report, &["the in-memory log serves one group per process"]),
             _ => red::is_told_well(scope, &test, &report),
         }
     }

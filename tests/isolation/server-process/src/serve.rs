@@ -1,4 +1,4 @@
-//! The life of a server or a clerk in its process, from the first order to the last.
+//! A server or a clerk in its process, from the first order to the last.
 
 use std::{
     future::poll_fn,
@@ -47,7 +47,7 @@ pub struct Server {
     pub raft: Raft,
     /// What it offers on the network.
     pub services: labrpc::Server,
-    /// The other end of its apply channel, if whoever takes from it is not in this process.
+    /// The other end of its apply channel, if the service that takes from it is not in this process.
     pub applied: Option<ApplyReceiver>,
 }
 
@@ -68,7 +68,7 @@ pub struct Start<C> {
 /// What can be asked of the server at any time.
 struct Watched {
     applied: Option<ApplyReceiver>,
-    /// What has been told of it.
+    /// What has been reported of it.
     turns: u64,
     state: Option<watch::Receiver<(u64, bool)>>,
 }
@@ -92,8 +92,8 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     match runtime {
         Ok((runtime, Order { mut events, .. })) => match events.pop() {
             Some(Event::Begin(place)) => {
-                let life = AssertUnwindSafe(|| runtime.block_on(live(start, *place)));
-                catch_unwind(life).unwrap_or_else(|_| {
+                let serve = AssertUnwindSafe(|| runtime.block_on(live(start, *place)));
+                catch_unwind(serve).unwrap_or_else(|_| {
                     // A call of the interface has panicked, and the run does not know it yet.
                     outside::take_turns(Wake::Never);
                     ExitCode::FAILURE
@@ -109,7 +109,7 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
 }
 
 async fn live<C: Clerk>(start: Start<C>, place: Place) -> ExitCode {
-    std::panic::set_hook(Box::new(tell_panic));
+    std::panic::set_hook(Box::new(report_panic));
     let listener = Listener { is_taped: place.is_taped, sites: Mutex::default(), spare: Mutex::default() };
     if tracing::subscriber::set_global_default(listener).is_err() {
         return ExitCode::FAILURE;
@@ -140,7 +140,7 @@ fn ground(place: Place) -> Ground {
 }
 
 /// A panic in any task is for the run to judge.
-fn tell_panic(info: &PanicHookInfo<'_>) {
+fn report_panic(info: &PanicHookInfo<'_>) {
     let mut message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
     // As the standard library and tokio say it.
     if message.contains("spawn") && message.contains("thread") {
@@ -189,7 +189,7 @@ fn carry_out(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Optio
         Event::Start(command) => {
             let (index, term, leads) = raft.start(command);
             outside::say(Outside::Started(index, term, leads));
-            // Who does not lead has nothing to do about it.
+            // A server that does not lead has nothing to do about it.
             return Some(if leads { Wake::After(0) } else { Wake::AsBefore });
         }
         Event::Snapshot { index, snapshot } => {
@@ -206,7 +206,7 @@ fn carry_out(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Optio
             return Some(Wake::AsBefore);
         }
         Event::Status => {
-            outside::say(Outside::Status(views::status(raft).map(told)));
+            outside::say(Outside::Status(views::status(raft).map(to_message)));
             return Some(Wake::AsBefore);
         }
         Event::Begin(_) | Event::Do { .. } => {}
@@ -214,7 +214,7 @@ fn carry_out(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Optio
     None
 }
 
-fn told(status: raft::Status) -> Status {
+fn to_message(status: raft::Status) -> Status {
     Status {
         server: status.server as u64,
         role: status.role.to_owned(),

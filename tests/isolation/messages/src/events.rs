@@ -1,4 +1,4 @@
-//! What the code under test tells of itself: rows of fields, one behind the other. There are some in nearly every turn, so they have a format of their own,
+//! The events of the code under test: rows of fields, one behind the other. There are some in nearly every turn, so they have a format of their own,
 //! which neither side has to take apart into values with memory of their own.
 //!
 //! An event is the number of its [`Site`](crate::Site), the length of the rest, and its fields; a field is its number, the kind of its value, and the value.
@@ -23,10 +23,10 @@ const TEXT: u8 = 3;
 pub struct Fields(Vec<u8>);
 
 impl Fields {
-    /// Without fields, in the room of others.
-    pub fn anew(Fields(mut room): Fields) -> Fields {
-        room.clear();
-        Fields(room)
+    /// Without fields, in the buffer of others.
+    pub fn reusing(Fields(mut buffer): Fields) -> Fields {
+        buffer.clear();
+        Fields(buffer)
     }
 
     /// One more.
@@ -94,7 +94,7 @@ mod tests {
         fields.add(3, Value::Number(u64::MAX));
         let mut events = Vec::new();
         write(&mut events, 7, &fields);
-        let mut fields = Fields::anew(fields);
+        let mut fields = Fields::reusing(fields);
         fields.add(1, Value::Signed(-1));
         fields.add(2, Value::Flag(true));
         write(&mut events, 8, &fields);
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn events_come_as_they_were_told() {
+    fn events_come_as_they_were_written() {
         let events = two_events();
         let mut rest = &events[..];
         let (site, first) = read(&mut rest).expect("there are two");
