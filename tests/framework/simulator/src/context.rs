@@ -19,7 +19,7 @@ use crate::{
     checks::{Checks, Storm},
     lock::Lock,
     pilot::Pilot,
-    places,
+    places, record,
     system::cpu,
     waits::Standing,
     wire::Wire,
@@ -340,8 +340,8 @@ impl Sim {
             tracing::trace!(target: "tests", topic = "TEST", why = message, file, line, "failure");
             let step = notes.steps.iter().map(|(_, step)| step.as_str()).collect::<Vec<_>>().join("; ");
             let file = file.to_owned();
-            let servers = Vec::new();
-            notes.failure = Some(Failure { kind, message, file, line, step, seconds, servers, places });
+            notes.failure =
+                Some(Failure { file, line, step, seconds, places, ..record::failure(kind, message) });
             let reporter = notes.reporter.clone();
             drop(notes);
             // Now, and not when the run is reported: by then, the harness may be gone with the task that has failed.

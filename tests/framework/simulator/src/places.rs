@@ -16,13 +16,8 @@ const SHOWN_MAX: usize = 6;
 /// Given crates that labs stand on: what they do is the doing of their caller.
 const GIVEN: [&str; 2] = ["labgob/", "labrpc/"];
 
-/// Those of the test framework whose lines say nothing about a test.
-const FRAMEWORK: [&str; 4] = [
-    "tests/framework/simulator/",
-    "tests/framework/trace/",
-    "tests/framework/protocol/",
-    "tests/framework/cluster/",
-];
+/// The test framework, whose lines say nothing about a test.
+const FRAMEWORK: &str = "tests/framework/";
 
 /// One function that has been entered, and where it stands.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,7 +54,7 @@ impl Place {
     }
 
     fn is_of_a_test(&self) -> bool {
-        self.file.starts_with("tests/") && !FRAMEWORK.iter().any(|folder| self.file.starts_with(folder))
+        self.file.starts_with("tests/") && !self.file.starts_with(FRAMEWORK)
     }
 }
 
@@ -233,6 +228,18 @@ mod tests {
             assert_eq!(seen.test, Some(place(&test)));
             assert_eq!(seen.places, shown.iter().map(place).collect::<Vec<_>>());
         }
+    }
+
+    /// Goal: a hang in a client's call is shown in the test. Method: a stack with a line of each crate of the framework above the test's.
+    #[test]
+    fn no_line_of_the_framework_is_shown() {
+        let place = |file: String| Place { function: String::new(), file, line: 1 };
+        let test = place("tests/suites/lab3-kvraft/src/a_test.rs".into());
+        let framework = root().expect("a workspace").join("tests/framework");
+        let crates = fs::read_dir(framework).expect("it is there").map(|entry| entry.expect("a folder"));
+        let inner =
+            crates.map(|entry| place(format!("tests/framework/{}/src/a.rs", entry.file_name().display())));
+        assert_eq!(seen(inner.chain([test.clone()]).collect()).places, [test]);
     }
 
     #[test]

@@ -80,7 +80,7 @@ pub(crate) fn rest() -> bool {
 /// A server's code has told this event, in the crate `target`. The names of its fields are [`kept`].
 pub fn hear<'a>(target: &str, fields: impl Iterator<Item = (&'static str, Value<'a>)>) {
     let Some((_, Some(recorder))) = RUN.get() else { return };
-    let mut row = Row::new(recorder.is_taping(), false);
+    let mut row = Row::new(recorder.is_taping());
     for (name, value) in fields {
         match value {
             Value::Number(number) => row.add(name, Cell::Number(number)),

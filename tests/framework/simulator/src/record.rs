@@ -36,18 +36,15 @@ fn send(sim: &Sim, recorder: Option<&Recorder>) {
     sim.wire().send(&Message::Done(Box::new(record)));
 }
 
+/// A failure of which only kind and message are known: no place in the code, no time, nothing of the servers.
+pub(crate) fn failure(kind: FailureKind, message: String) -> Failure {
+    let (file, step) = (String::new(), String::new());
+    Failure { kind, message, file, line: 0, step, seconds: 0.0, servers: Vec::new(), places: Vec::new() }
+}
+
 /// Sends the record of a run that could not begin, because the machine did not give what it needs.
 pub(crate) fn could_not_begin(wire: &Wire, spec: &RunSpec, why: &str) {
-    let failure = Failure {
-        kind: FailureKind::Machine,
-        message: format!("the run could not begin: {why}"),
-        file: String::new(),
-        line: 0,
-        step: String::new(),
-        seconds: 0.0,
-        servers: Vec::new(),
-        places: Vec::new(),
-    };
+    let failure = failure(FailureKind::Machine, format!("the run could not begin: {why}"));
     wire.send(&Message::Done(Box::new(RunRecord {
         nonce: spec.nonce.clone(),
         part: spec.part.clone(),

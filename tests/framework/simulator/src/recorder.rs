@@ -179,7 +179,7 @@ impl Subscriber for Recorder {
 
     fn event(&self, event: &Event<'_>) {
         let target = event.metadata().target();
-        let mut row = Row::new(self.tape.is_some(), target == STORM);
+        let mut row = Row::new(self.tape.is_some() || target == STORM);
         row.fill(event);
         if target == STORM {
             // It is told in the middle of a request's being sent: by whom, the stack says.
@@ -262,7 +262,7 @@ mod tests {
     async fn an_event_has_its_time_and_its_server() {
         let recorder = Recorder { tape: None, checks: Checks::default(), start: Instant::now() };
         tokio::time::advance(std::time::Duration::from_millis(522)).await;
-        let mut row = Row::new(true, false);
+        let mut row = Row::new(true);
         row.add_text("message", "votes for 2");
         row.add("term", Cell::Number(3));
         tasks::on_behalf_of("1", || complete(&mut row));

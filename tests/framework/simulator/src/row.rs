@@ -14,6 +14,8 @@ use tracing::{
     field::{Field, Visit},
 };
 
+use crate::filter::Filter;
+
 /// Characters of a client's value on tape, the last ones: of appended values, the beginning is old news.
 const VALUE_CHARACTERS: usize = 40;
 
@@ -25,13 +27,7 @@ pub(crate) struct Row {
     /// Which fields of the event are known, by their numbers in it.
     known: Known,
     texts: String,
-    /// Nobody wants the rest: it is not written down, and no check asks for events of its topic.
-    unwanted: bool,
-    /// The check of saves asks for the last index only, and there is a save for nearly every entry.
-    is_save: bool,
-    taped: bool,
-    /// All of it is wanted.
-    is_storm: bool,
+    filter: Filter,
 }
 
 type Known = &'static [Option<Name>];
@@ -91,10 +87,11 @@ fn last(text: &str, characters: usize) -> &str {
 }
 
 impl Row {
-    pub(crate) fn new(taped: bool, is_storm: bool) -> Self {
+    /// Unless it `wants_all`, it takes in only what the checks look at.
+    pub(crate) fn new(wants_all: bool) -> Self {
         let (cells, texts) = SPARE.try_with(std::cell::Cell::take).unwrap_or_default();
         let places = [0; Name::COUNT];
-        Row { cells, places, known: &[], texts, unwanted: false, is_save: false, taped, is_storm }
+        Row { cells, places, known: &[], texts, filter: Filter::new(wants_all) }
     }
 
     /// Takes in the fields of this event.
@@ -111,7 +108,7 @@ impl Row {
 
     /// Whether somebody has a use for it.
     pub(crate) fn is_checked(&self) -> bool {
-        !self.unwanted
+        self.filter.wants_event()
     }
 
     /// All fields, as they are written down.
@@ -223,19 +220,14 @@ impl Visit for Row {
         self.put(field, Cell::Flag(value));
     }
     fn record_str(&mut self, field: &Field, value: &str) {
-        // The topic comes first.
-        if field.name() == "topic" {
-            self.unwanted = !self.taped && !self.is_storm && !trace::invariants::is_checked(value);
-            self.is_save = value == "PERSIST";
-        }
-        if !self.unwanted {
+        self.filter.see(field.name(), value);
+        if self.filter.wants_event() {
             let cell = self.keep(value);
             self.put(field, cell);
         }
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        let is_left_out = self.is_save && !self.taped && field.name() == "log";
-        if !self.unwanted && !is_left_out {
+        if self.filter.wants_field(field.name()) {
             let start = self.texts.len();
             write!(self.texts, "{value:?}").expect("a String takes everything");
             self.put(field, Cell::Text(start, self.texts.len()));
@@ -256,7 +248,7 @@ mod tests {
             (Cell::Signed(-3), None),
             (Cell::Flag(true), None),
         ] {
-            let mut row = Row::new(false, false);
+            let mut row = Row::new(false);
             row.add("term", cell);
             assert_eq!(row.number(Name::Term), number);
         }
@@ -264,7 +256,7 @@ mod tests {
 
     #[test]
     fn of_long_values_the_end_is_written_down() {
-        let mut row = Row::new(true, false);
+        let mut row = Row::new(true);
         let long = "a".repeat(VALUE_CHARACTERS) + "é";
         for name in ["message", "value", "output", "why"] {
             row.add_text(name, &long);

@@ -9,6 +9,7 @@ use isolation::{
     Outside, Site,
     events::{Fields, Value},
 };
+use simulator::Filter;
 use tracing::{
     Event, Metadata, Subscriber,
     callsite::Identifier,
@@ -53,9 +54,9 @@ impl Subscriber for Listener {
     fn event(&self, event: &Event<'_>) {
         let buffer = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
         let fields = Fields::reusing(buffer);
-        let mut row = Row { fields, unwanted: false, is_taped: self.is_taped, is_save: false };
+        let mut row = Row { fields, filter: Filter::new(self.is_taped) };
         event.record(&mut row);
-        if !row.unwanted {
+        if row.filter.wants_event() {
             outside::emit(self.site(event.metadata()), &row.fields);
         }
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = row.fields;
@@ -71,18 +72,16 @@ impl Subscriber for Listener {
     fn exit(&self, _: &span::Id) {}
 }
 
-/// The fields of one event. What nobody will look at is not even written down: there are very many.
+/// The fields of one event.
 struct Row {
     fields: Fields,
-    unwanted: bool,
-    is_taped: bool,
-    is_save: bool,
+    filter: Filter,
 }
 
 impl Row {
     fn put(&mut self, field: &Field, value: Value<'_>) {
         // No event has more than 32 fields.
-        if !self.unwanted {
+        if self.filter.wants_event() {
             self.fields.add(field.index() as u8, value);
         }
     }
@@ -99,17 +98,11 @@ impl Visit for Row {
         self.put(field, Value::Flag(value));
     }
     fn record_str(&mut self, field: &Field, value: &str) {
-        // The topic comes first.
-        if field.name() == "topic" && !self.is_taped {
-            self.unwanted = !trace::invariants::is_checked(value);
-            self.is_save = value == "PERSIST";
-        }
+        self.filter.see(field.name(), value);
         self.put(field, Value::Text(value));
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        // Of a save, the checks need no more than the last index.
-        let is_left_out = self.is_save && field.name() == "log";
-        if !self.unwanted && !is_left_out {
+        if self.filter.wants_field(field.name()) {
             self.put(field, Value::Text(&format!("{value:?}")));
         }
     }

@@ -35,6 +35,7 @@ use protocol::{
 use super::{Perils, played::Played, repeated::Repeated};
 use crate::{
     lock::Lock,
+    record,
     system::{
         board::Board,
         fork::{self, Side},
@@ -291,7 +292,10 @@ impl Search {
         let is_short = self.order.to_the_end && !is_whole;
         is_short.then(|| {
             let seconds = self.order.seconds;
-            unplaced(FailureKind::Machine, format!("{seconds} s do not suffice for all schedules here"))
+            record::failure(
+                FailureKind::Machine,
+                format!("{seconds} s do not suffice for all schedules here"),
+            )
         })
     }
 
@@ -308,9 +312,10 @@ impl Search {
                 Failure { message: message.trim_end().to_owned(), ..failure }
             }
             // Whoever runs here could have taken it away.
-            None => {
-                unplaced(FailureKind::Check, "a schedule breaks something, and its file is gone".to_owned())
-            }
+            None => record::failure(
+                FailureKind::Check,
+                "a schedule breaks something, and its file is gone".to_owned(),
+            ),
         }
     }
 }
@@ -324,11 +329,5 @@ fn died(signal: i32) -> Failure {
         }
         signal => (FailureKind::Died, format!("the process was ended by signal {signal}")),
     };
-    unplaced(kind, message)
-}
-
-/// A failure of which no place in the code is known.
-fn unplaced(kind: FailureKind, message: String) -> Failure {
-    let (file, step) = (String::new(), String::new());
-    Failure { kind, message, file, line: 0, step, seconds: 0.0, servers: Vec::new(), places: Vec::new() }
+    record::failure(kind, message)
 }
