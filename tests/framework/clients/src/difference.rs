@@ -29,12 +29,15 @@ mod tests {
     use super::difference;
 
     #[test]
-    fn the_place_is_told_and_what_stands_there() {
+    fn the_place_is_reported_and_what_is_there() {
         let long = "abcdefghij".repeat(5);
         assert_eq!(difference("short", "other"), "");
-        let told = "the first 50 characters are the same; then expected \"x\", received nothing\n";
-        assert_eq!(difference(&format!("{long}x"), &long), told);
-        let told = difference(&format!("é{long}"), &long);
-        assert!(told.starts_with("the first 0 characters are the same; then expected \"éabc"), "{told}");
+        let message = "the first 50 characters are the same; then expected \"x\", received nothing\n";
+        assert_eq!(difference(&format!("{long}x"), &long), message);
+        let message = difference(&format!("é{long}"), &long);
+        assert!(
+            message.starts_with("the first 0 characters are the same; then expected \"éabc"),
+            "{message}"
+        );
     }
 }

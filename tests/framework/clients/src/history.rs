@@ -13,8 +13,8 @@ use trace::view_page;
 
 use super::moments::Moments;
 
-/// Characters of an operation that a headline has room for.
-const TOLD_MAX: usize = 160;
+/// How many characters of an operation a failure message shows.
+const SHOWN_MAX: usize = 160;
 
 /// The operations of a history that is still being made.
 type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
@@ -57,9 +57,15 @@ impl Log {
     }
 
     /// An empty log of operations on something else, with the same notes about the servers. For machines that are no map.
-    pub fn beside<M: Model>(&self, model: M) -> Log<M> {
+    pub fn with_model<M: Model>(&self, model: M) -> Log<M> {
         let (moments, annotations) = (self.moments.clone(), self.annotations.clone());
         Log { model: Arc::new(model), moments, operations: Arc::default(), annotations }
+    }
+
+    /// The released name of [`Log::with_model`].
+    #[doc(hidden)]
+    pub fn beside<M: Model>(&self, model: M) -> Log<M> {
+        self.with_model(model)
     }
 }
 
@@ -87,7 +93,7 @@ impl<M: Model> Log<M> {
         self.annotations.lock().push(Annotation { at, until: None, text, kind });
     }
 
-    /// The network is mended, or split another way: the last partition ends.
+    /// The network is whole again, or split another way: the last partition ends.
     pub fn end_partition(&self) {
         let at = self.stamp();
         let is_open = |note: &&mut Annotation| note.kind == AnnotationKind::Partition && note.until.is_none();
@@ -96,7 +102,7 @@ impl<M: Model> Log<M> {
         }
     }
 
-    /// Fails the run unless the history is linearizable. A check that cannot be finished is the bench's failure, not a pass.
+    /// Fails the run unless the history is linearizable. A check that cannot be finished is the test framework's failure, not a pass.
     #[track_caller]
     pub fn must_be_linearizable(&self, sim: &Sim, title: &str) {
         self.must_be_linearizable_within(sim, title, &Budget::default());
@@ -116,9 +122,10 @@ impl<M: Model> Log<M> {
             Verdict::Illegal => {
                 let micros = self.moments.micros(sim);
                 let bad = report.first_bad().map(|bad| &operations[bad]);
-                let told = bad.map(|bad| self.tell(bad, &operations, &micros)).unwrap_or_default();
+                let message =
+                    bad.map(|bad| self.describe_misfit(bad, &operations, &micros)).unwrap_or_default();
                 self.write_page(sim, title, &operations, &report, micros);
-                sim.fail(format!("history is not linearizable{told}"));
+                sim.fail(format!("history is not linearizable{message}"));
             }
             Verdict::Unknown => {
                 let message = unknown(operations.len(), &report);
@@ -129,7 +136,7 @@ impl<M: Model> Log<M> {
 
     /// Says which operation fits into no order, and when that was: into the trace, and as lines to go with the failure. What was written just
     /// before it is mostly what it should have seen.
-    fn tell(
+    fn describe_misfit(
         &self,
         bad: &Operation<M::Input, M::Output>,
         all: &[Operation<M::Input, M::Output>],
@@ -165,7 +172,7 @@ impl<M: Model> Log<M> {
         )
     }
 
-    /// The page beside the trace. A disk that is full is no fault of the run.
+    /// The page next to the trace. A disk that is full is no fault of the run.
     fn write_page(
         &self,
         sim: &Sim,
@@ -192,7 +199,7 @@ impl<M: Model> Log<M> {
 
 /// The end of a long text: values that grow differ there.
 fn last_of(text: &str) -> String {
-    match text.chars().count().checked_sub(TOLD_MAX) {
+    match text.chars().count().checked_sub(SHOWN_MAX) {
         Some(left_out @ 1..) => ["… ".to_owned(), text.chars().skip(left_out).collect()].concat(),
         _ => text.to_owned(),
     }
@@ -239,7 +246,7 @@ mod tests {
 
     /// Goal: the report of a stale read says what it should have seen, and when. Method: writes before it, after it and to another key, a millisecond each.
     #[tokio::test(start_paused = true)]
-    async fn the_last_write_before_a_stale_read_is_told() {
+    async fn the_last_write_before_a_stale_read_is_reported() {
         let (sim, log) = (Sim::unwatched(1), Log::default());
         let calls = [("k", "1", ""), ("k", "2", ""), ("l", "3", ""), ("k", "", "1"), ("k", "4", "")];
         for (client, (key, value, output)) in calls.into_iter().enumerate() {
@@ -249,16 +256,16 @@ mod tests {
             log.add(client, call, op, [key, value, output]);
         }
         let operations = log.operations.lock().clone();
-        let told = log.tell(&operations[3], &operations, &log.moments.micros(&sim));
-        let [read, written] = told.trim().split('\n').collect::<Vec<_>>()[..] else { panic!("{told}") };
+        let message = log.describe_misfit(&operations[3], &operations, &log.moments.micros(&sim));
+        let [read, written] = message.trim().split('\n').collect::<Vec<_>>()[..] else { panic!("{message}") };
         assert!(
             read.contains("client 3, ") && read.ends_with("called at 0.003 s, answered at 0.004 s"),
-            "{told}"
+            "{message}"
         );
-        assert!(written.contains("client 1, ") && written.ends_with("answered at 0.002 s"), "{told}");
+        assert!(written.contains("client 1, ") && written.ends_with("answered at 0.002 s"), "{message}");
     }
 
-    /// Goal: a page shows when servers were apart. Method: two partitions, one after the other, and a log of something else beside.
+    /// Goal: a page shows when servers were apart. Method: two partitions, one after the other, and a log with another model.
     #[tokio::test(start_paused = true)]
     async fn a_partition_lasts_until_its_end() {
         let log = Log::default();
@@ -268,6 +275,6 @@ mod tests {
         }
         let lasted: Vec<_> = log.annotations.lock().iter().map(|note| (note.at, note.until)).collect();
         assert_eq!(lasted, [(1, Some(2)), (3, Some(4))]);
-        assert_eq!(log.beside(KvModel).stamp(), 5, "its operations are on the same page");
+        assert_eq!(log.with_model(KvModel).stamp(), 5, "its operations are on the same page");
     }
 }

@@ -3,7 +3,7 @@
 use simulator::Sim;
 use tokio::time::Instant;
 
-/// Even where half of all hops take no time, nobody who asks a server is answered so often in one moment.
+/// Even where half of all hops take no time, no clerk that asks a server is answered so often in one moment.
 const CALLS_AT_ONCE_MAX: u32 = 10_000;
 
 /// How often a clerk has been answered in the present moment.
@@ -14,7 +14,7 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// Counts a call that has returned. Fails the run if a clerk returns again and again while no time passes: a client who goes on until he is told to
+    /// Counts a call that has returned. Fails the run if a clerk returns again and again while no time passes: a client that goes on until it is asked to
     /// stop would never let it pass.
     #[track_caller]
     pub fn count(&mut self, sim: &Sim) {

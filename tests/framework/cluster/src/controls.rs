@@ -8,7 +8,7 @@ use crate::views;
 
 /// How a server is handled from outside. Each suite makes them for the servers of its lab.
 pub struct Controls {
-    /// Tells the server that it has been given up.
+    /// Notifies the server that it has been given up.
     pub kill: Box<dyn Fn() + Send + Sync>,
     /// What it offers on the network.
     pub services: Server,
@@ -18,7 +18,7 @@ pub struct Controls {
     pub look: Box<dyn Fn() -> Option<Status> + Send + Sync>,
     /// Its term, and whether it believes that it leads.
     pub state: Box<dyn Fn() -> (Term, bool) + Send + Sync>,
-    /// The same with every change, if it tells.
+    /// The same with every change, if it reports them.
     pub changes: Option<watch::Receiver<(Term, bool)>>,
 }
 

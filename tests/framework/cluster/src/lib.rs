@@ -4,18 +4,18 @@
 //! is, its suite makes the controls for it, and installs both.
 //!
 //! This crate must not know any service on Raft, nor what a test checks. Start reading at [`Cluster::crash`]; the links between servers are in
-//! `links`, a crash between two saves is in `plug`, what servers save to in `storage`, what a schedule does to a server is in `trouble`, and what a solution may show of itself beyond the course's interface is in [`views`].
+//! `links`, a crash between two saves is in `power_failure`, what servers save to in `storage`, what a schedule does to a server is in `faults`, and what a solution may show of itself beyond the course's interface is in [`views`].
 
 #![warn(clippy::disallowed_methods)]
 
 mod controls;
+mod faults;
 mod links;
-mod plug;
+mod power_failure;
 mod sample;
 mod storage;
 #[cfg(test)]
 mod tests;
-mod trouble;
 pub mod views;
 mod watched;
 
@@ -29,7 +29,7 @@ use tokio::sync::watch;
 
 pub use controls::Controls;
 
-/// What is said where a server has told nothing of itself from its start on.
+/// What is said where a server has reported nothing of itself from its start on.
 pub const NEEDS_STATUS: &str = "this needs status(), which is not written yet";
 
 /// So often a server that has just been started is asked what it is doing.
@@ -52,19 +52,19 @@ struct Places<R> {
     list: Vec<Place<R>>,
     rng: SmallRng,
     /// Starts a server again that a schedule has crashed.
-    reviver: Option<trouble::Reviver>,
+    reviver: Option<faults::Reviver>,
 }
 
 struct Place<R> {
     living: Option<Living<R>>,
     persister: Option<Persister>,
-    /// Names of the ends to every server. Those of earlier lives are abandoned.
+    /// Names of the ends to every server. Those of earlier incarnations are abandoned.
     ends: Vec<String>,
     connected: bool,
     /// How often it has been connected or cut off.
     changes: u64,
-    /// How many servers have lived here.
-    lives: u64,
+    /// The number of the present incarnation.
+    incarnation: u64,
 }
 
 /// A server that is alive.
@@ -72,7 +72,7 @@ struct Living<R> {
     replica: R,
     controls: Arc<Controls>,
     /// Whether it says what it is doing: known from its start on, when nothing can have kept it from that.
-    tells: bool,
+    has_status: bool,
 }
 
 impl<R: Clone + Send + 'static> Cluster<R> {
@@ -95,7 +95,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             ends: Vec::new(),
             connected: false,
             changes: 0,
-            lives: 0,
+            incarnation: 0,
         };
         let list = (0..servers).map(place).collect();
         let rng = sim.rng(&format!("ends{prefix}"));
@@ -155,22 +155,22 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Crashes the server at place `i`, dead or alive. The order matters: first the network, so that no reply of the
     /// old instance can get out any more; then the storage, so that what it saves from now on is lost; only then is it
-    /// told. Its tasks may go on running.
+    /// killed. Its tasks may go on running.
     pub fn crash(&self, i: usize) {
-        if let Some(living) = self.unplug(i) {
+        if let Some(living) = self.power_off(i) {
             (living.controls.kill)();
         }
         self.renew_persister(i);
     }
 
-    /// A crash as the world sees it. Returns whom to tell.
-    fn unplug(&self, i: usize) -> Option<Living<R>> {
+    /// A crash as the other servers see it. Returns the server that is to be killed.
+    fn power_off(&self, i: usize) -> Option<Living<R>> {
         let has_lived = {
             let place = &mut self.places.lock().list[i];
-            place.lives += 1;
+            place.incarnation += 1;
             place.living.is_some()
         };
-        // The harness also clears places where nobody lives.
+        // The harness also clears places without a server.
         if has_lived {
             let on_disk = cfg!(feature = "disk").then_some(true);
             tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), on_disk, "crash");
@@ -183,7 +183,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.places.lock().list[i].living.take()
     }
 
-    /// Whether a server lives at place `i`.
+    /// Whether a server is alive at place `i`.
     pub fn is_alive(&self, i: usize) -> bool {
         self.places.lock().list[i].living.is_some()
     }
@@ -197,7 +197,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// The persister for the next life of place `i`: a copy of the last one's, or an empty one.
+    /// The persister for the next incarnation of place `i`: a copy of the last one's, or an empty one.
     pub fn next_persister(&self, i: usize) -> Persister {
         self.places.lock().list[i].persister.get_or_insert_with(storage::empty);
         self.renew_persister(i);
@@ -238,14 +238,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let controls = Arc::new(controls);
         self.watch(i, changes.unwrap_or_else(|| self.sample(&controls)));
         // In real time its tasks may be at work already, each for a moment.
-        let tells = (0..TRIES).any(|_| {
-            let told = (controls.status)().is_some();
-            if !told {
+        let has_status = (0..TRIES).any(|_| {
+            let has_answered = (controls.status)().is_some();
+            if !has_answered {
                 std::thread::yield_now();
             }
-            told
+            has_answered
         });
-        self.places.lock().list[i].living = Some(Living { replica, controls, tells });
+        self.places.lock().list[i].living = Some(Living { replica, controls, has_status });
         self.net.add_server(self.name(i), services);
     }
 
@@ -278,18 +278,18 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Tells the checks what the server at place `i` says about itself, as long as it lives there.
+    /// Reports to the checks what the server at place `i` says about itself, until it crashes.
     fn watch(&self, i: usize, mut state: watch::Receiver<(Term, bool)>) {
         let (places, checks, name) = (Arc::downgrade(&self.places), self.sim.checks().clone(), self.name(i));
         let referee = self.referee.clone();
-        let life = self.places.lock().list[i].lives;
+        let incarnation = self.places.lock().list[i].incarnation;
         tokio::spawn(async move {
             while let Some(places) = places.upgrade() {
                 let (term, is_leader) = *state.borrow_and_update();
                 {
                     // Under this lock it cannot crash in between.
                     let places = places.lock();
-                    if places.list[i].lives != life {
+                    if places.list[i].incarnation != incarnation {
                         return;
                     }
                     checks.state(&name, term, is_leader);
@@ -316,13 +316,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Whether the server at place `i`, which must be alive, says what it is doing. If not, a test that needs it cannot be done.
-    pub fn tells(&self, i: usize) -> bool {
-        self.places.lock().list[i].living.as_ref().is_some_and(|living| living.tells)
+    pub fn has_status(&self, i: usize) -> bool {
+        self.places.lock().list[i].living.as_ref().is_some_and(|living| living.has_status)
     }
 
     /// Skips the test unless every living server says what it is doing: a solution need not, and this test needs it.
     pub fn needs_status(&self, sim: &Sim) {
-        if (0..self.len()).any(|i| self.is_alive(i) && !self.tells(i)) {
+        if (0..self.len()).any(|i| self.is_alive(i) && !self.has_status(i)) {
             sim.skip(NEEDS_STATUS);
         }
     }
@@ -337,7 +337,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             match &place.living {
                 Some(living) => match (living.controls.status)() {
                     Some(status) => format!("{status}{net}"),
-                    None if !living.tells => format!("server {}: {NEEDS_STATUS}{net}", self.name(i)),
+                    None if !living.has_status => format!("server {}: {NEEDS_STATUS}{net}", self.name(i)),
                     None => {
                         format!("server {}: busy, or it has panicked: its lock is held{net}", self.name(i))
                     }

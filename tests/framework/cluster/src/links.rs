@@ -1,4 +1,4 @@
-//! Who reaches whom: links between servers, partitions, and the ends of clerks.
+//! What is connected: links between servers, partitions, and the ends of clerks.
 
 use labrpc::End;
 use rand::{rngs::SmallRng, seq::SliceRandom};
@@ -80,7 +80,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         ends
     }
 
-    /// What a clerk is called from now on, wherever something is told of its calls.
+    /// What a clerk is called from now on, wherever its calls are reported.
     pub fn name_clerk(&self, clerk: u64, name: &str) {
         (0..self.len()).for_each(|i| self.net.set_owner(self.clerk_end(clerk, i), name));
     }

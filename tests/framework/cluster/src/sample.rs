@@ -1,4 +1,4 @@
-//! For a solution that does not tell when its term or its role changes: it is asked, again and again.
+//! For a solution that does not report when its term or its role changes: it is asked, again and again.
 
 use std::{
     sync::{Arc, Weak},
@@ -14,11 +14,11 @@ use super::{Cluster, controls::Controls};
 /// Between two questions, as long as anybody sends something.
 const INTERVAL: Duration = Duration::from_millis(20);
 
-/// Between two questions when all is quiet. So long that a run in which nothing is alive can still be told from one that goes on.
+/// Between two questions when all is quiet. So long that a run in which nothing is alive can still be distinguished from one that goes on.
 const QUIET_INTERVAL: Duration = Duration::from_secs(2);
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// The state of a server, as far as questions can tell, until the server is dropped.
+    /// The state of a server, as far as questions show it, until the server is dropped.
     pub(super) fn sample(&self, controls: &Arc<Controls>) -> watch::Receiver<(Term, bool)> {
         let (sender, receiver) = watch::channel((controls.state)());
         tokio::spawn(ask_again(self.net.clone(), Arc::downgrade(controls), sender));

@@ -29,7 +29,7 @@ fn start(group: &Group, i: usize) -> Vec<End> {
     start_with(group, i, watch::channel((0, false)).1)
 }
 
-/// The same; `state` is what it tells of itself. When it hears that it has been given up, it saves its last words.
+/// The same; `state` is what it reports of itself. When it hears that it has been given up, it saves its last words.
 fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
     let (storage, ends) = (group.next_persister(i), group.fresh_ends(i));
     let last = storage.clone();
@@ -45,7 +45,7 @@ fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> 
     ends
 }
 
-/// Who answers through these ends.
+/// The servers that answer through these ends.
 async fn reached(ends: &[End]) -> Vec<u8> {
     let mut reached = Vec::new();
     for end in ends {
@@ -54,7 +54,7 @@ async fn reached(ends: &[End]) -> Vec<u8> {
     reached
 }
 
-/// Goal: a crash takes away the network, then the storage, and only then is the server told (§5.1). Method: what it saves after that is lost, and a client that reached
+/// Goal: a crash takes away the network, then the storage, and only then is the server killed (§5.1). Method: what it saves after that is lost, and a client that reached
 /// it reaches nobody.
 #[tokio::test(start_paused = true)]
 async fn what_a_server_does_after_its_crash_is_lost() {
@@ -66,7 +66,7 @@ async fn what_a_server_does_after_its_crash_is_lost() {
     group.connect_clerk(7, &[0]);
     assert_eq!(reached(&clerk).await, [0]);
     group.needs_status(&sim);
-    let old = group.replica(0).expect("it lives");
+    let old = group.replica(0).expect("it is alive");
     old.save_raft_state(b"before");
     group.crash(0);
     old.save_raft_state(b"after");
@@ -75,22 +75,22 @@ async fn what_a_server_does_after_its_crash_is_lost() {
     // Of the dead nobody wants to know what they are doing.
     group.needs_status(&sim);
     start(&group, 0);
-    assert_eq!(group.replica(0).expect("it lives").read_raft_state(), b"before");
+    assert_eq!(group.replica(0).expect("it is alive").read_raft_state(), b"before");
     group.connect(0);
-    assert_eq!(reached(&clerk).await, [0], "a clerk's end leads to whoever has the name");
+    assert_eq!(reached(&clerk).await, [0], "a clerk's end leads to the server that has the name");
     assert_eq!(reached(&ends).await, [0; 0], "what has crashed sends nothing any more");
     group.disconnect_clerk(7, &[0]);
     assert_eq!(reached(&clerk).await, [0; 0]);
 }
 
-/// Goal: the plug is pulled between two saves, and at no other time. Method: a crash is promised for the second save; another one, which comes by another crash
-/// first, is not the next life's. Whoever is given up hears of it, and saves its last words.
+/// Goal: the power fails between two saves, and at no other time. Method: a crash is planned for the second save; another one, which comes by another crash
+/// first, is not the next incarnation's. A server that is given up hears of it, and saves its last words.
 #[tokio::test(start_paused = true)]
-async fn a_promised_crash_comes_after_its_save() {
+async fn a_planned_crash_comes_after_its_save() {
     let sim = Sim::unwatched(1);
     let group = Group::new(&sim, 1);
     start(&group, 0);
-    let first = group.replica(0).expect("it lives");
+    let first = group.replica(0).expect("it is alive");
     group.crash_after_saves(0, 2);
     first.save_raft_state(b"1");
     assert!(group.is_alive(0));
@@ -100,7 +100,7 @@ async fn a_promised_crash_comes_after_its_save() {
     sleep(MS).await;
     assert_eq!(first.read_raft_state(), b"last words");
     start(&group, 0);
-    let second = group.replica(0).expect("it lives");
+    let second = group.replica(0).expect("it is alive");
     assert_eq!(second.read_raft_state(), b"2");
 
     group.crash_after_saves(0, 2);
@@ -111,7 +111,7 @@ async fn a_promised_crash_comes_after_its_save() {
     assert!(group.is_alive(0), "what the old one saves is nothing to the new one");
     group.crash_after_saves(0, 1);
     group.crash_no_more(0);
-    let third = group.replica(0).expect("it lives");
+    let third = group.replica(0).expect("it is alive");
     third.save_raft_state(b"5");
     assert!(group.is_alive(0));
     group.cleanup();
@@ -138,7 +138,7 @@ fn state<const N: usize>(group: &Group) -> [(bool, bool); N] {
 
 /// Goal: each act of a schedule does what it says, to a server or to one way of a link. Method: one after the other; then a message is lost, by its name.
 #[tokio::test(start_paused = true)]
-async fn a_schedule_crashes_cuts_and_mends() {
+async fn a_schedule_crashes_cuts_and_recovers() {
     let servers = "0 at 10 ms: crash\n0 at 20 ms: restart\n1 at 10 ms: cut\n1 at 20 ms: reconnect\n";
     let links = "2 to 1 at 30 ms: cut for 150 ms\n1 to 0 at 30 ms: cut\n1 to 0 at 200 ms: reconnect\n";
     let sim = Sim::playing(&format!("{servers}{links}thing 2 from 2 to 1: lost\n"));
@@ -171,7 +171,7 @@ async fn a_schedule_names_servers_of_one_group() {
     assert_eq!(groups.map(|group| group.is_connected(0)), [true, false]);
 }
 
-/// Goal: a schedule can hit a server when it has saved, or when the others have heard of that, and hits neither its next life nor who is cut off anyway. Method: all
+/// Goal: a schedule can hit a server when it has saved, or when the others have heard of that, and hits neither its next incarnation nor a server that is cut off anyway. Method: all
 /// save once, one of them in its last moment; then one saves again.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_strikes_at_saves() {
@@ -182,23 +182,23 @@ async fn a_schedule_strikes_at_saves() {
     let (group, _) = revivable(&sim, 4);
     group.disconnect(3);
     group.moment("at step 1");
-    (0..3).for_each(|i| group.replica(i).expect("it lives").save_raft_state(b"1"));
+    (0..3).for_each(|i| group.replica(i).expect("it is alive").save_raft_state(b"1"));
     group.crash(2);
     start(&group, 2);
     group.connect(2);
     assert_eq!(state(&group), [(true, true), (true, true), (true, true), (true, false)]);
     sleep(5 * MS).await;
     assert_eq!(state(&group), [(true, true), (true, false), (true, true), (true, false)]);
-    group.replica(0).expect("it lives").save_raft_state(b"2");
+    group.replica(0).expect("it is alive").save_raft_state(b"2");
     assert!(!group.is_alive(0));
     sleep(30 * MS).await;
     assert_eq!(state(&group), [(true, true), (true, true), (true, true), (true, false)]);
 }
 
-/// Goal: a server is mended once, and not if somebody has done something to it meanwhile. Method: two are cut off for a while, and another one crashes; then the test
-/// starts some anew, and the schedule cuts one for good.
+/// Goal: a server recovers once, and not if somebody has done something to it meanwhile. Method: two are cut off for a while, and another one crashes; then the test
+/// starts some again, and the schedule cuts one for good.
 #[tokio::test(start_paused = true)]
-async fn what_a_schedule_breaks_is_mended() {
+async fn what_a_schedule_breaks_recovers() {
     for is_restarted in [false, true] {
         let for_a_while =
             "0 at 10 ms: cut for 100 ms\n1 at 10 ms: crash for 100 ms\n2 at 10 ms: cut for 100 ms\n";
@@ -213,13 +213,17 @@ async fn what_a_schedule_breaks_is_mended() {
             }
         }
         sleep(100 * MS).await;
-        let mended = (true, !is_restarted);
-        assert_eq!(state(&group), [mended, mended, (true, false)], "restarted by the test: {is_restarted}");
+        let recovered = (true, !is_restarted);
+        assert_eq!(
+            state(&group),
+            [recovered, recovered, (true, false)],
+            "restarted by the test: {is_restarted}"
+        );
         assert_eq!(reached(&ends[2]).await, [0; 0], "no link leads out of a server that is cut off");
     }
 }
 
-/// Goal: who is cut off neither reaches anybody nor is reached. Method: everybody calls everybody.
+/// Goal: a server that is cut off neither reaches anybody nor is reached. Method: everybody calls everybody.
 #[tokio::test(start_paused = true)]
 async fn links_are_there_or_cut_both_ways() {
     let sim = Sim::unwatched(1);
@@ -261,7 +265,7 @@ async fn what_living_servers_say_is_checked() {
         });
         sleep(MS).await;
         if has_crashed {
-            group.replica(0).expect("it lives").save_raft_state(b"it has taken part");
+            group.replica(0).expect("it is alive").save_raft_state(b"it has taken part");
             group.crash(0);
         }
         for says in &says {
@@ -273,7 +277,7 @@ async fn what_living_servers_say_is_checked() {
     }
 }
 
-/// Goal: who does not tell that something has changed is asked, and so seldom in a quiet run that it is seen to stand still. Method: a later term, and then another role in
+/// Goal: a server that does not report that something has changed is asked, and so seldom in a quiet run that it is seen to stand still. Method: a later term, and then another role in
 /// the same one, while nobody sends anything; then eleven seconds of that, and two in which somebody does.
 #[tokio::test(start_paused = true)]
 async fn a_silent_server_is_asked() {
@@ -295,8 +299,8 @@ async fn a_silent_server_is_asked() {
     let mut known = group.sample(&controls);
     for now in [(1, false), (1, true)] {
         *state.lock().expect("nobody panics") = now;
-        let told = timeout(3000 * MS, known.changed()).await;
-        told.expect("it has been asked").expect("it lives");
+        let changed = timeout(3000 * MS, known.changed()).await;
+        changed.expect("it has been asked").expect("it is alive");
         assert_eq!(*known.borrow_and_update(), now);
     }
     questions.store(0, Ordering::Relaxed);

@@ -32,7 +32,7 @@ pub fn status(raft: &Raft) -> Option<Status> {
     raft.status()
 }
 
-/// Whether the service may take a snapshot that has come from the leader: `Raft::cond_install_snapshot`. A leftover of the course; who has none says
+/// Whether the service may take a snapshot that has come from the leader: `Raft::cond_install_snapshot`. A leftover of the course; a solution without it says
 /// yes.
 pub fn may_install(raft: &Raft, term: Term, index: Index, snapshot: &[u8]) -> bool {
     raft.cond_install_snapshot(term, index, snapshot)

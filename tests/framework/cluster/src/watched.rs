@@ -42,10 +42,10 @@ impl Referee {
         Referee { pure, sim: sim.clone(), states }
     }
 
-    /// What the present life of server `from` says to server `to`, and is answered.
+    /// What the present incarnation of server `from` says to server `to`, and is answered.
     pub(crate) fn ear(&self, from: usize, to: usize) -> Arc<dyn Listener> {
-        let life = self.pure.lock().life(from);
-        Arc::new(Ear { referee: self.clone(), from, to, life })
+        let incarnation = self.pure.lock().incarnation(from);
+        Arc::new(Ear { referee: self.clone(), from, to, incarnation })
     }
 
     pub(crate) fn crashed(&self, server: usize, is_stored: bool) {
@@ -92,10 +92,10 @@ impl Referee {
             } = *status;
             let voted_for = status.voted_for.map(|server| server as u64);
             let log = if last_index == 0 { String::new() } else { format!("{last_index}:{last_term}") };
-            // Of no life that has said so of itself: what a solution shows here is nothing that it must keep to.
-            let life = u64::MAX;
+            // Of no incarnation that has said so of itself: what a solution shows here is nothing that it must keep to.
+            let incarnation = u64::MAX;
             tracing::trace!(
-                target: "tests", topic = "TERM", server = name.as_str(), life, role, term, voted_for, commit, log, applied, "{role}"
+                target: "tests", topic = "TERM", server = name.as_str(), life = incarnation, role, term, voted_for, commit, log, applied, "{role}"
             );
         }
     }
@@ -124,14 +124,14 @@ struct Ear {
     referee: Referee,
     from: usize,
     to: usize,
-    life: u64,
+    incarnation: u64,
 }
 
 impl Listener for Ear {
     fn asks(&self, call: u64, request: &dyn Contents) {
-        let Ear { from, to, life, .. } = *self;
+        let Ear { from, to, incarnation, .. } = *self;
         self.referee.look(from);
-        self.referee.see(Seen::Asks { call, from, to, life, request });
+        self.referee.see(Seen::Asks { call, from, to, incarnation, request });
     }
 
     fn arrives(&self, call: u64) {

@@ -46,7 +46,7 @@ pub(crate) fn arrived(group: &mut Group, number: u64, call: &Call, append: Appen
     let commit = append.commit.unwrap_or(i64::MAX);
     server.confirmed.arrives(number, append.term, last, commit);
     server.commit_max = server.commit_max.max(server.confirmed.committed());
-    if server.life == 0 && server.end_max.is_none() && server.appends == 1 {
+    if server.incarnation == 0 && server.end_max.is_none() && server.appends == 1 {
         // Until now nothing can have come into its log.
         server.end_max = before_first.filter(|_| server.campaign.term == 0);
     }
@@ -110,7 +110,7 @@ pub(crate) fn answered(
             group.kept.note(Rule::KeepEntries);
         }
         server.log.has(prev, entries);
-        server.log.acknowledged(last, server.life);
+        server.log.acknowledged(last, server.incarnation);
     }
     broken
 }

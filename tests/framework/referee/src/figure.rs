@@ -47,7 +47,7 @@ rules! {
     AnswerTerm = 2 "RequestVote 1, AppendEntries 1", "§5.1", "an answer has the server's own term, so that the other one learns of it";
     OldCandidate = 2 "RequestVote 1", "§5.1", "no vote in an older term";
     VoteOnce = 2 "RequestVote 2", "§5.2", "one vote a term";
-    FreeVote = 2 "RequestVote 2", "§5.2", "who has not voted in a term votes for the first whose log is not behind";
+    FreeVote = 2 "RequestVote 2", "§5.2", "a server that has not voted in a term votes for the first whose log is not behind";
     UpToDate = 2 "RequestVote 2", "§5.4.1", "no vote for a log that is behind one's own";
     OldLeader = 2 "AppendEntries 1", "§5.1", "nothing is accepted from an older term";
     EntryBefore = 2 "AppendEntries 2", "§5.3", "new entries are accepted only behind one that the leader has there too";
@@ -55,7 +55,7 @@ rules! {
     KeepEntries = 2 "AppendEntries 3 and 4", "§5.3", "entries that do not conflict stay, however late and short a request is";
     FollowerCommit = 2 "AppendEntries 5", "§5.3", "a follower commits no further than the last entry that the leader has confirmed";
     PutOff = 2 "Followers 2", "§5.2", "a leader's message, or a vote that is given, puts the own candidacy off";
-    Timeout = 2 "Followers 2", "§5.2", "who hears from no leader stands for election";
+    Timeout = 2 "Followers 2", "§5.2", "a server that hears from no leader stands for election";
     Random = 2 "Followers 2, Candidates", "§5.2", "election timeouts are random";
     AskAll = 2 "Candidates", "§5.2", "a candidate asks all others at once";
     Majority = 2 "Candidates", "§5.2", "a candidate leads when a majority has voted for it in this term";

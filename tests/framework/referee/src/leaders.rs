@@ -1,4 +1,4 @@
-//! *Rules for Servers*: who may lead, what a leader sends, and what it may commit.
+//! *Rules for Servers*: which server may lead, what a leader sends, and what it may commit.
 
 use std::time::Duration;
 
@@ -106,7 +106,7 @@ fn replaced(group: &Group, leader: usize, known: Place, was_accepted: bool) -> B
     (rule, format!("server {name} {verb} {known}, and now sends another one as the leader"))
 }
 
-/// Index and term tell an entry from all others.
+/// Index and term distinguish an entry from all others.
 fn other_command(group: &mut Group, leader: usize, prev: Place, entries: &[Entry]) -> Option<Broken> {
     let first = prev.index - group.indices.before_first()?;
     let mut found = None;
@@ -141,7 +141,7 @@ fn commits(group: &mut Group, leader: usize, term: u64, commit: i64, at: Duratio
     let last = campaign.accepted_by(majority);
     if campaign.matched.iter().filter(|&&last| last >= commit).count() < majority {
         // Its own copy counts: it must be in storage by now.
-        server.log.acknowledged(commit, server.life);
+        server.log.acknowledged(commit, server.incarnation);
     }
     let name = &server.name;
     if last < commit {

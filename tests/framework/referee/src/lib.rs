@@ -50,12 +50,12 @@ pub enum Seen<'a> {
     Asks {
         /// Its number: it is that of all that becomes of it.
         call: u64,
-        /// Who sends it.
+        /// The sender.
         from: usize,
-        /// To whom.
+        /// The receiver.
         to: usize,
-        /// In which of its lives, see [`Referee::life`].
-        life: u64,
+        /// In which of its incarnations, see [`Referee::incarnation`].
+        incarnation: u64,
         /// What it says.
         request: &'a dyn Contents,
     },
@@ -73,7 +73,7 @@ pub enum Seen<'a> {
         /// What it has returned.
         reply: &'a dyn Contents,
     },
-    /// A reply has reached who waits for it.
+    /// A reply has reached its caller.
     Returns {
         /// The number of the request.
         call: u64,
@@ -127,7 +127,7 @@ pub enum Seen<'a> {
 pub struct Finding {
     /// Which.
     pub rule: Rule,
-    /// Who has broken it, and what shows that.
+    /// The server that has broken it, and what shows that.
     pub why: String,
     /// The time of the run.
     pub at: Duration,
@@ -188,9 +188,9 @@ impl Referee {
         }
     }
 
-    /// The number of a server's present life.
-    pub fn life(&self, server: usize) -> u64 {
-        self.group.servers[server].life
+    /// The number of a server's present incarnation.
+    pub fn incarnation(&self, server: usize) -> u64 {
+        self.group.servers[server].incarnation
     }
 
     /// How often servers have been in a position to break this rule, and have not.
@@ -207,7 +207,7 @@ impl Referee {
     pub fn observe(&mut self, at: Duration, seen: Seen<'_>) -> Option<Finding> {
         let (rule, why) = match seen {
             // What a crashed server still says, nobody hears.
-            Seen::Asks { from, life, .. } if life != self.life(from) => None,
+            Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
             Seen::Asks { call, from, to, request, .. } => {
                 let request = messages::request(request, &mut self.names);
                 let sent =
@@ -225,7 +225,7 @@ impl Referee {
             Seen::Arrives { call, to } => {
                 match self.calls.get(&call) {
                     Some(_) => self.arrived(call),
-                    // Who knows what it does to the log.
+                    // What it does to the log is unknown.
                     None => self.group.servers[to].is_unreadable(),
                 }
                 None
@@ -298,14 +298,15 @@ impl Referee {
         };
         let server = &self.group.servers[call.to];
         // What arrives twice may be answered as it was the first time, but not by a server that has crashed since.
-        if call.before.is_none_or(|before| before.life != server.life) {
+        if call.before.is_none_or(|before| before.incarnation != server.incarnation) {
             (call.before, call.conflict) = (Some(server.before()), conflict);
         }
     }
 
     fn answered(&mut self, number: u64, reply: &dyn Contents, at: Duration) -> Option<Broken> {
         let call = self.calls.get_mut(&number)?;
-        let before = call.before.filter(|before| before.life == self.group.servers[call.to].life)?;
+        let before =
+            call.before.filter(|before| before.incarnation == self.group.servers[call.to].incarnation)?;
         let known = (before, messages::reply(reply, &mut self.names));
         let group = &mut self.group;
         let answered_term = &mut group.servers[call.to].answered_term;

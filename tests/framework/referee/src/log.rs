@@ -14,8 +14,8 @@ pub(crate) struct Log {
     pub(crate) by: u64,
     /// How often something may have been taken away.
     pub(crate) cuts: u64,
-    /// In which of its server's lives it was acknowledged last.
-    pub(crate) life: u64,
+    /// In which of its server's incarnations it was acknowledged last.
+    pub(crate) incarnation: u64,
     /// A snapshot that agrees with it has come since then.
     pub(crate) has_snapshot: bool,
 }
@@ -75,10 +75,10 @@ impl Log {
         self.terms.extend(entries.iter().skip(known).map(|entry| entry.term));
     }
 
-    /// It has acknowledged its log up to there, in this life.
-    pub(crate) fn acknowledged(&mut self, index: i64, life: u64) {
+    /// It has acknowledged its log up to there, in this incarnation.
+    pub(crate) fn acknowledged(&mut self, index: i64, incarnation: u64) {
         self.stored = self.stored.max(index);
-        (self.life, self.has_snapshot) = (life, false);
+        (self.incarnation, self.has_snapshot) = (incarnation, false);
     }
 
     /// Whether it has acknowledged this entry.

@@ -15,7 +15,7 @@ pub(crate) struct Place {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
     pub(crate) term: u64,
-    /// A hash of its command, if that can be told from the rest.
+    /// A hash of its command, if that can be distinguished from the rest.
     pub(crate) command: Option<u64>,
 }
 
@@ -98,7 +98,7 @@ pub(crate) const LEFT_OUT: &str = "…";
 /// A message that is being read.
 struct Reading<'n> {
     names: &'n mut Names,
-    /// What all of it stands in.
+    /// What all of it is in.
     method: &'static str,
     depth: usize,
     /// With the depth at which each stands: what is further out is the message's own, and not that of a part.

@@ -1,4 +1,4 @@
-//! *RequestVote RPC*: who gets a vote, and what a candidate shows of itself by asking.
+//! *RequestVote RPC*: which candidate gets a vote, and what a candidate shows of itself by asking.
 
 use std::time::Duration;
 
@@ -47,10 +47,10 @@ pub(crate) fn asked(
 
 /// A candidate shows what it still knows from before its last crash.
 fn remembered(group: &Group, candidate: &Server) {
-    if candidate.term.term > 0 && candidate.term.life != candidate.life {
+    if candidate.term.term > 0 && candidate.term.incarnation != candidate.incarnation {
         group.kept.note(Rule::StoredTerm);
     }
-    if candidate.log.last().is_some() && candidate.log.life != candidate.life {
+    if candidate.log.last().is_some() && candidate.log.incarnation != candidate.incarnation {
         group.kept.note(Rule::StoredLog);
     }
 }
@@ -58,8 +58,8 @@ fn remembered(group: &Group, candidate: &Server) {
 /// A candidate's term is a new one: higher than any that it was in before it crashed.
 fn forgotten_term(group: &Group, candidate: usize, term: u64) -> Option<Broken> {
     let server = &group.servers[candidate];
-    let Moment { term: before, at, life } = server.term;
-    if life == server.life || term > before {
+    let Moment { term: before, at, incarnation } = server.term;
+    if incarnation == server.incarnation || term > before {
         return None;
     }
     let (name, at) = (&server.name, at.as_secs_f64());
@@ -85,7 +85,7 @@ fn forgotten_entries(group: &Group, candidate: usize, term: u64, last: Place) ->
 
 /// What has happened to a log since entries were acknowledged that it does not seem to have any more.
 fn lost(server: &Server) -> Option<(Rule, &'static str)> {
-    if server.log.life != server.life {
+    if server.log.incarnation != server.incarnation {
         return Some((Rule::StoredLog, ", before it crashed"));
     }
     server
@@ -138,7 +138,7 @@ fn refused(
         ];
         reasons.into_iter().filter(|(is_it, _)| *is_it).for_each(|(_, rule)| group.kept.note(rule));
     }
-    // Who follows a leader may ignore a candidate, and its term.
+    // A server that follows a leader may ignore a candidate, and its term.
     if reply.vote == Some(false)
         && reply.term == Some(term)
         && before.term.term < term
@@ -171,8 +171,8 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
         return Some((Rule::OldCandidate, format!("it was in term {known} already")));
     }
     if let Some((other, when)) = voter.votes.get(term).filter(|(other, _)| *other != call.from) {
-        let whom = if *other == call.to { "itself" } else { &format!("server {}", group.name(*other)) };
-        let why = format!("it had voted for {whom} in term {term} at {:.3} s", when.as_secs_f64());
+        let voted_for = if *other == call.to { "itself" } else { &format!("server {}", group.name(*other)) };
+        let why = format!("it had voted for {voted_for} in term {term} at {:.3} s", when.as_secs_f64());
         return Some((Rule::VoteOnce, why));
     }
     let (last, known) = ((*last)?, before.last?);
@@ -187,8 +187,9 @@ fn vote(group: &mut Group, voter: usize, candidate: usize, term: u64, at: Durati
     if first == candidate {
         return None;
     }
-    let whom = |candidate: usize| if candidate == voter { "itself" } else { group.name(candidate) };
-    let (name, first, second, when) = (group.name(voter), whom(first), whom(candidate), when.as_secs_f64());
+    let called = |candidate: usize| if candidate == voter { "itself" } else { group.name(candidate) };
+    let (name, first, second, when) =
+        (group.name(voter), called(first), called(candidate), when.as_secs_f64());
     let why = format!(
         "server {name} gave its vote to {first} in term {term} at {when:.3} s, and to {second} in the same term"
     );

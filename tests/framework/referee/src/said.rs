@@ -162,11 +162,14 @@ mod tests {
             [request(&call, &mut Names::new(&[])), request(&said, &mut Names::new(&[]))]
         };
         for (entries, bytes) in [(0, 0), (1, 2), (6, 3)] {
-            let [own, told] = said(entries, bytes);
-            assert!(own.is_some() && own == told, "{own:?} {told:?}");
+            let [own, replayed] = said(entries, bytes);
+            assert!(own.is_some() && own == replayed, "{own:?} {replayed:?}");
         }
-        let [_, told] = said(9, 1);
-        assert!(matches!(told, Some(Request::Append { entries: None, count: Some(9), .. })), "{told:?}");
+        let [_, replayed] = said(9, 1);
+        assert!(
+            matches!(replayed, Some(Request::Append { entries: None, count: Some(9), .. })),
+            "{replayed:?}"
+        );
         let answer = Said { method: "", text: "conflict(term=1) term=7 vote_granted=false" };
         let answer = reply(&answer, &mut Names::new(&[]));
         assert_eq!((answer.term, answer.vote), (Some(7), Some(false)));

@@ -13,10 +13,10 @@ const PENDING_MAX: usize = 64;
 pub(crate) struct Server {
     pub(crate) name: String,
     /// How often it has crashed.
-    pub(crate) life: u64,
+    pub(crate) incarnation: u64,
     /// The highest term that it must have been in, and when it was.
     pub(crate) term: Moment,
-    /// By term: who has got its vote, and when.
+    /// By term: the candidate that has got its vote, and when.
     pub(crate) votes: FxHashMap<u64, (usize, Duration)>,
     /// It sends requests to itself, too: then its candidacy is no vote yet.
     pub(crate) asks_itself: bool,
@@ -42,23 +42,23 @@ pub(crate) struct Server {
     pub(crate) answered_term: u64,
 }
 
-/// A term at a time, in one of a server's lives.
+/// A term at a time, in one of a server's incarnations.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Moment {
     pub(crate) term: u64,
     pub(crate) at: Duration,
-    pub(crate) life: u64,
+    pub(crate) incarnation: u64,
 }
 
 /// What a server has got for its candidacy, and as the leader after that.
 #[derive(Default)]
 pub(crate) struct Campaign {
     pub(crate) term: u64,
-    /// Who has voted for it, as far as it has heard.
+    /// The servers that have voted for it, as far as it has heard.
     pub(crate) votes: Vec<bool>,
     /// Up to which entry each server can have accepted its log, as far as it has heard.
     pub(crate) matched: Vec<i64>,
-    /// Whom it has asked for a vote, and since when.
+    /// The servers that it has asked for a vote, and since when.
     pub(crate) asked: Vec<bool>,
     pub(crate) began: Option<Duration>,
     /// By server: entries behind this index it has refused, and when.
@@ -188,7 +188,7 @@ impl Server {
     pub(crate) fn new(name: String, servers: usize) -> Self {
         Server {
             name,
-            life: 0,
+            incarnation: 0,
             term: Moment::default(),
             votes: FxHashMap::default(),
             asks_itself: false,
@@ -216,11 +216,11 @@ impl Server {
     /// It is or was in this term.
     pub(crate) fn was_in(&mut self, term: u64, at: Duration) {
         if term > self.term.term {
-            self.term = Moment { term, at, life: self.life };
+            self.term = Moment { term, at, incarnation: self.incarnation };
         }
     }
 
-    /// What it has committed as the leader it may tell much later.
+    /// What it has committed as the leader it may report much later.
     pub(crate) fn end_campaign(&mut self) {
         let servers = self.campaign.votes.len();
         let campaign = std::mem::replace(&mut self.campaign, Campaign::new(0, servers));
@@ -232,22 +232,23 @@ impl Server {
 
     /// What is known of it at this moment.
     pub(crate) fn before(&self) -> Before {
-        let Server { life, term, appends, .. } = *self;
-        Before { life, term, last: self.log.last(), cuts: self.log.cuts, appends }
+        let Server { incarnation, term, appends, .. } = *self;
+        Before { incarnation, term, last: self.log.last(), cuts: self.log.cuts, appends }
     }
 
     /// It will go on with what it has stored. Before Lab 2C that is nothing.
     pub(crate) fn crashed(&mut self, is_stored: bool) {
-        self.life += 1;
+        self.incarnation += 1;
         (self.put_off, self.outdated, self.applied, self.leads) = (None, None, Applied::default(), None);
         self.end_campaign();
         if is_stored {
             self.log.crashed();
         } else {
-            let (name, life, appends) = (std::mem::take(&mut self.name), self.life, self.appends);
+            let (name, incarnation, appends) =
+                (std::mem::take(&mut self.name), self.incarnation, self.appends);
             // What it was about to apply may still be on its way.
             let servers = self.campaign.votes.len();
-            *self = Server { life, appends, commit_max: i64::MAX, ..Server::new(name, servers) };
+            *self = Server { incarnation, appends, commit_max: i64::MAX, ..Server::new(name, servers) };
         }
     }
 }
@@ -255,7 +256,7 @@ impl Server {
 /// What was known of a server when a request arrived there: its answer must fit.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Before {
-    pub(crate) life: u64,
+    pub(crate) incarnation: u64,
     pub(crate) term: Moment,
     /// The last entry that it certainly had.
     pub(crate) last: Option<Place>,

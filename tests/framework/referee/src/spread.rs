@@ -1,4 +1,4 @@
-//! How far an entry has come: for whoever asks why it is not committed.
+//! How far an entry has come: for the question why it is not committed.
 
 use crate::Referee;
 
@@ -14,8 +14,8 @@ pub struct Spread {
 }
 
 impl Referee {
-    /// Whether messages tell which entries are committed: leaders count both alike, or none has sent anything yet.
-    pub fn tells_commits(&self) -> bool {
+    /// Whether messages show which entries are committed: leaders count both alike, or none has sent anything yet.
+    pub fn shows_commits(&self) -> bool {
         let indices = &self.group.indices;
         indices.of_commits_agree() || self.group.servers.iter().all(|server| server.leads.is_none())
     }
@@ -28,7 +28,7 @@ impl Referee {
         u64::try_from(committed - before_first).ok()
     }
 
-    /// How far the entry at `index`, as services count, has come from this leader. `None`: no message tells how entries are counted.
+    /// How far the entry at `index`, as services count, has come from this leader. `None`: no message shows how entries are counted.
     pub fn spread(&self, leader: usize, index: u64) -> Option<Spread> {
         let entry = self.group.indices.before_first()?.checked_add_unsigned(index)?;
         let server = &self.group.servers[leader];

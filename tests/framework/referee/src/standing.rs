@@ -51,9 +51,9 @@ pub enum Standing {
 /// A request for a vote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ballot {
-    /// Who asks.
+    /// The sender.
     pub candidate: usize,
-    /// Who is asked.
+    /// The receiver.
     pub voter: usize,
     /// For which term.
     pub term: u64,

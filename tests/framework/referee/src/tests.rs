@@ -41,8 +41,8 @@ impl Watched {
     fn ask(&mut self, from: usize, to: usize, request: &impl Serialize) -> u64 {
         self.calls += 1;
         let call = self.calls;
-        let life = self.referee.life(from);
-        self.see(Seen::Asks { call, from, to, life, request: &request });
+        let incarnation = self.referee.incarnation(from);
+        self.see(Seen::Asks { call, from, to, incarnation, request: &request });
         self.see(Seen::Arrives { call, to });
         call
     }
@@ -64,7 +64,7 @@ impl Watched {
     }
 }
 
-/// Goal: one vote a term, over crashes too. Method: two candidates of a term, a voter who is one of them, and those who may be asked twice.
+/// Goal: one vote a term, over crashes too. Method: two candidates of a term, a voter that is one of them, and those that may be asked twice.
 #[test]
 fn a_server_votes_once_a_term() {
     let mut watched = Watched::new();
@@ -75,9 +75,9 @@ fn a_server_votes_once_a_term() {
     assert_eq!(watched.found, []);
     watched.see(Seen::Crashes { server: 2, is_stored: true });
     watched.vote(0, 2, 4, true);
-    let told = watched.found[0].to_string();
+    let message = watched.found[0].to_string();
     assert_eq!(
-        told,
+        message,
         "server 2 gave its vote to 1 in term 4 at 0.004 s, and to 0 in the same term (Figure 2, RequestVote 2; §5.2), at 0.005 s"
     );
     let mut watched = Watched::new();
@@ -159,7 +159,7 @@ impl Watched {
 /// A run that breaks a rule, and its name. `None`: it looks like that, and breaks none.
 type Run = (Option<Rule>, fn(&mut Watched));
 
-/// Who votes, and who leads.
+/// Which servers vote, and which one leads.
 const VOTES: &[Run] = &[
     (Some(Rule::OldCandidate), |run| {
         run.elect(0, 3, (0, 0));
@@ -333,7 +333,7 @@ struct PreVote {
     pre_vote: bool,
 }
 
-/// Goal: who asks before an election whether it would win is no suspect. Method: one of the answers comes after the election has begun.
+/// Goal: a server that asks before an election whether it would win is no suspect. Method: one of the answers comes after the election has begun.
 #[test]
 fn a_pre_vote_may_be_answered_late() {
     let mut run = Watched::new();
@@ -366,7 +366,7 @@ fn a_request_may_arrive_after_its_reply() {
     assert_eq!(run.found, []);
 }
 
-/// Goal: what looks wrong is told when a test fails, and only then. Method: runs that end with a failure, each with its time in milliseconds.
+/// Goal: what looks wrong is reported when a test fails, and only then. Method: runs that end with a failure, each with its time in milliseconds.
 #[test]
 fn a_failure_is_explained() {
     type Failed = (Option<Rule>, u64, fn(&mut Watched));

@@ -60,7 +60,7 @@ macro_rules! case {
 }
 
 /// The tests of a file, one a line: part, kind, official name, function and title, as for [`case!`]. What else is to be said of a test, as in
-/// [`Case::slow`], stands behind its kind.
+/// [`Case::slow`], follows its kind.
 #[macro_export]
 macro_rules! cases {
     ($($part:literal $kind:ident $($more:ident)* $name:literal $function:ident $title:literal;)*) => {

@@ -23,7 +23,7 @@ pub struct Checks {
 
 /// What is known of a storm of messages.
 pub(crate) struct Storm {
-    /// How many, of whom.
+    /// How many, and their sender.
     pub(crate) whose: String,
     /// Lines of code that say more.
     pub(crate) places: Vec<String>,
@@ -75,7 +75,7 @@ impl Checks {
         self.note(found.map(Into::into));
     }
 
-    /// Where `server` keeps its state from now on: `saves` tells what that storage has seen.
+    /// Where `server` keeps its state from now on: `saves` returns what that storage has seen.
     pub fn storage(&self, server: &str, saves: impl Fn() -> Seen + Send + Sync + 'static) {
         let saves: Saves = Arc::new(saves);
         lock(&self.shared.invariants).storage(server, saves);
@@ -86,12 +86,12 @@ impl Checks {
         self.note(Some(Broken { rule, message, file: "" }));
     }
 
-    /// Says who may know why a test fails, though nobody can prove it.
+    /// Adds a function that may know why a test fails, though nobody can prove it.
     pub fn explain_by(&self, explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static) {
         lock(&self.shared.explainers).push(Arc::new(explainer));
     }
 
-    /// Says who counts how often the paper's sentences are kept, in one group of servers. All groups have the same sentences.
+    /// Adds a function that counts how often the paper's sentences are kept, in one group of servers. All groups have the same sentences.
     pub fn count_by(&self, counter: impl Fn() -> Vec<Sentence> + Send + Sync + 'static) {
         lock(&self.shared.counters).push(Arc::new(counter));
     }

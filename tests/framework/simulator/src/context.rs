@@ -18,8 +18,8 @@ use tokio::{sync::Notify, time::Instant};
 use crate::{
     checks::{Checks, Storm},
     lock::Lock,
-    pilot::Pilot,
     places, record,
+    scheduler::Scheduler,
     system::cpu,
     waits::Standing,
     wire::Wire,
@@ -36,8 +36,8 @@ pub(crate) struct Shared {
     title: &'static str,
     wire: Wire,
     checks: Checks,
-    /// Who decides in the place of chance, if somebody does.
-    pub(crate) pilot: Option<Arc<Pilot>>,
+    /// The schedule or search that decides in place of chance, if there is one.
+    pub(crate) scheduler: Option<Arc<Scheduler>>,
     start: Instant,
     wall_start: std::time::Instant,
     notes: Lock<Notes>,
@@ -46,7 +46,7 @@ pub(crate) struct Shared {
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
     pub(crate) reported: Once,
-    /// How many works of the bench itself are going on.
+    /// How many works of the test framework itself are going on.
     own_works: AtomicUsize,
 }
 
@@ -77,7 +77,7 @@ impl Drop for Step {
     }
 }
 
-/// Long work of the bench itself; it ends when this is dropped.
+/// Long work of the test framework itself; it ends when this is dropped.
 pub struct OwnWork {
     sim: Sim,
 }
@@ -104,7 +104,7 @@ impl Sim {
         title: &'static str,
         wire: Wire,
         checks: Checks,
-        pilot: Option<Arc<Pilot>>,
+        scheduler: Option<Arc<Scheduler>>,
     ) -> Self {
         let scatter = Lock::new(SmallRng::seed_from_u64(stream_seed(spec.seed, &spec.test, "scatter")));
         let shared = Shared {
@@ -113,7 +113,7 @@ impl Sim {
             scatter,
             wire,
             checks,
-            pilot,
+            scheduler,
             start: Instant::now(),
             wall_start: std::time::Instant::now(),
             notes: Lock::default(),
@@ -151,7 +151,7 @@ impl Sim {
         SmallRng::seed_from_u64(self.seed(stream))
     }
 
-    /// To be awaited at the start of a task that should race with its siblings: on the virtual clock, tasks would
+    /// To be awaited at the start of a task that should race with others: on the virtual clock, tasks would
     /// otherwise always start in the order in which they were spawned.
     pub async fn scatter(&self) {
         if self.clock() == Clock::Virtual {
@@ -204,7 +204,7 @@ impl Sim {
         self.shared.skipped.load(Ordering::Acquire)
     }
 
-    /// Fails the run unless the promise holds.
+    /// Fails the run unless the condition holds.
     #[track_caller]
     pub fn check(&self, holds: bool, message: impl Display) {
         if !holds {
@@ -212,17 +212,17 @@ impl Sim {
         }
     }
 
-    /// Says who can tell what every server is doing, for the report of a failure. It must not block.
+    /// Sets the function that describes what every server is doing, for the report of a failure. It must not block.
     pub fn report_servers_by(&self, reporter: impl Fn() -> Vec<String> + Send + Sync + 'static) {
         self.shared.notes.lock().reporter = Some(Arc::new(reporter));
     }
 
-    /// Says who can tell how much is done, e.g. `300 operations`, for the report of a run that is too slow. It must not block.
+    /// Sets the function that reports how much is done, e.g. `300 operations`, for the report of a run that is too slow. It must not block.
     pub fn count_by(&self, counter: impl Fn() -> String + Send + Sync + 'static) {
         self.shared.notes.lock().counter = Some(Arc::new(counter));
     }
 
-    /// How much is done; empty if nobody can tell.
+    /// How much is done; empty if it is not counted.
     pub(crate) fn done(&self) -> String {
         let counter = self.shared.notes.lock().counter.clone();
         counter.map(|count| count()).unwrap_or_default()
@@ -233,7 +233,7 @@ impl Sim {
         cpu::time()
     }
 
-    /// From now on, until the value is dropped, the bench itself is at work, and has a budget of its own for it: processor time is not the
+    /// From now on, until the value is dropped, the test framework itself is at work, and has a budget of its own for it: processor time is not the
     /// run's, and a clock that stands still is no sign of anything.
     pub fn own_work(&self) -> OwnWork {
         self.shared.own_works.fetch_add(1, Ordering::AcqRel);
@@ -252,22 +252,22 @@ impl Sim {
     /// Announces a titled section of the test.
     pub fn begin(&self, title: &str) {
         tracing::trace!(target: "tests", topic = "TEST", title, "begin");
-        self.tell(&Message::Begin(title.into()));
+        self.announce(&Message::Begin(title.into()));
     }
 
-    /// Says what is being played, for who looks at the trace: `lab scenario` prints it, with the time.
+    /// Says what is being played, for the reader of the trace: `lab scenario` prints it, with the time.
     pub fn scene(&self, text: impl Display) {
         tracing::trace!(target: "tests", topic = "TEST", text = %text, "scene");
     }
 
     /// Announces that a section has ended well.
     pub fn passed(&self, section: Section) {
-        self.tell(&Message::Passed(section.clone()));
+        self.announce(&Message::Passed(section.clone()));
         self.shared.notes.lock().sections.push(section);
     }
 
     /// Says how far the run is. Of a search nobody wants to hear it a thousand times a second.
-    fn tell(&self, message: &Message) {
+    fn announce(&self, message: &Message) {
         if !matches!(self.shared.spec.play, Play::Search(_)) {
             self.shared.wire.send(message);
         }
@@ -278,7 +278,7 @@ impl Sim {
         &self.shared.checks
     }
 
-    /// If a check has found a promise broken, that is the failure.
+    /// If a check has found an invariant broken, that is the failure.
     pub(crate) fn note_violation(&self) {
         if let Some(broken) = self.shared.checks.take() {
             self.keep_failure(FailureKind::Check, broken.message, broken.file, 1, Vec::new());
@@ -288,7 +288,7 @@ impl Sim {
         }
     }
 
-    /// Keeps the first failure of the run; later ones are its echoes. A broken promise was there before what came of it.
+    /// Keeps the first failure of the run; later ones are its echoes. A broken invariant was there before what came of it.
     pub fn note_failure(&self, kind: FailureKind, message: String, file: &str, line: u32) {
         self.note_failure_with(kind, message, file, line, Vec::new());
     }
@@ -383,8 +383,8 @@ impl Sim {
     /// The same, in which a schedule is played.
     pub fn playing(schedule: &str) -> Sim {
         let sim = Sim::unwatched(1);
-        let pilot = Pilot::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
-        Sim::unwatched_by(1, pilot)
+        let scheduler = Scheduler::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
+        Sim::unwatched_by(1, scheduler)
     }
 
     /// The invariant that servers of this run have broken, if they have.
@@ -392,7 +392,7 @@ impl Sim {
         Some(self.shared.checks.take()?.rule)
     }
 
-    fn unwatched_by(seed: u64, pilot: Option<Arc<Pilot>>) -> Sim {
+    fn unwatched_by(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
         let spec = RunSpec {
             nonce: String::new(),
             part: "sim".into(),
@@ -404,7 +404,7 @@ impl Sim {
             seconds_max: None,
             play: Play::Chance,
         };
-        Sim::new(spec, "", Wire::terminal(), Checks::default(), pilot)
+        Sim::new(spec, "", Wire::terminal(), Checks::default(), scheduler)
     }
 }
 

@@ -93,7 +93,7 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
             sim.wire().send(&Message::Alive);
         }
         if let Some(objection) = progress.see(look) {
-            return Some(told(objection, sim, look, runtime));
+            return Some(describe(objection, sim, look, runtime));
         }
     }
     None
@@ -128,7 +128,7 @@ fn standing(sim: &Sim, kind: FailureKind) -> Standing {
     }
 }
 
-fn told(objection: Objection, sim: &Sim, look: Look, runtime: &Handle) -> (FailureKind, String) {
+fn describe(objection: Objection, sim: &Sim, look: Look, runtime: &Handle) -> (FailureKind, String) {
     let (now, cpu) = (look.now.as_secs_f64(), look.cpu.as_secs_f64());
     let still = |why: &str| (FailureKind::Hang, format!("time stands still at {now:.3} s: {why}"));
     match objection {

@@ -1,4 +1,4 @@
-//! Notices that a run on the virtual clock has come to a standstill: no event is left but the time limit.
+//! Detects that a run on the virtual clock has come to a standstill: no event is left but the time limit.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -41,7 +41,7 @@ impl Jumps {
 mod tests {
     use super::*;
 
-    /// Goal: a run of which nothing is left but its time limit is told from one that goes on. Method: jumps of the clock, some of them long ago.
+    /// Goal: a run of which nothing is left but its time limit is distinguished from one that goes on. Method: jumps of the clock, some of them long ago.
     #[tokio::test(start_paused = true)]
     async fn a_few_jumps_in_five_seconds_are_a_standstill() {
         for (recent, is_still) in [(0, true), (STOPS_MAX, true), (STOPS_MAX + 1, false)] {

@@ -1,4 +1,4 @@
-//! A mutex for what outlives a panic: who panics has failed the run, and the others must still be able to say how it stands.
+//! A mutex for what outlives a panic: a task that panics has failed the run, and the others must still be able to report its state.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

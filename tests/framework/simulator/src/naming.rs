@@ -29,7 +29,7 @@ impl Sim {
         }
     }
 
-    /// Where the page of this run's history belongs: beside its trace, or where that would be.
+    /// Where the page of this run's history belongs: next to its trace, or where that would be.
     pub fn history_page(&self) -> PathBuf {
         let RunSpec { part, test, seed, .. } = &self.shared.spec;
         let usual = || trace::folder().join(trace::file_name(part, test, *seed, ""));
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
     use crate::{Checks, wire::Wire};
 
-    /// Goal: the line that a report gives does the same run again, and its page lies beside its trace. Method: a run that is in everything unlike the usual one.
+    /// Goal: the line that a report gives does the same run again, and its page lies next to its trace. Method: a run that is in everything unlike the usual one.
     #[test]
     fn a_run_is_found_again() {
         let mut spec = Sim::unwatched(7).shared.spec.clone();

@@ -1,6 +1,6 @@
 //! Places in the code under test, taken from a stack.
 //!
-//! A stack is mostly made of what nobody has to look at: the standard library, tokio, the bench. Shown is what is left: lines of the
+//! A stack is mostly made of what nobody has to look at: the standard library, tokio, the framework. Shown is what is left: lines of the
 //! labs, or, where no line of a lab is on the stack, lines of the tests.
 
 use std::{
@@ -19,7 +19,7 @@ const GIVEN: [&str; 2] = ["labgob/", "labrpc/"];
 /// The test framework, whose lines say nothing about a test.
 const FRAMEWORK: &str = "tests/framework/";
 
-/// One function that has been entered, and where it stands.
+/// One function that has been entered, and the line that it is at.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) function: String,
@@ -134,12 +134,12 @@ fn in_workspace(file: &str, working_folder: &Path) -> Option<String> {
     let root = root()?;
     let whole = working_folder.join(file.strip_prefix("./").unwrap_or(file));
     let below = whole.strip_prefix(root).ok()?.to_str()?;
-    // Crates from outside may have been put below: cargo's own folder, or vendored ones. The C library's files seem to be below.
+    // Third-party crates may have been put below: cargo's own folder, or vendored ones. The C library's files seem to be below.
     let is_ours = below.ends_with(".rs") && !below.contains("registry/src/") && !below.starts_with("vendor/");
     is_ours.then(|| plain(below))
 }
 
-/// A path without the detour of a module that stands in the folder next to `src`: `raft/src/../given/apply.rs`.
+/// A path without the detour of a module that is in the folder next to `src`: `raft/src/../given/apply.rs`.
 pub(crate) fn plain(path: &str) -> String {
     let mut folders: Vec<&str> = Vec::new();
     for folder in path.split('/') {
@@ -165,7 +165,7 @@ fn short(function: &str) -> String {
         return String::new();
     }
     let (mut name, mut depth, mut before) = (String::new(), 0, ' ');
-    // What stands in front is whose function it is: `<Raft as RaftService>::request_vote`.
+    // What comes first is whose function it is: `<Raft as RaftService>::request_vote`.
     let mut shown = i32::from(function.starts_with('<'));
     for c in function.chars() {
         depth += i32::from(c == '<');
@@ -215,13 +215,14 @@ mod tests {
         assert_eq!(all.len(), 4, "{all:?}");
     }
 
-    /// Goal: who reads where a test stands finds a line of that test, and not a helper's. Method: a helper that it has called, with and without a lab below.
+    /// Goal: a report names a line of the test itself, and not a helper's. Method: a helper that it has called, with and without a lab below.
     #[test]
     fn the_line_by_which_a_test_was_entered_is_its_own() {
         let [lab, helper] = ["raft/src/a.rs", "tests/suites/lab2-raft/src/a_helper.rs"];
-        let [test, bench] = ["tests/suites/lab2-raft/src/a_test.rs", "tests/framework/simulator/src/a.rs"];
+        let [test, framework] =
+            ["tests/suites/lab2-raft/src/a_test.rs", "tests/framework/simulator/src/a.rs"];
         for (files, shown) in
-            [(&[lab, helper, test, bench][..], &[lab][..]), (&[helper, test], &[helper, test])]
+            [(&[lab, helper, test, framework][..], &[lab][..]), (&[helper, test], &[helper, test])]
         {
             let place = |file: &&str| Place { function: String::new(), file: (*file).to_owned(), line: 1 };
             let seen = seen(files.iter().map(place).collect());

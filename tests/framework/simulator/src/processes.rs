@@ -1,6 +1,6 @@
-//! A run whose servers have processes of their own: what these tell and use is the run's.
+//! A run whose servers have processes of their own: what these report and use is the run's.
 //!
-//! This file knows nothing of pipes or protocols; whoever speaks to the processes calls it.
+//! This file knows nothing of pipes or protocols; the code that speaks to the processes calls it.
 
 use std::{
     collections::BTreeSet,
@@ -77,7 +77,7 @@ pub(crate) fn rest() -> bool {
     is_awaited
 }
 
-/// A server's code has told this event, in the crate `target`. The names of its fields are [`kept`].
+/// A server's code has emitted this event, in the crate `target`. The names of its fields are [`kept`].
 pub fn hear<'a>(target: &str, fields: impl Iterator<Item = (&'static str, Value<'a>)>) {
     let Some((_, Some(recorder))) = RUN.get() else { return };
     let mut row = Row::new(recorder.is_taping());
@@ -164,7 +164,7 @@ mod tests {
     /// Goal: what another process says is taken in when the run's own tasks are done with this moment, and before the next: or no seed would repeat it. Method: a task
     /// that needs several turns.
     #[test]
-    fn who_waits_for_the_end_of_a_moment_is_the_last_in_it() {
+    fn a_task_that_waits_for_the_end_of_a_moment_is_the_last_in_it() {
         let park = || {
             rest();
         };
@@ -183,7 +183,7 @@ mod tests {
         });
     }
 
-    /// Goal: whoever makes up names does not take the others' away. Method: as many as there may be, and one more.
+    /// Goal: a server that makes up names does not take the others' away. Method: as many as there may be, and one more.
     #[test]
     fn known_names_stay_when_there_are_too_many() {
         let first = kept("name 0");
@@ -192,7 +192,7 @@ mod tests {
         assert_eq!(kept("name 0"), first);
     }
 
-    /// Goal: whoever works without an end is found, though his processes end again and again. Method: one that does nothing else than work.
+    /// Goal: a solution that works without an end is found, though its processes end again and again. Method: one that does nothing else than work.
     #[test]
     fn the_time_of_a_process_that_has_ended_still_counts() {
         let mut busy = Command::new("sh")

@@ -68,7 +68,7 @@ fn one_run(cases: &[Case]) -> ExitCode {
     std::process::exit(0);
 }
 
-/// One run on the virtual clock, told to the terminal. `test` is a name, or a part and a name as in `4A/TestBasic`.
+/// One run on the virtual clock, printed to the terminal. `test` is a name, or a part and a name as in `4A/TestBasic`.
 fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
     let Ok(seed) = seed.parse() else { return refuse(USAGE, &format!("`{seed}` is no seed: a number is")) };
     let is_meant = |case: &&Case| {

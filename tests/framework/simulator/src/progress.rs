@@ -9,9 +9,9 @@ const STUCK: Duration = Duration::from_secs(10);
 /// The state of a run at one moment.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Look {
-    /// Processor time used so far, without that of the bench's own long work.
+    /// Processor time used so far, without that of the test framework's own long work.
     pub(crate) cpu: Duration,
-    /// For how long it was seen asleep so far. Who waits for the processor uses none either, but is not asleep.
+    /// For how long it was seen asleep so far. A run that waits for the processor uses none either, but is not asleep.
     pub(crate) asleep: Duration,
     /// The run's own clock.
     pub(crate) now: Duration,
@@ -19,7 +19,7 @@ pub(crate) struct Look {
     pub(crate) events: u64,
 }
 
-/// Processor time of a run, apart from that of the bench's own long work.
+/// Processor time of a run, apart from that of the test framework's own long work.
 pub(crate) struct Used {
     all: Duration,
     excused: Duration,
@@ -31,7 +31,7 @@ impl Used {
         Self { all, excused: Duration::ZERO }
     }
 
-    /// Takes in what has been used so far, and whether the bench itself is at work. Returns what has come since the last time.
+    /// Takes in what has been used so far, and whether the test framework itself is at work. Returns what has come since the last time.
     pub(crate) fn see(&mut self, all: Duration, is_excused: bool) -> Duration {
         // Two clocks are read for it, so it may go back by a hair.
         let spent = all.saturating_sub(self.all);
@@ -85,7 +85,7 @@ impl Progress {
         } else if !got_on && asleep >= self.stuck {
             Some(Objection::Blocks)
         } else {
-            // Who may be in an endless loop is watched a little longer.
+            // A run that may be in an endless loop is watched a little longer.
             (look.cpu >= self.limit && used < self.stuck / 2).then_some(Objection::TooSlow)
         }
     }
@@ -108,9 +108,9 @@ mod tests {
         looks.iter().filter_map(|look| progress.see(*look)).next()
     }
 
-    /// Goal: no code under test is too slow because the bench checks a long history.
+    /// Goal: no code under test is too slow because the test framework checks a long history.
     #[test]
-    fn the_benchs_own_work_is_not_the_runs() {
+    fn the_frameworks_own_work_is_not_the_runs() {
         let mut used = Used::new(seconds(1.0));
         for (all, is_excused, spent) in
             [(3.0, false, 2.0), (63.0, true, 60.0), (62.0, false, 0.0), (64.0, false, 1.0)]
@@ -135,7 +135,7 @@ mod tests {
         assert_eq!(found.first(), Some(&Objection::Loops));
     }
 
-    /// Beside many others, a run may get nothing of the processor for minutes; and it may sleep, as long as it gets on.
+    /// Among many others, a run may get nothing of the processor for minutes; and it may sleep, as long as it gets on.
     #[test]
     fn on_a_busy_machine_nobody_is_blamed_for_waiting() {
         assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(0.1, 0.1, 1.0, 5)]), None);

@@ -13,8 +13,8 @@ pub(crate) fn report(sim: &Sim, recorder: Option<&Recorder>) {
 fn send(sim: &Sim, recorder: Option<&Recorder>) {
     sim.note_violation();
     let failure = sim.failure();
-    let failure = match &sim.shared.pilot {
-        Some(pilot) => pilot.ended(failure),
+    let failure = match &sim.shared.scheduler {
+        Some(scheduler) => scheduler.ended(failure),
         None => failure,
     };
     let spec = &sim.shared.spec;
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
     use crate::checks::Storm;
 
-    /// Goal: what goes wrong in the last moment reaches the report, and the first failure is the one that counts. Method: runs whose body has ended well.
+    /// Goal: a failure in the last moment reaches the report, and the first failure is the one that counts. Method: runs whose body has ended well.
     #[test]
     fn what_comes_last_is_reported() {
         let leaders: fn(&Sim) =
@@ -86,7 +86,7 @@ mod tests {
             fails.iter().for_each(|fail| fail(&sim));
             report(&sim, None);
             assert!(sim.wire().has_failed(), "{expected}: the run is said to have passed");
-            let failure = sim.failure().expect("it was told");
+            let failure = sim.failure().expect("it was reported");
             assert!(failure.message.starts_with(expected), "{expected}: {}", failure.message);
         }
         let sim = Sim::unwatched(1);

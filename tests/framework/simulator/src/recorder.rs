@@ -125,12 +125,12 @@ impl Recorder {
     /// An event that its author wants to read at once: `0.522 s  server 0: votes for 2, term = 3`.
     fn said(&self, row: &Row) -> String {
         let seconds = self.start.elapsed().as_secs_f64();
-        let who = match row.text(Name::Server) {
+        let sender = match row.text(Name::Server) {
             Some(number) if number.parse::<usize>().is_ok() => format!("server {number}: "),
             Some(name) => format!("{name}: "),
             None => String::new(),
         };
-        let mut line = format!("{seconds:8.3} s  {who}{}", row.text(Name::Event).unwrap_or_default());
+        let mut line = format!("{seconds:8.3} s  {sender}{}", row.text(Name::Event).unwrap_or_default());
         for (name, value) in row.written().filter(|(name, _)| !["event", "server", "topic"].contains(name)) {
             write!(line, ", {name} = {value}").expect("a String takes everything");
         }
@@ -182,7 +182,7 @@ impl Subscriber for Recorder {
         let mut row = Row::new(self.tape.is_some() || target == STORM);
         row.fill(event);
         if target == STORM {
-            // It is told in the middle of a request's being sent: by whom, the stack says.
+            // It is emitted while a request is being sent, so the stack shows the sender.
             let sender = places::of(&Backtrace::force_capture()).places.into_iter().next();
             let places =
                 sender.map(|place| format!("the last of them was sent at {place}")).into_iter().collect();
@@ -283,17 +283,17 @@ mod tests {
         assert!(checks.take().is_none());
     }
 
-    /// Hash and number of the events that are told, so many milliseconds after the start of the run.
-    async fn hash(tell: fn(), ms: u64) -> (String, u64) {
+    /// Hash and number of the events that are emitted, so many milliseconds after the start of the run.
+    async fn hash(emit: fn(), ms: u64) -> (String, u64) {
         let tape = Tape { hash: DefaultHasher::new(), events: 0, file: None, line: Vec::new() };
         let tape = Some(Arc::new(Lock::new(tape)));
         let recorder = Recorder { tape, checks: Checks::default(), start: Instant::now() };
         tokio::time::advance(std::time::Duration::from_millis(ms)).await;
-        tracing::subscriber::with_default(recorder.clone(), tell);
+        tracing::subscriber::with_default(recorder.clone(), emit);
         recorder.finish().expect("there is a tape")
     }
 
-    /// Goal: whoever writes an event may name its fields in any order, and the trace is the same, byte by byte.
+    /// Goal: an event may name its fields in any order, and the trace is the same, byte by byte.
     #[tokio::test(start_paused = true)]
     async fn the_order_of_fields_does_not_count() {
         let [one, other] = [
@@ -306,13 +306,13 @@ mod tests {
     /// Goal: whatever is not the same in two runs is noticed. Method: another time, another value, another crate, and one event more.
     #[tokio::test(start_paused = true)]
     async fn each_difference_is_another_trace() {
-        let tell = || tracing::trace!(target: "raft", topic = "X", a = 1, "event");
+        let emit = || tracing::trace!(target: "raft", topic = "X", a = 1, "event");
         let others: [fn(); 3] = [
             || tracing::trace!(target: "raft", topic = "X", a = 2, "event"),
             || tracing::trace!(target: "tests", topic = "X", a = 1, "event"),
             || (0..2).for_each(|_| tracing::trace!(target: "raft", topic = "X", a = 1, "event")),
         ];
-        let mut hashes = std::collections::BTreeSet::from([hash(tell, 0).await.0, hash(tell, 1).await.0]);
+        let mut hashes = std::collections::BTreeSet::from([hash(emit, 0).await.0, hash(emit, 1).await.0]);
         for other in others {
             hashes.insert(hash(other, 0).await.0);
         }

@@ -22,7 +22,7 @@ const VALUE_CHARACTERS: usize = 40;
 /// An event's fields; the message goes under `event`. There are hundreds of thousands in a run, so all texts share one allocation.
 pub(crate) struct Row {
     cells: Vec<(&'static str, Cell)>,
-    /// Where the cell of each known field stands, counted from 1.
+    /// The position of each known field's cell, counted from 1.
     places: [u8; Name::COUNT],
     /// Which fields of the event are known, by their numbers in it.
     known: Known,
@@ -33,13 +33,13 @@ pub(crate) struct Row {
 type Known = &'static [Option<Name>];
 
 thread_local! {
-    /// The fields of the events that a place in the code tells are always the same.
+    /// The fields of the events that a place in the code emits are always the same.
     static PLACES: RefCell<FxHashMap<Identifier, Known>> = RefCell::default();
-    /// The room of the last row, for the next one.
-    static SPARE: std::cell::Cell<Room> = const { std::cell::Cell::new((Vec::new(), String::new())) };
+    /// The buffers of the last row, for the next one.
+    static SPARE: std::cell::Cell<Buffers> = const { std::cell::Cell::new((Vec::new(), String::new())) };
 }
 
-type Room = (Vec<(&'static str, Cell)>, String);
+type Buffers = (Vec<(&'static str, Cell)>, String);
 
 impl Drop for Row {
     fn drop(&mut self) {
@@ -207,7 +207,7 @@ impl Fields for Row {
 
 impl Visit for Row {
     fn record_u64(&mut self, field: &Field, value: u64) {
-        // Who writes `server = me` means its name.
+        // `server = me` means the server's name.
         if field.name() == "server" {
             return self.record_str(field, &value.to_string());
         }
@@ -239,7 +239,7 @@ impl Visit for Row {
 mod tests {
     use super::*;
 
-    /// Goal: whoever tells an event may write a term as any number. Method: `term = 3` is a signed one.
+    /// Goal: an event may have a term as any type of number. Method: `term = 3` is a signed one.
     #[test]
     fn a_number_is_a_number() {
         for (cell, number) in [

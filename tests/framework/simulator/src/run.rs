@@ -16,10 +16,10 @@ use crate::{
     context::Sim,
     guard,
     idle::Jumps,
-    pilot::Pilot,
     places, processes,
     record::{could_not_begin, report},
     recorder::Recorder,
+    scheduler::Scheduler,
     system::{entropy, stuck},
     waits,
     wire::Wire,
@@ -83,13 +83,13 @@ fn stream_of(seed: u64) -> u64 {
 
 async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
     let checks = Checks::default();
-    let pilot = match Pilot::for_run(&spec, case.schedule) {
-        Ok(pilot) => pilot,
+    let scheduler = match Scheduler::for_run(&spec, case.schedule) {
+        Ok(scheduler) => scheduler,
         Err(error) => {
             return could_not_begin(&wire, &spec, &format!("its schedule cannot be played: {error}"));
         }
     };
-    // A search splits this process, and threads stay behind: who would ask where a task waits, and who would end what loops, is not there.
+    // A search splits this process, and threads stay behind: those that would ask where a task waits, and would end what loops, are not there.
     let is_watched = !matches!(spec.play, Play::Search(_));
     if is_watched {
         tasks::know_all();
@@ -97,9 +97,9 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
     if matches!(spec.trace, TraceMode::File(_)) {
         tasks::remember_senders();
     }
-    let schedule = pilot.as_ref().map_or_else(Vec::new, |pilot| pilot.schedule());
+    let schedule = scheduler.as_ref().map_or_else(Vec::new, |scheduler| scheduler.schedule());
     let recorder = Recorder::install(&spec, schedule, checks.clone());
-    let sim = Sim::new(spec, case.about.title, wire, checks, pilot);
+    let sim = Sim::new(spec, case.about.title, wire, checks, scheduler);
     let cannot = |e| {
         sim.note_failure(FailureKind::Harness, format!("cannot record the trace: {e}"), file!(), line!());
     };
@@ -165,8 +165,8 @@ fn install_panic_hook(sim: &Sim) {
     }));
 }
 
-/// Who has called what stands in this line, as far as it is code of a lab or of a test; and who has sent the request, if one was just being
-/// handed over.
+/// The callers of this line, as far as they are code of a lab or of a test; and the sender of the request, if one was just being
+/// delivered.
 fn callers(file: &str, line: u32) -> Vec<String> {
     let callers = |verb: &str, stack: &Backtrace| -> Vec<String> {
         let places = places::of(stack).places;
@@ -183,7 +183,7 @@ fn callers(file: &str, line: u32) -> Vec<String> {
     all
 }
 
-/// A panic in a test's own file is what the test has found; any other is a mistake of the code that it tests.
+/// A panic in a test's own file is what the test has found; any other is a bug of the code that it tests.
 fn kind_at(file: &str) -> FailureKind {
     if file.starts_with("tests/") { FailureKind::Check } else { FailureKind::Panic }
 }
@@ -211,9 +211,9 @@ mod tests {
         }
         let mut again = Command::new(env::current_exe().expect("this program has a name"));
         again.args(["--nocapture", "a_panic_that_no_hook_has_seen_fails_the_run"]).env(ALONE, "1");
-        let told = again.output().expect("it can be started").stdout;
-        let told = String::from_utf8_lossy(&told);
-        assert!(told.contains("failed (seed 1, ") && told.contains("the test panicked"), "{told}");
+        let printed = again.output().expect("it can be started").stdout;
+        let printed = String::from_utf8_lossy(&printed);
+        assert!(printed.contains("failed (seed 1, ") && printed.contains("the test panicked"), "{printed}");
     }
 
     /// Goal: what the code under test asks of the system follows the whole seed.

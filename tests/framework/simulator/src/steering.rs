@@ -1,11 +1,11 @@
-//! What a test's harness asks whoever decides in the place of chance.
+//! What a test's harness asks the schedule or search that decides in place of chance.
 
 use std::time::Duration;
 
 use labrpc::{Latency, Network};
 use protocol::Clock;
 
-use crate::{Act, Due, Perils, Trouble, context::Sim};
+use crate::{Act, AllowedFaults, Due, Fault, context::Sim};
 
 impl Sim {
     /// A network on this run's clock.
@@ -24,55 +24,55 @@ impl Sim {
     /// The same, with this latency on both clocks.
     pub fn network_always_with(&self, latency: Latency) -> Network {
         let net = Network::new(self.seed("network"), latency);
-        if let Some(pilot) = &self.shared.pilot {
-            net.steer(pilot.clone());
+        if let Some(scheduler) = &self.shared.scheduler {
+            net.steer(scheduler.clone());
         }
         net
     }
 
-    /// Whether the world is calm but for what somebody decides: a schedule, or a search.
+    /// Whether the run is fault-free but for what a schedule or a search decides.
     pub fn is_steered(&self) -> bool {
-        self.shared.pilot.as_ref().is_some_and(|pilot| pilot.steers())
+        self.shared.scheduler.as_ref().is_some_and(|scheduler| scheduler.steers())
     }
 
     /// Whether somebody may still decide that something happens to a server.
-    pub fn may_trouble(&self) -> bool {
-        self.shared.pilot.as_ref().is_some_and(|pilot| pilot.may_trouble())
+    pub fn has_faults_left(&self) -> bool {
+        self.shared.scheduler.as_ref().is_some_and(|scheduler| scheduler.has_faults_left())
     }
 
     /// What happens to a server at this moment, if somebody decides. `moment` is what a schedule calls it, e.g. `1 after save 17`.
-    pub fn trouble(&self, moment: &str) -> Option<Trouble> {
-        self.shared.pilot.as_ref()?.trouble(moment)
+    pub fn fault_at(&self, moment: &str) -> Option<Fault> {
+        self.shared.scheduler.as_ref()?.fault_at(moment)
     }
 
     /// Says whether servers save to disks, which a schedule or a search can replace by empty ones. Ends the run if there are none, and its schedule needs one.
     pub fn have_disks(&self, is_so: bool) {
-        let Some(pilot) = &self.shared.pilot else { return };
+        let Some(scheduler) = &self.shared.scheduler else { return };
         if is_so {
-            pilot.have_disks();
-        } else if pilot.needs_disks() {
+            scheduler.have_disks();
+        } else if scheduler.needs_disks() {
             self.skip("in its schedule a server gets a new disk: that needs DISK=1");
         }
     }
 
-    /// What a schedule does to servers and links, or lets clients do, at moments of the run's clock. Whoever asks does what concerns it: see
+    /// What a schedule does to servers and links, or lets clients do, at moments of the run's clock. The caller does what concerns it: see
     /// [`Sim::comes`].
     pub fn timetable(&self) -> Vec<Due> {
-        let played = self.shared.pilot.as_ref().and_then(|pilot| pilot.played());
+        let played = self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.played());
         if let Some(played) = played { played.timetable() } else { Vec::new() }
     }
 
     /// Waits until its time has come.
     pub async fn comes(&self, due: &Due) {
         tokio::time::sleep(due.at.saturating_sub(self.now())).await;
-        if let Some(pilot) = &self.shared.pilot {
-            pilot.begins(due);
+        if let Some(scheduler) = &self.shared.scheduler {
+            scheduler.begins(due);
         }
     }
 
-    /// The moment of the clock at which a search begins in the middle of a run: servers may get into trouble at once then.
+    /// The moment of the clock at which a search begins in the middle of a run: servers may have faults at once then.
     pub fn searches_from(&self) -> Option<Duration> {
-        self.shared.pilot.as_ref()?.searches_from()
+        self.shared.scheduler.as_ref()?.searches_from()
     }
 
     /// What clients are to ask for, and when: the client, and its calls in the order of time.
@@ -82,10 +82,10 @@ impl Sim {
         timetable.sort_by_key(|due| due.at);
         for due in timetable {
             let Act::Call(text) = &due.act else { continue };
-            let (whom, call) = (due.whom.clone(), (due.clone(), text.clone()));
-            match clients.iter_mut().find(|(client, _)| *client == whom) {
+            let (subject, call) = (due.subject.clone(), (due.clone(), text.clone()));
+            match clients.iter_mut().find(|(client, _)| *client == subject) {
                 Some((_, calls)) => calls.push(call),
-                None => clients.push((whom, vec![call])),
+                None => clients.push((subject, vec![call])),
             }
         }
         clients
@@ -102,25 +102,32 @@ impl Sim {
 
     /// How many servers a test has that leaves it open, if a schedule says so.
     pub fn servers(&self) -> Option<usize> {
-        self.shared.pilot.as_ref()?.played()?.servers()
+        self.shared.scheduler.as_ref()?.played()?.servers()
     }
 
     /// Whether the test may do this to a server, e.g. `crash`: a schedule can keep it from that.
-    pub fn accident(&self, kind: &str, server: &str) -> bool {
-        self.shared.pilot.as_ref().is_none_or(|pilot| pilot.accident(kind, server))
+    pub fn may_inject(&self, kind: &str, server: &str) -> bool {
+        self.shared.scheduler.as_ref().is_none_or(|scheduler| scheduler.may_inject(kind, server))
     }
 
-    /// From here on a search lets these things go wrong. After [`Perils::None`] the test may ask for progress.
+    /// From here on a search may inject these faults. After [`AllowedFaults::None`] the test may ask for progress.
     ///
     /// Returns how long it takes from now on until every message has arrived that is late: it must do no harm then either.
-    pub fn may_go_wrong(&self, perils: Perils) -> Duration {
-        self.shared.pilot.as_ref().map_or(Duration::ZERO, |pilot| pilot.open(perils))
+    pub fn allow_faults(&self, allowed: AllowedFaults) -> Duration {
+        self.shared.scheduler.as_ref().map_or(Duration::ZERO, |scheduler| scheduler.open(allowed))
     }
-    /// What the test does from here on, it has done before: a search lets things go wrong only where something has gone wrong already. A first accident here
+
+    /// The released name of [`Sim::allow_faults`].
+    #[doc(hidden)]
+    pub fn may_go_wrong(&self, allowed: AllowedFaults) -> Duration {
+        self.allow_faults(allowed)
+    }
+
+    /// What the test does from here on, it has done before: a search injects faults only into runs that have had one already. A first fault here
     /// would be one of before, a little later.
     pub fn nothing_new(&self) {
-        if let Some(pilot) = &self.shared.pilot {
-            pilot.nothing_new();
+        if let Some(scheduler) = &self.shared.scheduler {
+            scheduler.nothing_new();
         }
     }
 }
@@ -129,18 +136,18 @@ impl Sim {
 mod tests {
     use super::*;
 
-    /// Goal: who plays a schedule of his own sees all of it, each client's calls in their order. Method: one that lists them in another, with a second client in
+    /// Goal: a schedule is played whole, each client's calls in their order. Method: one that lists them in another, with a second client in
     /// between.
     #[tokio::test(start_paused = true)]
     async fn calls_come_in_their_order_and_come_about() {
         let schedule = "x 1 from 0 to 1: lost\nclient 0 at 20 ms: calls get k\nclient 1 at 15 ms: calls get l\nclient 0 at 10 ms: calls put k v\n";
         let sim = Sim::playing(schedule);
         let calls = sim.calls();
-        let told = |(client, calls): &(String, Vec<(Due, String)>)| {
-            calls.iter().fold(client.clone(), |told, (_, text)| format!("{told}, {text}"))
+        let line = |(client, calls): &(String, Vec<(Due, String)>)| {
+            calls.iter().fold(client.clone(), |line, (_, text)| format!("{line}, {text}"))
         };
         assert_eq!(
-            calls.iter().map(told).collect::<Vec<_>>(),
+            calls.iter().map(line).collect::<Vec<_>>(),
             ["client 0, put k v, get k", "client 1, get l"]
         );
         let mut dues: Vec<&Due> = calls.iter().flat_map(|(_, calls)| calls).map(|(due, _)| due).collect();
@@ -149,7 +156,8 @@ mod tests {
             sim.comes(due).await;
             assert_eq!(sim.now(), due.at);
         }
-        let played = sim.shared.pilot.as_ref().and_then(|pilot| pilot.played()).expect("it is played");
+        let played =
+            sim.shared.scheduler.as_ref().and_then(|scheduler| scheduler.played()).expect("it is played");
         assert_eq!(played.unmet(), ["x 1 from 0 to 1: lost"], "all else has come about");
     }
 }

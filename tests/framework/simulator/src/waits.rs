@@ -41,7 +41,7 @@ pub(crate) async fn ask(body: impl Future) -> Standing {
     // The test itself has begun to wait before all others.
     let test =
         waiting.iter().find(|task| task.owner.is_none() && !task.nested).and_then(|task| task.stacks.first());
-    Standing { test: test.and_then(|stack| places::of(stack).test), places: told(&waiting) }
+    Standing { test: test.and_then(|stack| places::of(stack).test), places: sentences(&waiting) }
 }
 
 /// What the test's thread is busy with, or where it is held up.
@@ -75,11 +75,11 @@ pub(crate) fn most_often(looks: impl Iterator<Item = Place>) -> Standing {
     Standing { test: None, places: sentence.into_iter().collect() }
 }
 
-/// A sentence for each place: who waits there.
-fn told(waiting: &[Waiting]) -> Vec<String> {
+/// A sentence for each place: the tasks that wait there.
+fn sentences(waiting: &[Waiting]) -> Vec<String> {
     let mut by_place: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
     for task in waiting.iter().filter(|task| !task.nested) {
-        let who = task.owner.as_deref().map_or_else(|| "the test".to_owned(), name);
+        let owner = task.owner.as_deref().map_or_else(|| "the test".to_owned(), name);
         let mut seen: Vec<String> = task.stacks.iter().filter_map(place).collect();
         if task.stacks.is_empty() {
             // What has not asked for its waker cannot wake it.
@@ -88,7 +88,7 @@ fn told(waiting: &[Waiting]) -> Vec<String> {
         seen.sort_unstable();
         seen.dedup();
         for place in seen {
-            *by_place.entry(place).or_default().entry(who.clone()).or_default() += 1;
+            *by_place.entry(place).or_default().entry(owner.clone()).or_default() += 1;
         }
     }
     let hidden = by_place.len().saturating_sub(LINES_MAX);
@@ -115,14 +115,14 @@ fn place(stack: &Backtrace) -> Option<String> {
     Some(test.map_or_else(|| innermost.to_string(), |test| format!("{innermost}, called from {test}")))
 }
 
-fn sentence((place, who): (String, BTreeMap<String, usize>)) -> String {
-    let several = |(who, tasks): (&String, &usize)| match tasks {
-        1 => who.clone(),
-        tasks => format!("{who} ({tasks} tasks)"),
+fn sentence((place, owners): (String, BTreeMap<String, usize>)) -> String {
+    let several = |(owner, tasks): (&String, &usize)| match tasks {
+        1 => owner.clone(),
+        tasks => format!("{owner} ({tasks} tasks)"),
     };
-    let verb = if who.len() == 1 { "waits" } else { "wait" };
-    let named: Vec<String> = who.iter().take(NAMES_MAX).map(several).collect();
-    let more = match who.len() - named.len() {
+    let verb = if owners.len() == 1 { "waits" } else { "wait" };
+    let named: Vec<String> = owners.iter().take(NAMES_MAX).map(several).collect();
+    let more = match owners.len() - named.len() {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
@@ -134,27 +134,27 @@ fn sentence((place, who): (String, BTreeMap<String, usize>)) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: who looks for what makes his code slow begins where it is most of the time.
+    /// Goal: the report on slow code names the line at which it is most of the time.
     #[test]
     fn slow_code_is_where_it_was_seen_most_often() {
         let looks =
             [1, 2, 2].map(|line| Place { function: String::new(), file: "raft/src/log.rs".into(), line });
-        let told = most_often(looks.into_iter()).places;
-        assert_eq!(told, ["most often it was at raft/src/log.rs:2 (2 of 3 looks)"]);
+        let places = most_often(looks.into_iter()).places;
+        assert_eq!(places, ["most often it was at raft/src/log.rs:2 (2 of 3 looks)"]);
     }
 
     #[test]
     fn many_servers_at_one_line_are_not_all_named() {
-        let told = |owners: &[&str]| {
-            let who = owners.iter().map(|owner| (name(owner), 1)).collect();
-            sentence(("raft/src/node.rs:7".into(), who))
+        let line = |owners: &[&str]| {
+            let owners = owners.iter().map(|owner| (name(owner), 1)).collect();
+            sentence(("raft/src/node.rs:7".into(), owners))
         };
-        assert_eq!(told(&["0"]), "server 0 waits at raft/src/node.rs:7");
-        assert_eq!(told(&["ctrler0", "server-100-1"]), "ctrler0, server-100-1 wait at raft/src/node.rs:7");
+        assert_eq!(line(&["0"]), "server 0 waits at raft/src/node.rs:7");
+        assert_eq!(line(&["ctrler0", "server-100-1"]), "ctrler0, server-100-1 wait at raft/src/node.rs:7");
         let twelve: Vec<String> = (10..22).map(|number| number.to_string()).collect();
         let twelve: Vec<&str> = twelve.iter().map(String::as_str).collect();
         let expected =
             "server 10, server 11, server 12, server 13, server 14 and 7 more wait at raft/src/node.rs:7";
-        assert_eq!(told(&twelve), expected);
+        assert_eq!(line(&twelve), expected);
     }
 }

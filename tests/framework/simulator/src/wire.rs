@@ -29,7 +29,7 @@ enum End {
 }
 
 impl Wire {
-    /// Takes the socket away from standard input, so that the code under test cannot read or write it by accident, and
+    /// Takes the socket away from standard input, so that the code under test cannot read or write it unintentionally, and
     /// reads the order for this run.
     pub(crate) fn accept() -> std::io::Result<(Wire, RunSpec)> {
         let socket = UnixStream::from(std::io::stdin().as_fd().try_clone_to_owned()?);
@@ -55,12 +55,12 @@ impl Wire {
         std::thread::Builder::new().name("parent".into()).spawn(wait).map(drop)
     }
 
-    /// To whoever looks at standard output.
+    /// To standard output.
     pub(crate) fn terminal() -> Wire {
         Wire { end: Arc::new(End::Terminal(AtomicBool::new(false))) }
     }
 
-    /// Whether a failure was told to a terminal.
+    /// Whether a failure was printed to a terminal.
     pub(crate) fn has_failed(&self) -> bool {
         matches!(&*self.end, End::Terminal(failed) if failed.load(Ordering::Acquire))
     }
@@ -71,7 +71,7 @@ impl Wire {
             End::Terminal(failed) => {
                 let is_failure = matches!(message, Message::Done(record) if record.failure.is_some());
                 failed.fetch_or(is_failure, Ordering::AcqRel);
-                print!("{}", told(message));
+                print!("{}", describe(message));
             }
             End::Parent(socket) => {
                 let mut socket = socket.lock();
@@ -84,7 +84,7 @@ impl Wire {
 }
 
 /// A message for a person.
-fn told(message: &Message) -> String {
+fn describe(message: &Message) -> String {
     match message {
         Message::Begin(title) => format!("{title} ...\n"),
         Message::Passed(section) => format!("{}\n", section.line),
@@ -105,7 +105,7 @@ fn place(failure: &Failure) -> String {
     format!("{file}:{line}: {message}\nduring: {step}{rest}")
 }
 
-/// From now on, whoever reads standard input reads nothing.
+/// From now on standard input is empty.
 #[allow(unsafe_code)]
 fn take_standard_input() -> std::io::Result<()> {
     let nothing = std::fs::File::open("/dev/null")?;

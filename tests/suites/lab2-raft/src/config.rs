@@ -150,7 +150,7 @@ impl Config {
     /// Isolates a server.
     pub fn disconnect(&self, i: usize) {
         let i = i % self.servers();
-        if self.sim().accident("cut", &self.shared.cluster.name(i)) {
+        if self.sim().may_inject("cut", &self.shared.cluster.name(i)) {
             self.shared.cluster.disconnect(i);
         }
     }
@@ -178,7 +178,7 @@ impl Config {
     /// Crashes a server.
     pub fn crash(&self, i: usize) {
         let i = i % self.servers();
-        if self.sim().accident("crash", &self.shared.cluster.name(i)) {
+        if self.sim().may_inject("crash", &self.shared.cluster.name(i)) {
             self.shared.cluster.crash(i);
         }
     }

@@ -1,6 +1,6 @@
 //! Where `lab play` plays: servers that are left alone, but for what a schedule does to them, and what it lets a client ask for.
 
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::{config::Config, logs::Value};
 
@@ -13,27 +13,27 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: no invariant breaks, whatever a schedule does. Method: a group that nobody asks for anything, but for a schedule.
 async fn play_2a(sim: Sim) {
-    play(sim, Perils::Network, false).await;
+    play(sim, AllowedFaults::Network, false).await;
 }
 
 /// Goal: no invariant breaks, whatever a schedule does. Method: as in 2A.
 async fn play_2b(sim: Sim) {
-    play(sim, Perils::Network, false).await;
+    play(sim, AllowedFaults::Network, false).await;
 }
 
 /// Goal: no invariant breaks, whatever a schedule does. Method: as in 2A.
 async fn play_2c(sim: Sim) {
-    play(sim, Perils::All, false).await;
+    play(sim, AllowedFaults::All, false).await;
 }
 
 /// Goal: no invariant breaks, whatever a schedule does. Method: as in 2A, with a snapshot after every ten commands.
 async fn play_2d(sim: Sim) {
-    play(sim, Perils::All, true).await;
+    play(sim, AllowedFaults::All, true).await;
 }
 
-async fn play(sim: Sim, perils: Perils, snapshots: bool) {
+async fn play(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
     let cfg = Config::make(&sim, sim.servers().unwrap_or(3), true, snapshots).begun();
-    sim.may_go_wrong(perils);
+    sim.allow_faults(allowed);
     for (_, calls) in sim.calls() {
         let cfg = cfg.clone();
         tokio::spawn(async move {

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::sleep;
 
 use super::{
@@ -39,7 +39,7 @@ const ELECTION_MS: u64 = 900;
 /// Goal: one leader at most in each term, and one again soon (§5.2). Method: nothing but an election, and then the leader may be cut off.
 async fn election_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(ELECTION_MS).await;
     cfg.moment("at step 1");
     cfg.sleep_ms(ELECTION_MS).await;
@@ -51,7 +51,7 @@ async fn election_2a(sim: Sim) {
 async fn pair_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.disconnect(2);
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(2 * ELECTION_MS).await;
     cfg.must_elect().await;
     cfg.end("");
@@ -64,7 +64,7 @@ async fn pair_2b(sim: Sim) {
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     commands_and_more(&cfg, || cfg.connect(leader + 1)).await;
     cfg.must_agree().await;
 }
@@ -73,7 +73,7 @@ async fn pair_2b(sim: Sim) {
 async fn append_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.require_leader(&[0, 1, 2]).await;
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     commands_and_more(&cfg, || ()).await;
     cfg.must_agree().await;
 }
@@ -83,7 +83,7 @@ async fn append_2b(sim: Sim) {
 async fn divergent_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     part_two_logs(&cfg).await;
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     commands_and_more(&cfg, || ()).await;
     cfg.must_agree().await;
 }
@@ -103,7 +103,7 @@ async fn part_two_logs(cfg: &Config) {
 /// Goal: a vote binds over a crash (§5.1, §5.2). Method: an election, where a server may crash after any save.
 async fn votes_2c(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(ELECTION_MS).await;
     cfg.must_elect().await;
     cfg.end("");
@@ -113,7 +113,7 @@ async fn votes_2c(sim: Sim) {
 async fn crashes_2c(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.require_leader(&[0, 1, 2]).await;
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     commands_and_more(&cfg, || ()).await;
     cfg.must_agree().await;
 }
@@ -131,7 +131,7 @@ async fn snapshots_2d(sim: Sim) {
         cfg.one(cfg.big(), SERVERS - 1, true).await;
     }
     cfg.connect(leader + 1);
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     commands_and_more(&cfg, || ()).await;
     cfg.must_agree().await;
 }
@@ -225,6 +225,6 @@ impl Config {
     /// There are no more faults, and what has failed is repaired. Returns how long it takes until all has arrived that is late.
     pub(super) fn calm(&self) -> Duration {
         self.heal();
-        self.sim().may_go_wrong(Perils::None)
+        self.sim().allow_faults(AllowedFaults::None)
     }
 }

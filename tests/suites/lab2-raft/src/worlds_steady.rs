@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use raft::Term;
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::Instant;
 
 use super::{
@@ -29,7 +29,7 @@ const HEARTBEAT_MS: u64 = 110;
 async fn deposed_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(HEARTBEAT_MS).await;
     let late = cfg.calm();
     cfg.disconnect(old);
@@ -118,7 +118,7 @@ async fn lag_2d(sim: Sim) {
     some_on(&cfg, leader, INTERVAL - 2);
     cfg.one(cfg.big(), SERVERS - 1, true).await;
     cfg.connect(leader + 1);
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(HEARTBEAT_MS).await;
     for commands in [INTERVAL - 2, 1] {
         (0..SERVERS).for_each(|i| some_on(&cfg, i, commands));

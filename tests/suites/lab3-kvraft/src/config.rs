@@ -173,7 +173,7 @@ impl<S: Server> Harness<S> {
 
     /// Crashes server `i`: network first, then its storage is cut off, then it is told.
     pub fn shutdown_server(&self, i: usize) {
-        if self.sim().accident("crash", &self.shared.cluster.name(i)) {
+        if self.sim().may_inject("crash", &self.shared.cluster.name(i)) {
             self.crash(i);
         }
     }
@@ -206,7 +206,7 @@ impl<S: Server> Harness<S> {
 
     /// Splits the servers; those of neither side stay as they are. Takes effect link by link. Clerks are not concerned.
     pub fn partition(&self, one: &[usize], other: &[usize]) {
-        if !self.sim().accident("split", "the servers") {
+        if !self.sim().may_inject("split", "the servers") {
             return self.connect_all();
         }
         self.log().end_partition();

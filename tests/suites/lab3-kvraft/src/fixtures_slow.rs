@@ -35,7 +35,7 @@ async fn slow_operations_3a(sim: Sim) {
 
 /// Members added at the same time, and a read of something else that none of their orders explains.
 async fn hard_history_3a(sim: Sim) {
-    let log = Log::default().beside(SetModel);
+    let log = Log::default().with_model(SetModel);
     let calls: Vec<u64> = (0..24).map(|_| log.stamp()).collect();
     for (client, call) in calls.into_iter().enumerate() {
         log.write_down(client, call, SetInput::Add(client as i64), None);

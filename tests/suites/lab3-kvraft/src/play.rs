@@ -2,7 +2,7 @@
 
 use linearizability::kv::Op;
 use service::play::{Call, Unanswered};
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::{client::Client, config::Config};
 
@@ -26,7 +26,7 @@ async fn play_3b(sim: Sim) {
 
 async fn play(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg = Config::make_for_one(&sim, sim.servers().unwrap_or(3), false, raft_state_bytes_max).begun();
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     let unanswered = Unanswered::new(cfg.log());
     for (number, (_, calls)) in sim.calls().into_iter().enumerate() {
         let mut client = cfg.make_client(&cfg.all()).logged(cfg.log(), number);

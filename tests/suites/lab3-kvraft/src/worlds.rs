@@ -1,7 +1,7 @@
 //! Bounded scenarios for `lab explore`, see those of Lab 2 (`tests/suites/lab2-raft/src/worlds.rs`): two clients, one key, and everything that can go wrong meanwhile.
 
 use linearizability::kv::Op;
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::config::Config;
 
@@ -37,13 +37,13 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
         first.put("k", "0").await;
         cfg.connect_all();
     }
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     let clients = [&[Op::Append, Op::Get, Op::Append][..], &[Op::Append, Op::Append]];
     let clients = clients.into_iter().enumerate().map(|(me, ops)| tokio::spawn(work(cfg.clone(), me, ops)));
     for client in clients.collect::<Vec<_>>() {
         client.await.expect("the client ends well");
     }
-    let late = sim.may_go_wrong(Perils::None);
+    let late = sim.allow_faults(AllowedFaults::None);
     cfg.crash_no_more();
     cfg.all().into_iter().filter(|&i| !cfg.is_alive(i)).for_each(|i| cfg.start_server(i));
     cfg.connect_all();

@@ -82,7 +82,7 @@ impl Config {
 
     /// Crashes server `i`: network first, then its storage is cut off, then it is told.
     pub fn shutdown_server(&self, i: usize) {
-        if self.sim().accident("crash", &self.cluster().name(i)) {
+        if self.sim().may_inject("crash", &self.cluster().name(i)) {
             self.cluster().crash(i);
         }
     }

@@ -1,6 +1,6 @@
 //! Where `lab play` plays: a shard controller that is left alone, but for what a schedule does to it, and what it lets clients ask for.
 
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::{
     client::{Client, group},
@@ -14,7 +14,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: no invariant breaks, whatever a schedule does. Method: a controller that nobody asks for anything, but for a schedule.
 async fn play_4a(sim: Sim) {
     let cfg = Config::make(&sim, sim.servers().unwrap_or(3), false).begun();
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     for (_, calls) in sim.calls() {
         let mut client = cfg.make_client(&cfg.all());
         let (name, sim) = (format!("client {}", client.number()), sim.clone());

@@ -1,6 +1,6 @@
 //! A bounded scenario for `lab explore`, see those of Lab 2 (`tests/suites/lab2-raft/src/worlds.rs`): a few changes, and everything that can go wrong meanwhile.
 
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::{checks::check, client::group, config::Config};
 
@@ -14,7 +14,7 @@ const SERVERS: usize = 3;
 async fn changes_4a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, false).begun();
     cfg.make_client(&cfg.all()).newest().await;
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     let joins = |first: u64| {
         let mut clerk = cfg.make_client(&cfg.all());
         tokio::spawn(async move {
@@ -25,7 +25,7 @@ async fn changes_4a(sim: Sim) {
     let (one, other) = (joins(1), joins(3));
     one.await.expect("the clerk ends well");
     other.await.expect("the clerk ends well");
-    let late = sim.may_go_wrong(Perils::None);
+    let late = sim.allow_faults(AllowedFaults::None);
     cfg.all().into_iter().for_each(|i| cfg.cluster().crash_no_more(i));
     cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
     cfg.connect_all();

@@ -180,7 +180,7 @@ impl Config {
 
     /// Crashes server `i` of a group, dead or alive.
     pub fn shutdown_server(&self, group: usize, i: usize) {
-        if self.sim().accident("crash", &self.group(group).cluster.name(i)) {
+        if self.sim().may_inject("crash", &self.group(group).cluster.name(i)) {
             self.group(group).shutdown_server(i);
         }
     }

@@ -2,7 +2,7 @@
 
 use linearizability::kv::Op;
 use service::play::{Call, Unanswered};
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::{client::Client, config::Config};
 
@@ -13,7 +13,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: what clients see is linearizable, whatever a schedule does. Method: two groups that nobody asks for anything, but for a schedule.
 async fn play_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 2, false, None).begun();
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     let unanswered = Unanswered::new(cfg.log());
     for (number, (_, calls)) in sim.calls().into_iter().enumerate() {
         let (mut client, cfg, unanswered) = (cfg.make_client().logged(), cfg.clone(), unanswered.clone());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use simulator::{Case, Perils, Sim, cases};
+use simulator::{AllowedFaults, Case, Sim, cases};
 use tokio::time::timeout;
 
 use super::{config::Config, script::Script};
@@ -26,7 +26,7 @@ async fn hand_over_4b(sim: Sim) {
     script.next(&cfg, "0000000000");
     let mut client = cfg.make_client().logged();
     client.put("0", "a").await;
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
     answered(&sim, client.append("0", "b")).await;
     answered(&sim, client.append("0", "c")).await;
@@ -40,7 +40,7 @@ async fn return_4b(sim: Sim) {
     script.next(&cfg, "0000000000");
     let mut client = cfg.make_client().logged();
     client.put("0", "a").await;
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
     script.next(&cfg, "0000000000");
     answered(&sim, client.append("0", "b")).await;
@@ -57,7 +57,7 @@ async fn pass_through_4b(sim: Sim) {
     script.next(&cfg, "0000000000");
     let mut client = cfg.make_client().logged();
     client.put("0", "a").await;
-    sim.may_go_wrong(Perils::All);
+    sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
     tokio::time::sleep(BETWEEN).await;
     script.next(&cfg, "2222222222");
@@ -68,7 +68,7 @@ async fn pass_through_4b(sim: Sim) {
 
 /// From now on there are no faults: what clients have written is there.
 async fn must_be_whole(sim: &Sim, cfg: &Config) {
-    let late = sim.may_go_wrong(Perils::None);
+    let late = sim.allow_faults(AllowedFaults::None);
     mend(cfg);
     tokio::time::sleep(late).await;
     answered(sim, cfg.make_client().logged().get("0")).await;

@@ -97,7 +97,7 @@ impl Model for TicketsModel {
 /// while the servers are split at random; in the end all servers crash, and go on from their snapshots.
 async fn mine_3b(sim: Sim) {
     let cfg = Harness::<TicketServer>::make(&sim, 5, true, Some(1000)).begun();
-    let log = cfg.log().beside(TicketsModel);
+    let log = cfg.log().with_model(TicketsModel);
     let take = |me: usize, count: usize| {
         let (cfg, log) = (cfg.clone(), log.clone());
         tokio::spawn(async move {

@@ -15,7 +15,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     if is_committed(replay.server) {
         return together(replay, vec![format!("entry {index} is committed on server {server} at {at:.3} s")]);
     }
-    if !replay.referee.tells_commits() {
+    if !replay.referee.shows_commits() {
         let why = "leaders do not count commits like entries";
         return together(
             replay,

@@ -187,8 +187,8 @@ impl Replay {
             return;
         }
         self.asked.insert(call, [from, to]);
-        let life = self.referee.life(from);
-        self.observe(at, Seen::Asks { call, from, to, life, request: &request });
+        let incarnation = self.referee.incarnation(from);
+        self.observe(at, Seen::Asks { call, from, to, incarnation, request: &request });
         self.is_understood(call);
         let Some(Ballot { term, .. }) = self.referee.ballot(call).filter(|_| from == self.server) else {
             return;

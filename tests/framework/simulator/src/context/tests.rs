@@ -13,7 +13,7 @@ fn streams_differ_by_test_and_name() {
     assert_eq!(BTreeSet::from([of("A", "net"), of("B", "net"), of("A", "choices")]).len(), 3);
 }
 
-/// Goal: every bit of the seed counts, whoever draws: the test, the network, and the order of tasks.
+/// Goal: every bit of the seed counts, in every stream: the test, the network, and the order of tasks.
 #[test]
 fn every_bit_of_the_seed_counts() {
     let draws: [fn(&Sim) -> u64; 3] = [

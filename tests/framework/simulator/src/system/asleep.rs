@@ -8,9 +8,9 @@ use std::{
 
 use super::cpu;
 
-/// Who sleeps uses less than this part of the time.
+/// A thread that sleeps uses less than this part of the time.
 const IDLE_SHARE: u32 = 100;
-/// So much work tells whether the processor is to be had.
+/// So much work shows whether the processor is to be had.
 const SAMPLE: Duration = Duration::from_millis(5);
 /// It is not, if the work takes so many times as long.
 const SCARCE: u32 = 10;
@@ -19,19 +19,19 @@ const SCARCE: u32 = 10;
 ///
 /// The kernel says so. Where `/proc` is closed, as it is while a submission is graded, it is concluded; in doubt, they are awake.
 pub(crate) fn are_all_others(spent: Duration, interval: Duration) -> bool {
-    told_by_kernel().unwrap_or_else(|| spent < interval / IDLE_SHARE && is_processor_free())
+    reported_by_kernel().unwrap_or_else(|| spent < interval / IDLE_SHARE && is_processor_free())
 }
 
-/// Whether this thread, a folder in `/proc`, waits for something else than the processor or a disk. `None` if that is not told.
+/// Whether this thread, a folder in `/proc`, waits for something else than the processor or a disk. `None` if that is not reported.
 pub(crate) fn is(thread: &Path) -> Option<bool> {
-    let told = fs::read_to_string(thread.join("stat")).ok()?;
-    told.rsplit_once(") ").map(|(_, state)| state.starts_with('S'))
+    let stat = fs::read_to_string(thread.join("stat")).ok()?;
+    stat.rsplit_once(") ").map(|(_, state)| state.starts_with('S'))
 }
 
-fn told_by_kernel() -> Option<bool> {
+fn reported_by_kernel() -> Option<bool> {
     let threads = fs::read_dir("/proc/self/task").ok()?;
     let awake = threads.flatten().filter(|thread| is(&thread.path()) == Some(false)).count();
-    // Who asks is awake. If not even that is told, nothing is.
+    // The calling thread is awake. If not even that is reported, nothing is.
     (awake > 0).then_some(awake == 1)
 }
 
@@ -50,10 +50,10 @@ mod tests {
 
     use super::*;
 
-    /// Goal: nobody is said to sleep who only waits for his turn. Method: a thread that wants the processor all the time, however little of it it
-    /// gets; then the same thread, asleep. Other tests may run beside it, and end.
+    /// Goal: a thread that only waits for its turn is not said to sleep. Method: a thread that wants the processor all the time, however little of it it
+    /// gets; then the same thread, asleep. Other tests may run next to it, and end.
     #[test]
-    fn who_wants_the_processor_is_awake() {
+    fn a_thread_that_wants_the_processor_is_awake() {
         let (begun, has_begun) = mpsc::channel();
         let (stop, stopped) = mpsc::channel::<()>();
         let (end, ended) = mpsc::channel::<()>();
@@ -66,10 +66,10 @@ mod tests {
         });
         has_begun.recv().expect("it begins");
         for _ in 0..100 {
-            assert_ne!(told_by_kernel(), Some(true));
+            assert_ne!(reported_by_kernel(), Some(true));
         }
         drop(stop);
-        while told_by_kernel() == Some(false) {
+        while reported_by_kernel() == Some(false) {
             thread::sleep(Duration::from_millis(1));
         }
         drop(end);

@@ -1,4 +1,4 @@
-//! What the processes of a search tell each other: some numbers in memory that they share.
+//! What the processes of a search report to each other: some numbers in memory that they share.
 
 #![allow(unsafe_code, reason = "memory that outlives a fork can only be had from the system")]
 
@@ -52,7 +52,7 @@ impl Board {
         self.shared().tried.load(Ordering::Relaxed)
     }
 
-    /// Ends the search. True for the one who does it.
+    /// Ends the search. True for the process that does it.
     pub(crate) fn end(&self) -> bool {
         !self.shared().is_over.swap(true, Ordering::AcqRel)
     }
@@ -75,7 +75,7 @@ impl Board {
 mod tests {
     use super::*;
 
-    /// Goal: of several processes that find something at the same time, one tells it.
+    /// Goal: of several processes that find something at the same time, one reports it.
     #[test]
     fn a_search_is_ended_once() {
         let board = Board::new().expect("there is memory");

@@ -26,7 +26,7 @@ fn own() -> Duration {
 }
 
 fn read(clock: libc::clockid_t) -> Duration {
-    of(clock).expect("every system tells the processor time of a process, and of its threads")
+    of(clock).expect("every system reports the processor time of a process, and of its threads")
 }
 
 /// What a clock of processor time says; `None` if there is no such clock any more.

@@ -1,14 +1,14 @@
 //! One process becomes two in the middle of a run.
 //!
-//! A run on the virtual clock lives on one thread, and a fork takes that thread along with all it has. Neither its randomness nor its clock notices.
+//! A run on the virtual clock has one thread, and a fork takes that thread along with all it has. Neither its randomness nor its clock is affected.
 
 #![allow(unsafe_code, reason = "the system calls of a fork are made so")]
 
 use std::{io, ptr, time::Duration};
 
-/// Longer than any run of a small world computes.
+/// Longer than any run of a bounded scenario computes.
 const COMPUTES_MAX: libc::time_t = 1;
-/// Who is blocked for ever does not compute. Long, because a machine may be busy.
+/// A run that is blocked for ever does not compute. Long, because a machine may be busy.
 const LASTS_MAX: Duration = Duration::from_secs(60);
 
 /// Which of the two this is.
@@ -34,7 +34,7 @@ fn limit() {
     let never = libc::timeval { tv_sec: 0, tv_usec: 0 };
     let most =
         libc::itimerval { it_interval: never, it_value: libc::timeval { tv_sec: COMPUTES_MAX, tv_usec: 0 } };
-    // SAFETY: numbers, and a value that lives until the call is over.
+    // SAFETY: numbers, and a value that is valid until the call is over.
     unsafe {
         #[cfg(target_os = "linux")]
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);

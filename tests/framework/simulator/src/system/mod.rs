@@ -4,7 +4,7 @@
 //! | --- | --- | --- |
 //! | `entropy` | defines `getrandom`: the run's thread gets bytes from the seed | its unit tests; `lab test --check-determinism` |
 //! | `cpu` | reads clocks of processor time | its unit test |
-//! | `asleep` | tells a thread that sleeps from one that waits for its turn | its unit test |
+//! | `asleep` | distinguishes a thread that sleeps from one that waits for its turn | its unit test |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab --test limits --test hangs` |
 //! | `fork`, `board` | split a run in two, which share some numbers | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::the_run_is_closed_to_its_children` |

@@ -33,7 +33,7 @@ mod signal {
         time::{Duration, Instant},
     };
 
-    /// Ignored by whoever has not asked for it.
+    /// Ignored by a process that has not asked for it.
     const SIGNAL: c_int = libc::SIGURG;
     /// So often it is interrupted, until it is seen in code of ours: a loop may spend nearly all its time in the allocator.
     const ATTEMPTS_MAX: usize = 20_000;

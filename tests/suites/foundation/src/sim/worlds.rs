@@ -7,7 +7,7 @@ use std::sync::{
 
 use labrpc::{ClientEnd, Server, Service};
 use serde::{Deserialize, Serialize};
-use simulator::{Case, Perils, Sim, case, cases};
+use simulator::{AllowedFaults, Case, Sim, case, cases};
 use tarpc::{RequestName, client::stub::Stub, context};
 
 pub(super) const CASES: &[Case] = cases! {
@@ -71,11 +71,11 @@ impl World {
 async fn counter(sim: Sim) {
     sim.begin(sim.title());
     let world = world(&sim, true);
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     for _ in 0..2 {
         while !world.add().await {}
     }
-    sim.may_go_wrong(Perils::None);
+    sim.allow_faults(AllowedFaults::None);
     world.check(&sim, 2);
 }
 
@@ -83,7 +83,7 @@ async fn counter(sim: Sim) {
 async fn patience(sim: Sim) {
     sim.begin(sim.title());
     let world = world(&sim, true);
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     let heard = [world.add_numbered(1).await, world.add_numbered(2).await, world.add_numbered(3).await];
     sim.check(heard != [true, false, false], "both answers are missing after the first");
 }
@@ -92,7 +92,7 @@ async fn patience(sim: Sim) {
 async fn repetitions(sim: Sim) {
     sim.begin(sim.title());
     let world = world(&sim, true);
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     for _ in 0..3 {
         world.add().await;
     }
@@ -104,7 +104,7 @@ async fn repetitions(sim: Sim) {
 async fn endless(sim: Sim) {
     sim.begin(sim.title());
     let world = world(&sim, true);
-    sim.may_go_wrong(Perils::Network);
+    sim.allow_faults(AllowedFaults::Network);
     if !world.add().await {
         loop {
             std::hint::spin_loop();
@@ -115,9 +115,9 @@ async fn endless(sim: Sim) {
 /// Moments at which servers may be in trouble: none, a cut, and crashes as well.
 async fn servers(sim: Sim) {
     sim.begin(sim.title());
-    for (save, perils) in [(1, Perils::None), (2, Perils::Network), (3, Perils::All)] {
-        sim.may_go_wrong(perils);
-        sim.trouble(&format!("0 after save {save}"));
+    for (save, allowed) in [(1, AllowedFaults::None), (2, AllowedFaults::Network), (3, AllowedFaults::All)] {
+        sim.allow_faults(allowed);
+        sim.fault_at(&format!("0 after save {save}"));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Who decides in a run what otherwise chance does: nobody, a schedule, or a search through all schedules.
+//! What decides in a run in place of chance: a schedule, or a search through all schedules.
 //!
 //! Chance draws as ever, and is overruled after that: so a run in which nobody decides is what it always was.
 
@@ -24,7 +24,7 @@ use self::{played::Played, search::Search};
 
 /// What happens to a server, by a schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum Fault {
     /// It crashes, and starts again after this time, if there is one.
     Crash(Option<Duration>),
     /// It crashes, and starts again after this time on a disk that is empty.
@@ -37,10 +37,10 @@ pub enum Trouble {
     Reconnect,
 }
 
-/// What a search may let go wrong.
+/// The faults that a search may inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Perils {
-    /// Nothing: the world is calm.
+pub enum AllowedFaults {
+    /// None: the run is fault-free.
     None,
     /// Messages are lost, late and doubled; servers are cut off.
     Network,
@@ -50,15 +50,15 @@ pub enum Perils {
 
 /// Decides for one run.
 #[derive(Debug)]
-pub(crate) struct Pilot {
-    /// How often each kind of message, and each kind of accident, has come.
+pub(crate) struct Scheduler {
+    /// How often each kind of message, and each kind of fault, has come.
     numbers: Lock<HashMap<String, u64>>,
     way: Way,
 }
 
 #[derive(Debug)]
 enum Way {
-    /// Chance decides; what was not calm is written down.
+    /// Chance decides; every fault is written down.
     Noted {
         file: PathBuf,
         decisions: Lock<Vec<Decision>>,
@@ -74,16 +74,16 @@ fn latest(decisions: &[Decision]) -> Duration {
 }
 
 fn played(text: &str) -> io::Result<Played> {
-    let schedule = Schedule::read(text).map_err(|mistake| io::Error::other(mistake.to_string()))?;
+    let schedule = Schedule::read(text).map_err(|error| io::Error::other(error.to_string()))?;
     Ok(Played::new(schedule))
 }
 
-impl Pilot {
+impl Scheduler {
     /// The one that this run asks for, or else the one that plays the test's own schedule; none if chance decides.
     ///
     /// # Errors
     /// If its schedule cannot be read, or the system does not give what a search needs.
-    pub(crate) fn for_run(spec: &RunSpec, own: Option<&str>) -> io::Result<Option<Arc<Pilot>>> {
+    pub(crate) fn for_run(spec: &RunSpec, own: Option<&str>) -> io::Result<Option<Arc<Scheduler>>> {
         let way = match &spec.play {
             // On the real clock the same decisions are not the same run.
             _ if spec.clock == Clock::Real => return Ok(None),
@@ -102,7 +102,7 @@ impl Pilot {
             Play::Schedule(file) => Way::Played(Played::new(Schedule::open(file)?)),
             Play::Search(order) => Way::Searched(Box::new(Search::new(order.clone())?)),
         };
-        Ok(Some(Arc::new(Pilot { numbers: Lock::default(), way })))
+        Ok(Some(Arc::new(Scheduler { numbers: Lock::default(), way })))
     }
 
     /// How often this has come, this time included.
@@ -121,30 +121,30 @@ impl Pilot {
         }
     }
 
-    /// Whether a server may still get into trouble.
-    pub(crate) fn may_trouble(&self) -> bool {
+    /// Whether a server may still have a fault.
+    pub(crate) fn has_faults_left(&self) -> bool {
         self.steers() && self.nameless().is_none()
     }
 
-    /// Whether the world is calm but for what is decided.
+    /// Whether the run is fault-free but for what is decided.
     pub(crate) fn steers(&self) -> bool {
         !matches!(self.way, Way::Noted { .. })
     }
 
     /// What happens to a server at this moment.
-    pub(crate) fn trouble(&self, moment: &str) -> Option<Trouble> {
+    pub(crate) fn fault_at(&self, moment: &str) -> Option<Fault> {
         if let Way::Searched(search) = &self.way {
             search.changed();
             search.branch(moment, search::SERVER);
         }
-        let told = |verb| match &self.way {
+        let listed = |verb| match &self.way {
             Way::Noted { .. } => None,
-            Way::Played(played) => played.told(moment, verb),
-            Way::Searched(search) => search.told(moment, verb),
+            Way::Played(played) => played.listed(moment, verb),
+            Way::Searched(search) => search.listed(moment, verb),
         };
-        let crash = told(Verb::Crash).map(|time| Trouble::Crash(Some(time)));
-        let crash = crash.or_else(|| told(Verb::NewDisk).map(Trouble::NewDisk));
-        crash.or_else(|| told(Verb::Cut).map(|time| Trouble::Cut(Some(time))))
+        let crash = listed(Verb::Crash).map(|time| Fault::Crash(Some(time)));
+        let crash = crash.or_else(|| listed(Verb::NewDisk).map(Fault::NewDisk));
+        crash.or_else(|| listed(Verb::Cut).map(|time| Fault::Cut(Some(time))))
     }
 
     /// Servers save to disks, which can be replaced.
@@ -187,7 +187,7 @@ impl Pilot {
     }
 
     /// Whether the test may do this to a server now.
-    pub(crate) fn accident(&self, kind: &str, server: &str) -> bool {
+    pub(crate) fn may_inject(&self, kind: &str, server: &str) -> bool {
         let number = self.number(format!("{kind} of {server}"));
         let about = format!("{kind} {number} of {server}");
         match &self.way {
@@ -195,24 +195,24 @@ impl Pilot {
                 decisions.lock().push(Decision::new(about, Verb::Happens, Duration::ZERO));
                 true
             }
-            Way::Played(played) => played.accident(&about),
-            Way::Searched(search) => search.ground.accident(&about),
+            Way::Played(played) => played.may_inject(&about),
+            Way::Searched(search) => search.ground.may_inject(&about),
         }
     }
 
-    /// From now on these things may go wrong. Returns how long it takes until all has arrived that is late.
-    pub(crate) fn open(&self, perils: Perils) -> Duration {
+    /// From now on these faults are possible. Returns how long it takes until all has arrived that is late.
+    pub(crate) fn open(&self, allowed: AllowedFaults) -> Duration {
         match &self.way {
             Way::Noted { .. } => Duration::ZERO,
             Way::Played(played) => played.latest(),
             Way::Searched(search) => {
-                search.open(perils);
+                search.open(allowed);
                 search.latest()
             }
         }
     }
 
-    /// From now on nothing goes wrong for the first time.
+    /// From now on there is no first fault.
     pub(crate) fn nothing_new(&self) {
         if let Way::Searched(search) = &self.way {
             search.nothing_new();
@@ -246,7 +246,7 @@ impl Pilot {
     }
 }
 
-impl labrpc::Chooser for Pilot {
+impl labrpc::Chooser for Scheduler {
     fn name(&self, from: &str, to: &str, method: &str, bytes: &[u8]) -> Arc<str> {
         if let Some(nameless) = self.nameless() {
             return nameless;
@@ -280,9 +280,9 @@ impl labrpc::Chooser for Pilot {
                 }
                 draw.drawn
             }
-            Way::Played(played) => match played.told(&about, verb) {
+            Way::Played(played) => match played.listed(&about, verb) {
                 None if verb == Verb::Takes => played.slow(request).or(draw.calm),
-                told => told.or(draw.calm),
+                listed => listed.or(draw.calm),
             },
             Way::Searched(search) => {
                 // The first question about a message that arrives at all.
@@ -294,9 +294,9 @@ impl labrpc::Chooser for Pilot {
                     };
                     search.branch(&about, faults);
                 }
-                match search.told(&about, verb) {
+                match search.listed(&about, verb) {
                     None if verb == Verb::Takes => search.ground.slow(request).or(draw.calm),
-                    told => told.or(draw.calm),
+                    listed => listed.or(draw.calm),
                 }
             }
         }

@@ -1,10 +1,10 @@
-//! Messages that say what has been said already, in a world that is still the same: mostly heartbeats.
+//! Messages that say what has been said already, to servers that are still the same: mostly heartbeats.
 //!
 //! A message is a repetition if the last one of its kind between the same two said the same, byte by byte, and nothing has happened since but such repetitions:
-//! no message with other contents, no save, no accident, no step of the test. Then it finds its receiver as the last one left it, and what could become
-//! of it could have become of that one, an interval earlier. So of a row of heartbeats the first is tried, and after an accident the first again.
+//! no message with other contents, no save, no fault, no step of the test. Then it finds its receiver as the last one left it, and what could become
+//! of it could have become of that one, an interval earlier. So of a row of heartbeats the first is tried, and after a fault the first again.
 //!
-//! Lost by that is a mistake that counts equal messages, or that needs an accident at one certain distance from what the test does next.
+//! Lost by that is a bug that counts equal messages, or that needs a fault at one certain distance from what the test does next.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -16,19 +16,19 @@ use std::{
 pub(super) struct Repeated {
     /// How often something has happened that may have changed a server.
     changes: u64,
-    /// What was said last, by who says it to whom, and how often something had happened until then.
+    /// What was said last, by sender and receiver, and how often something had happened until then.
     said: HashMap<u64, (u64, u64)>,
     /// The names of the requests that are repetitions.
     requests: HashSet<Arc<str>>,
 }
 
 impl Repeated {
-    /// Something has happened that is no message, or a message has met with an accident.
+    /// Something has happened that is no message, or a message has met with a fault.
     pub(super) fn change(&mut self) {
         self.changes += 1;
     }
 
-    /// Looks at a request that is being sent. `way` says from whom, to whom, and of what kind it is.
+    /// Looks at a request that is being sent. `way` is its sender, its receiver and its kind.
     pub(super) fn sent(&mut self, request: &Arc<str>, way: (&str, &str, &str), bytes: &[u8]) {
         let (way, content) = (hash(way), hash(bytes));
         let last = self.said.get(&way).copied();
@@ -58,7 +58,7 @@ fn hash(what: impl Hash) -> u64 {
 mod tests {
     use super::*;
 
-    /// Sends these, each a receiver and what it is told; a `-` is a change of another kind. Returns which are repetitions.
+    /// Sends these, each a receiver and a content; a `-` is a change of another kind. Returns which are repetitions.
     fn repeated(messages: &[&str]) -> Vec<usize> {
         let mut repeated = Repeated::default();
         for (place, message) in messages.iter().enumerate() {

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use protocol::schedule::{Decision, Verb};
 
-use super::{Trouble, played::Played};
+use super::{Fault, played::Played};
 
 /// Something that is to happen at its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Due {
     /// When, on the run's clock.
     pub at: Duration,
-    /// Whom it is about: a server, a link (`0 to 2`), a client.
-    pub whom: String,
+    /// What it is about: a server, a link (`0 to 2`), a client.
+    pub subject: String,
     /// What happens.
     pub act: Act,
     /// Its place in the schedule.
@@ -23,7 +23,7 @@ pub struct Due {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Act {
     /// Something to a server, or to a link.
-    Trouble(Trouble),
+    Fault(Fault),
     /// A client asks for this.
     Call(String),
 }
@@ -52,19 +52,19 @@ impl Played {
 }
 
 fn due(place: usize, decision: &Decision) -> Option<Due> {
-    let (whom, at) = decision.moment()?;
+    let (subject, at) = decision.moment()?;
     let act = match decision.verb {
-        Verb::Crash => Act::Trouble(Trouble::Crash(Some(decision.time))),
-        Verb::NewDisk => Act::Trouble(Trouble::NewDisk(decision.time)),
-        Verb::Cut => Act::Trouble(Trouble::Cut(Some(decision.time))),
-        Verb::Down => Act::Trouble(Trouble::Crash(None)),
-        Verb::Off => Act::Trouble(Trouble::Cut(None)),
-        Verb::Restart => Act::Trouble(Trouble::Restart),
-        Verb::Reconnect => Act::Trouble(Trouble::Reconnect),
+        Verb::Crash => Act::Fault(Fault::Crash(Some(decision.time))),
+        Verb::NewDisk => Act::Fault(Fault::NewDisk(decision.time)),
+        Verb::Cut => Act::Fault(Fault::Cut(Some(decision.time))),
+        Verb::Down => Act::Fault(Fault::Crash(None)),
+        Verb::Off => Act::Fault(Fault::Cut(None)),
+        Verb::Restart => Act::Fault(Fault::Restart),
+        Verb::Reconnect => Act::Fault(Fault::Reconnect),
         Verb::Calls => Act::Call(decision.text.clone()),
         Verb::Lost | Verb::Takes | Verb::Waits | Verb::Again | Verb::Fails | Verb::Happens | Verb::Slow => {
             return None;
         }
     };
-    Some(Due { at, whom: whom.to_owned(), act, place })
+    Some(Due { at, subject: subject.to_owned(), act, place })
 }

@@ -2,18 +2,18 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use simulator::Trouble;
+use simulator::Fault;
 
 use super::{Cluster, storage};
 
 impl<R: Clone + Send + 'static> Cluster<R> {
     /// The server at place `i` crashes as soon as it has saved so many times more (at least 1), in the middle of whatever it is doing: what it sends
-    /// or saves after that is lost. Nothing happens if it crashes before, or nobody lives there.
+    /// or saves after that is lost. Nothing happens if it crashes before, or the place is empty.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
         self.watch_saves(i, saves);
     }
 
-    /// What [`Cluster::crash_after_saves`] has promised for place `i` will not come.
+    /// What [`Cluster::crash_after_saves`] has planned for place `i` will not come.
     pub fn crash_no_more(&self, i: usize) {
         if self.sim.is_steered() {
             self.watch_saves(i, 0);
@@ -22,38 +22,38 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Looks at each save of the present life: whether a crash was promised for it (0: none is), and what a schedule says.
-    fn watch_saves(&self, i: usize, promised: u64) {
+    /// Looks at each save of the present incarnation: whether a crash was planned for it (0: none is), and what a schedule says.
+    fn watch_saves(&self, i: usize, planned: u64) {
         let Some(persister) = self.places.lock().list[i].persister.clone() else { return };
         let (group, sim) = (self.weak(), self.sim.clone());
-        let (life, left) = (self.places.lock().list[i].lives, AtomicU64::new(promised));
+        let (incarnation, left) = (self.places.lock().list[i].incarnation, AtomicU64::new(planned));
         persister.watch(move |storage| {
             // Below zero it goes on counting down, and comes to nothing more.
             let is_due = left.fetch_sub(1, Ordering::Relaxed) == 1;
-            if !is_due && !sim.may_trouble() {
+            if !is_due && !sim.has_faults_left() {
                 return;
             }
             let Some(cluster) = group() else { return };
-            let lives = {
+            let is_alive = {
                 let place = &cluster.places.lock().list[i];
-                place.lives == life && (is_due || place.living.is_some())
+                place.incarnation == incarnation && (is_due || place.living.is_some())
             };
-            if lives && is_due {
-                cluster.pull_the_plug(i);
-            } else if lives {
+            if is_alive && is_due {
+                cluster.fail_power(i);
+            } else if is_alive {
                 let moment = format!("after save {}", storage.saves());
-                let trouble = sim.trouble(&format!("{} {moment}", cluster.name(i)));
-                if trouble.is_none() {
-                    cluster.trouble_soon(i, moment);
+                let fault = sim.fault_at(&format!("{} {moment}", cluster.name(i)));
+                if fault.is_none() {
+                    cluster.fault_soon(i, moment);
                 }
-                cluster.suffer(i, trouble);
+                cluster.inject(i, fault);
             }
         });
     }
 
-    /// Called from within the server, which may hold any lock of its own: so it is told by a task.
-    pub(super) fn pull_the_plug(&self, i: usize) {
-        if let Some(living) = self.unplug(i) {
+    /// Called from within the server, which may hold any lock of its own: so it is killed by a task.
+    pub(super) fn fail_power(&self, i: usize) {
+        if let Some(living) = self.power_off(i) {
             tokio::spawn(async move { (living.controls.kill)() });
         }
     }
@@ -66,24 +66,24 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.renew_persister(i);
     }
 
-    pub(super) fn suffer(&self, i: usize, trouble: Option<Trouble>) {
-        match trouble {
+    pub(super) fn inject(&self, i: usize, fault: Option<Fault>) {
+        match fault {
             None => {}
-            Some(Trouble::Crash(time)) => {
-                self.pull_the_plug(i);
-                self.mend_later(i, time);
+            Some(Fault::Crash(time)) => {
+                self.fail_power(i);
+                self.recover_later(i, time);
             }
-            Some(Trouble::NewDisk(time)) => {
-                self.pull_the_plug(i);
+            Some(Fault::NewDisk(time)) => {
+                self.fail_power(i);
                 self.replace_disk(i);
-                self.mend_later(i, Some(time));
+                self.recover_later(i, Some(time));
             }
-            Some(Trouble::Cut(time)) => {
+            Some(Fault::Cut(time)) => {
                 self.disconnect(i);
-                self.mend_later(i, time);
+                self.recover_later(i, time);
             }
-            Some(Trouble::Restart) => self.revive(i),
-            Some(Trouble::Reconnect) => self.connect(i),
+            Some(Fault::Restart) => self.revive(i),
+            Some(Fault::Reconnect) => self.connect(i),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A run by a schedule: what it lists happens, and all else is calm.
+//! A run by a schedule: what it lists happens, and there is no other fault.
 
 use std::{ops::Range, time::Duration};
 
@@ -61,7 +61,7 @@ impl Played {
         Some(SLOW_HOP)
     }
 
-    pub(super) fn told(&self, about: &str, verb: Verb) -> Option<Duration> {
+    pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
         let (place, time) = self.schedule.told(about, verb)?;
         self.met.lock()[place] = true;
         Some(time)
@@ -72,8 +72,8 @@ impl Played {
         super::latest(self.schedule.decisions())
     }
 
-    pub(super) fn accident(&self, about: &str) -> bool {
-        self.told(about, Verb::Happens).is_some() || !self.schedule.only_listed_accidents()
+    pub(super) fn may_inject(&self, about: &str) -> bool {
+        self.listed(about, Verb::Happens).is_some() || !self.schedule.only_listed_accidents()
     }
 
     pub(super) fn lines(&self) -> Vec<String> {

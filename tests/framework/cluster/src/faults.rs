@@ -1,19 +1,19 @@
-//! What a schedule does to servers, and how it is mended.
+//! What a schedule does to servers, and how they recover.
 
 use std::{sync::Arc, time::Duration};
 
-use simulator::{Act, Trouble};
+use simulator::{Act, Fault};
 
 use super::Cluster;
 
-/// A message takes one millisecond on a calm day, and its answer another.
+/// A message takes one millisecond in a fault-free run, and its answer another.
 const SOON: Duration = Duration::from_millis(2);
 
 /// Starts the server at this place from its storage, and connects it.
 pub(super) type Reviver = Arc<dyn Fn(usize) + Send + Sync>;
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// Says who starts a server again that a schedule has crashed. Without one it stays dead until the test starts it.
+    /// Sets the function that starts a server again that a schedule has crashed. Without one it stays dead until the test starts it.
     pub fn revive_by(&self, restart: impl Fn(usize) + Send + Sync + 'static) {
         self.places.lock().reviver = Some(Arc::new(restart));
     }
@@ -21,8 +21,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// A moment at which a schedule may do something to any server that is alive and connected. `moment` ends the name, e.g. `at step 2`.
     pub fn moment(&self, moment: &str) {
         for i in (0..self.len()).filter(|&i| self.is_alive(i) && self.is_connected(i)) {
-            let trouble = self.sim.trouble(&format!("{} {moment}", self.name(i)));
-            self.suffer(i, trouble);
+            let fault = self.sim.fault_at(&format!("{} {moment}", self.name(i)));
+            self.inject(i, fault);
         }
     }
 
@@ -37,20 +37,20 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Two milliseconds after a save: the others have heard of it, and no answer has come back.
-    pub(super) fn trouble_soon(&self, i: usize, moment: String) {
-        let (group, life) = (self.weak(), self.places.lock().list[i].lives);
+    pub(super) fn fault_soon(&self, i: usize, moment: String) {
+        let (group, incarnation) = (self.weak(), self.places.lock().list[i].incarnation);
         tokio::spawn(async move {
             tokio::time::sleep(SOON).await;
             let Some(cluster) = group() else { return };
-            if cluster.places.lock().list[i].lives == life && cluster.is_alive(i) {
-                let trouble = cluster.sim.trouble(&format!("{} soon {moment}", cluster.name(i)));
-                cluster.suffer(i, trouble);
+            if cluster.places.lock().list[i].incarnation == incarnation && cluster.is_alive(i) {
+                let fault = cluster.sim.fault_at(&format!("{} soon {moment}", cluster.name(i)));
+                cluster.inject(i, fault);
             }
         });
     }
 
     /// After this time the server at place `i` is as it was, unless somebody else has done something to it meanwhile.
-    pub(super) fn mend_later(&self, i: usize, time: Option<Duration>) {
+    pub(super) fn recover_later(&self, i: usize, time: Option<Duration>) {
         let Some(time) = time else { return };
         let (group, changes) = (self.weak(), self.changes(i));
         tokio::spawn(async move {
@@ -79,13 +79,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Does to servers and links of this group what a schedule says of moments of the clock.
     pub(super) fn follow_timetable(&self) {
         for due in self.sim.timetable() {
-            let (Act::Trouble(trouble), Some(place)) = (&due.act, self.place(&due.whom)) else { continue };
-            let (group, sim, trouble) = (self.weak(), self.sim.clone(), *trouble);
+            let (Act::Fault(fault), Some(place)) = (&due.act, self.place(&due.subject)) else { continue };
+            let (group, sim, fault) = (self.weak(), self.sim.clone(), *fault);
             tokio::spawn(async move {
                 sim.comes(&due).await;
                 match (group(), place) {
-                    (Some(cluster), Place::Server(i)) => cluster.suffer(i, Some(trouble)),
-                    (Some(cluster), Place::Link(i, j)) => cluster.trouble_link((i, j), trouble),
+                    (Some(cluster), Place::Server(i)) => cluster.inject(i, Some(fault)),
+                    (Some(cluster), Place::Link(i, j)) => cluster.inject_into_link((i, j), fault),
                     (None, _) => {}
                 }
             });
@@ -101,36 +101,36 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Whom a schedule means by `0`, or by `0 to 2`.
-    fn place(&self, whom: &str) -> Option<Place> {
+    /// What a schedule means by `0`, or by `0 to 2`.
+    fn place(&self, subject: &str) -> Option<Place> {
         let server = |name: &str| (0..self.len()).find(|&i| self.name(i) == name);
-        match whom.split_once(" to ") {
+        match subject.split_once(" to ") {
             Some((from, to)) => Some(Place::Link(server(from)?, server(to)?)),
-            None => server(whom).map(Place::Server),
+            None => server(subject).map(Place::Server),
         }
     }
 
-    /// A link is cut, or there again. A server that starts or is connected anew has all its links.
-    fn trouble_link(&self, (i, j): (usize, usize), trouble: Trouble) {
-        let is_cut = matches!(trouble, Trouble::Crash(_) | Trouble::Cut(_));
+    /// A link is cut, or there again. A server that starts or is connected again has all its links.
+    fn inject_into_link(&self, (i, j): (usize, usize), fault: Fault) {
+        let is_cut = matches!(fault, Fault::Crash(_) | Fault::Cut(_));
         let (from, to) = (self.name(i), self.name(j));
         tracing::trace!(target: "tests", topic = "NET", from, to, "{}", if is_cut { "link cut" } else { "link restored" });
         self.link(i, j, !is_cut);
-        if let Trouble::Cut(Some(time)) = trouble {
+        if let Fault::Cut(Some(time)) = fault {
             let (group, changes) = (self.weak(), [i, j].map(|i| self.changes(i)));
             tokio::spawn(async move {
                 tokio::time::sleep(time).await;
                 if let Some(cluster) = group()
                     && [i, j].map(|i| cluster.changes(i)) == changes
                 {
-                    cluster.trouble_link((i, j), Trouble::Reconnect);
+                    cluster.inject_into_link((i, j), Fault::Reconnect);
                 }
             });
         }
     }
 }
 
-/// Whom a line of a schedule is about.
+/// What a line of a schedule is about.
 #[derive(Clone, Copy)]
 enum Place {
     Server(usize),

@@ -1,6 +1,6 @@
 //! Every schedule with so many faults.
 //!
-//! The run goes on calmly. Wherever something could go wrong, the process splits: in the child it does go wrong, and the child goes on from there with one
+//! The run goes on fault-free. Wherever a fault is possible, the process splits: in the child the fault happens, and the child goes on from there with one
 //! fault fewer to come; when it is through, the parent goes on as if nothing had been. So what schedules have in common at their beginning is run once.
 //! A child with no fault left runs to its end, and is judged like any run.
 //!
@@ -16,8 +16,8 @@
 //!
 //! Two more things are left out that no proof covers for any code there may be; with `--unreduced` they are tried as well.
 //!
-//! * A message that says what the last one said, to a world in which nothing has happened since: mostly heartbeats (`repeated.rs`).
-//! * A first accident in a part of a test that repeats an earlier part: see [`nothing_new`](Search::nothing_new).
+//! * A message that says what the last one said, to servers to which nothing has happened since: mostly heartbeats (`repeated.rs`).
+//! * A first fault in a part of a test that repeats an earlier part: see [`nothing_new`](Search::nothing_new).
 
 use std::{
     fs::{self, OpenOptions},
@@ -32,7 +32,7 @@ use protocol::{
     schedule::{Decision, Schedule, Verb},
 };
 
-use super::{Perils, played::Played, repeated::Repeated};
+use super::{AllowedFaults, played::Played, repeated::Repeated};
 use crate::{
     lock::Lock,
     record,
@@ -42,12 +42,12 @@ use crate::{
     },
 };
 
-/// What can go wrong, with its time in milliseconds.
+/// Possible faults, each with its time in milliseconds.
 type Faults = &'static [(Verb, u64)];
 
-/// So late that the world has moved on: by then, the next election is over.
+/// So late that the servers have moved on: by then, the next election is over.
 const LATE: u64 = 800;
-/// So late that other requests have been answered meanwhile, and that nobody has lost patience who waits for one.
+/// So late that other requests have been answered meanwhile, and that no caller that waits for one has timed out.
 const SOON: u64 = 300;
 /// So long that the others elect a leader, and that one gets something done.
 const LONG: u64 = 1000;
@@ -77,14 +77,14 @@ pub(super) struct Search {
 /// What is true of this process.
 #[derive(Debug)]
 struct Here {
-    /// What has gone wrong so far.
+    /// The faults so far.
     faults: Vec<Decision>,
-    /// How much still has to.
+    /// How many are still to come.
     left: usize,
-    perils: Perils,
+    allowed: AllowedFaults,
     /// Whether servers save to disks, of which one can be replaced. With two empty ones of three, nobody could go on.
     have_disks: bool,
-    /// Whether something may go wrong for the first time.
+    /// Whether a first fault is possible.
     is_new: bool,
     /// How many first faults there have been: they are shared out between processes that search at the same time.
     first: u64,
@@ -101,7 +101,7 @@ impl Search {
         let here = Here {
             faults: Vec::new(),
             left: order.faults,
-            perils: Perils::None,
+            allowed: AllowedFaults::None,
             have_disks: false,
             is_new: true,
             first: 0,
@@ -111,7 +111,7 @@ impl Search {
         Ok(Search { order, ground, until, board, here: Lock::new(here), nameless: "".into() })
     }
 
-    /// The moment from which on things may go wrong, if it is not the test that says when.
+    /// The moment from which on faults are possible, if it is not the test that says when.
     pub(super) fn start(&self) -> Option<Duration> {
         self.order.start.as_ref().map(|start| Duration::from_millis(start.at_ms))
     }
@@ -121,9 +121,9 @@ impl Search {
         self.start().is_some_and(|start| self.ground.now() < start)
     }
 
-    pub(super) fn open(&self, perils: Perils) {
+    pub(super) fn open(&self, allowed: AllowedFaults) {
         let mut here = self.here.lock();
-        here.perils = perils;
+        here.allowed = allowed;
         here.is_new = true;
         here.repeated.change();
     }
@@ -132,7 +132,7 @@ impl Search {
         self.here.lock().have_disks = true;
     }
 
-    /// Whether nobody needs the names of messages any more: everything has gone wrong that is to go wrong here, and no line of a schedule has one.
+    /// Whether nobody needs the names of messages any more: all faults of this process have happened, and no line of a schedule has one.
     pub(super) fn is_spent(&self) -> bool {
         !self.ground.needs_names() && self.here.lock().left == 0
     }
@@ -145,13 +145,13 @@ impl Search {
         }
     }
 
-    /// Whether this request, or the answer to it, may find the world otherwise than those before it.
+    /// Whether this request, or the answer to it, may find the servers otherwise than those before it.
     pub(super) fn is_news(&self, request: &str) -> bool {
         !self.here.lock().repeated.contains(request)
     }
 
-    /// From now on things go wrong only where something has gone wrong before. The test does once more what it has done already, for those accidents to show
-    /// their consequences; a first accident here would be one of before, in a group with a few more entries.
+    /// From now on there are faults only in runs that have had one before. The test does once more what it has done already, for those faults to show
+    /// their consequences; a first fault here would be one of before, in a group with a few more entries.
     pub(super) fn nothing_new(&self) {
         self.here.lock().is_new = self.order.unreduced;
     }
@@ -166,21 +166,21 @@ impl Search {
         self.ground.latest().max(super::latest(&self.here.lock().faults))
     }
 
-    pub(super) fn told(&self, about: &str, verb: Verb) -> Option<Duration> {
+    pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
         let mut here = self.here.lock();
         let fault = here.faults.iter().find(|fault| fault.verb == verb && fault.about == about);
-        let told = fault.map(|fault| fault.time);
-        told.or_else(|| self.ground.told(about, verb).inspect(|_| here.repeated.change()))
+        let time = fault.map(|fault| fault.time);
+        time.or_else(|| self.ground.listed(about, verb).inspect(|_| here.repeated.change()))
     }
 
-    /// Here one of these things could go wrong. Returns once for each of them, each time in another process, and then once more.
+    /// Here one of these faults is possible. Returns once for each of them, each time in another process, and then once more.
     pub(super) fn branch(&self, about: &str, faults: Faults) {
         let mut here = self.here.lock();
         let is_spent = here.left == 0 || !here.is_new && here.faults.is_empty();
-        if here.perils == Perils::None || is_spent || self.is_early() {
+        if here.allowed == AllowedFaults::None || is_spent || self.is_early() {
             return;
         }
-        let may_crash = here.perils == Perils::All;
+        let may_crash = here.allowed == AllowedFaults::All;
         let has_spare =
             may_crash && here.have_disks && here.faults.iter().all(|fault| fault.verb != Verb::NewDisk);
         let is_possible = |verb| match verb {
@@ -189,7 +189,7 @@ impl Search {
             _ => true,
         };
         // What the schedule says already would be said twice.
-        let is_open = |verb| is_possible(verb) && self.ground.told(about, verb).is_none();
+        let is_open = |verb| is_possible(verb) && self.ground.listed(about, verb).is_none();
         for &(verb, ms) in faults.iter().filter(|(verb, _)| is_open(*verb)) {
             let fault = Decision::new(about, verb, Duration::from_millis(ms));
             if !self.is_wanted(&mut here, &fault) {
@@ -236,7 +236,7 @@ impl Search {
         self.board.is_over() || Instant::now() > self.until
     }
 
-    /// There is no more time. Who has begun the search runs to the end, for the record.
+    /// There is no more time. The process that has begun the search runs to the end, for the record.
     fn leave(&self, here: &Here) {
         if !here.faults.is_empty() {
             fork::exit();
@@ -261,11 +261,11 @@ impl Search {
     fn found(&self, faults: Vec<Decision>, failure: Failure) {
         self.board.fail();
         if self.board.end() {
-            self.tell(&Searched::Found { schedule: Schedule::new(faults).to_string(), failure });
+            self.write_report(&Searched::Found { schedule: Schedule::new(faults).to_string(), failure });
         }
     }
 
-    fn tell(&self, what: &Searched) {
+    fn write_report(&self, what: &Searched) {
         let file = OpenOptions::new().append(true).create(true).open(&self.order.report);
         if let Err(error) = file.and_then(|mut file| file.write_all(&what.to_line())) {
             eprintln!("error: {} cannot be written: {error}", self.order.report.display());
@@ -285,7 +285,7 @@ impl Search {
             fork::exit();
         }
         let is_whole = !self.is_over();
-        self.tell(&Searched::Ended { tried: self.board.tried(), is_whole });
+        self.write_report(&Searched::Ended { tried: self.board.tried(), is_whole });
         if self.board.has_failed() {
             return Some(self.first_found());
         }
@@ -311,7 +311,7 @@ impl Search {
                 let message = format!("{}\nthese faults, and no others:\n{schedule}", failure.message);
                 Failure { message: message.trim_end().to_owned(), ..failure }
             }
-            // Whoever runs here could have taken it away.
+            // The code under test could have taken it away.
             None => record::failure(
                 FailureKind::Check,
                 "a schedule breaks something, and its file is gone".to_owned(),
