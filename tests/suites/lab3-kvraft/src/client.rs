@@ -2,10 +2,10 @@
 
 use std::{fmt::Debug, panic::Location};
 
+use clients::{Caller, Log};
 use kvraft::KvClerk;
 use linearizability::kv::Op;
 use protocol::FailureKind;
-use service::{Caller, Log};
 
 use super::{
     config::{Config, Harness},
@@ -42,9 +42,9 @@ impl<S: Server> Harness<S> {
         let step = self.sim().step(text.clone());
         async move {
             let _step = step;
-            service::client_submits(&name, &text);
+            clients::client_submits(&name, &text);
             let output = answer.await;
-            service::client_is_answered(&name, &text, &output);
+            clients::client_is_answered(&name, &text, &output);
             self.op();
             output
         }
@@ -107,7 +107,7 @@ impl Client {
         async move {
             let got = self.get(&key).await;
             if got != wanted {
-                let (client, parting) = (&self.caller.name, service::difference(&wanted, &got));
+                let (client, parting) = (&self.caller.name, clients::difference(&wanted, &got));
                 let message =
                     format!("Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}asked by {client}");
                 self.config.sim().fail_at(FailureKind::Check, message, at);

@@ -5,6 +5,7 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
+use clients::{Baseline, Log};
 use cluster::{Cluster, Controls, views};
 use kvraft::KvServer;
 use labrpc::Latency;
@@ -12,7 +13,6 @@ use linearizability::AnnotationKind;
 use protocol::Section;
 use raft::Persister;
 use rand::{RngExt, rngs::SmallRng};
-use service::{Baseline, Log};
 use simulator::{Lock, Sim};
 use tokio::runtime::Handle;
 

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use clients::Log;
 use linearizability::{
     Budget,
     register::{SetInput, SetModel},
 };
-use service::Log;
 use simulator::{Case, Sim, cases};
 
 use super::generic::speed_with;

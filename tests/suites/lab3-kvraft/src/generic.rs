@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
+use clients::Log;
 use protocol::{Clock, FailureKind};
-use service::Log;
 use simulator::Sim;
 use tokio::{task::JoinHandle, time::Instant};
 
@@ -141,7 +141,7 @@ impl Generic {
             } else {
                 let got = clerk.get(&key).await;
                 if !self.random_keys && got != last {
-                    let parting = service::difference(&last, &got);
+                    let parting = clients::difference(&last, &got);
                     cfg.sim().fail(format!(
                         "get wrong value, key {key}, wanted:\n{last}\n, got\n{got}\n{parting}"
                     ));

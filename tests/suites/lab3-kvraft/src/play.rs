@@ -1,7 +1,7 @@
 //! Where `lab play` plays: a key/value service that is left alone, but for what a schedule does to it, and what it lets clients ask for.
 
+use clients::play::{Call, Unanswered};
 use linearizability::kv::Op;
-use service::play::{Call, Unanswered};
 use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::{client::Client, config::Config};

@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
+use clients::Log;
 use cluster::views::status;
-use service::Log;
 use simulator::{Case, Sim, cases};
 
 use super::{

@@ -5,10 +5,10 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
+use clients::Baseline;
 use cluster::{Cluster, Controls, views};
 use protocol::Section;
 use rand::rngs::SmallRng;
-use service::Baseline;
 use shardctrler::{ConfigNum, ShardCtrlerServer};
 use simulator::{Lock, Sim};
 

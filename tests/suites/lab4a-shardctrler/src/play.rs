@@ -21,13 +21,13 @@ async fn play_4a(sim: Sim) {
         tokio::spawn(async move {
             for (due, call) in calls {
                 sim.comes(&due).await;
-                service::client_submits(&name, &call);
+                clients::client_submits(&name, &call);
                 let Some(made) = ask(&mut client, &call).await else {
                     sim.fail(format!(
                         "a client calls `join 1`, `leave 1`, `move 3 1` or `query`, and not `{call}`"
                     ));
                 };
-                service::client_is_answered(&name, &call, &made.shards);
+                clients::client_is_answered(&name, &call, &made.shards);
             }
         });
     }

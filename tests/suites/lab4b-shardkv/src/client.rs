@@ -2,9 +2,9 @@
 
 use std::panic::Location;
 
+use clients::Caller;
 use linearizability::kv::Op;
 use protocol::FailureKind;
-use service::Caller;
 
 use super::config::Config;
 
@@ -112,7 +112,7 @@ impl Client {
             let got = self.call(Op::Get, &key, "", at).await;
             if got != wanted {
                 let (parting, who) =
-                    (service::difference(&wanted, &got), self.config.told_of(self.name(), &key));
+                    (clients::difference(&wanted, &got), self.config.told_of(self.name(), &key));
                 let message = format!("Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}{who}");
                 self.config.sim().fail_at(FailureKind::Check, message, at);
             }

@@ -8,11 +8,11 @@ use std::{
     time::Duration,
 };
 
+use clients::{Baseline, Log};
 use cluster::Cluster;
 use labrpc::{Latency, Network};
 use protocol::Section;
 use rand::{RngExt, rngs::SmallRng};
-use service::{Baseline, Log};
 use shardctrler::{Config as Configuration, Gid, ShardCtrlerServer};
 use shardctrler_suite::interface::{Answer, Clerk, NEWEST};
 use simulator::{Lock, Sim};

@@ -1,7 +1,7 @@
 //! Where `lab play` plays: two groups and their controller, left alone, but for what a schedule does to them, and what it lets clients ask for.
 
+use clients::play::{Call, Unanswered};
 use linearizability::kv::Op;
-use service::play::{Call, Unanswered};
 use simulator::{AllowedFaults, Case, Sim, cases};
 
 use super::{client::Client, config::Config};
@@ -42,9 +42,9 @@ async fn change(cfg: &Config, text: &str) -> bool {
     let Some((what, gid)) = text.split_once(' ') else { return false };
     let meant = cfg.all().into_iter().find(|&group| cfg.group(group).gid.to_string() == gid.trim());
     let Some(group) = meant.filter(|_| matches!(what, "join" | "leave")) else { return false };
-    service::client_submits("tester", text);
+    clients::client_submits("tester", text);
     let made = if what == "join" { cfg.join(&[group]).await } else { cfg.leave(&[group]).await };
-    service::client_is_answered("tester", text, &made.shards);
+    clients::client_is_answered("tester", text, &made.shards);
     true
 }
 

@@ -113,7 +113,7 @@ const SHARED: [(&str, &str, Lab); 26] = [
     ("tests/isolation/shardkv-process", "shardkv-host", Lab::FourB),
     ("tests/framework/linearizability", "linearizability", Lab::Three),
     ("tests/commands/check", "check", Lab::Three),
-    ("tests/framework/clients", "service", Lab::Three),
+    ("tests/framework/clients", "clients", Lab::Three),
 ];
 
 /// One handout.

@@ -175,9 +175,9 @@ async fn submit(
     request: Request<Command>,
 ) -> Result<Option<String>, kvraft::NotLeader> {
     let call = format!("append to k, call {}", request.serial);
-    service::client_submits(who, &call);
+    clients::client_submits(who, &call);
     let answer = cfg.server(i).rsm().submit(request).await;
-    service::client_is_answered(who, &call, &answer);
+    clients::client_is_answered(who, &call, &answer);
     answer
 }
 
