@@ -9,7 +9,7 @@
 //! | `fork`, `board` | split a run in two, which share some numbers | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::the_run_is_closed_to_its_children` |
 //!
-//! An isolated server's clock is exchanged in the same way, in its own process: `tests/isolation/server-process/src/machine.rs`, guarded by
+//! An isolated server's clock is exchanged in the same way, in its own process: `tests/isolation/host/src/machine.rs`, guarded by
 //! `make check-grade`, `isolated::a_server_is_alone`.
 
 pub(crate) mod asleep;

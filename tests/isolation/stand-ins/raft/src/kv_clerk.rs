@@ -1,7 +1,7 @@
 //! What the clerks of Labs 3 and 4B can do.
 
-use isolation::service::KvOperation;
 use labrpc::End;
+use messages::service::KvOperation;
 
 use crate::{Clerk, MakeEnd};
 

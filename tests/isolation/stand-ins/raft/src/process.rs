@@ -7,8 +7,8 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
-use isolation::{Event, Outside, Place, Role};
 use labrpc::End;
+use messages::{Event, Outside, Place, Role};
 use protocol::FailureKind;
 use simulator::processes;
 use tokio::sync::{Notify, oneshot, watch};

@@ -9,7 +9,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use isolation::{
+use messages::{
     Event, Line, Order, Turn,
     copies::{Copy, Original},
 };
@@ -101,8 +101,9 @@ impl Drop for Spawned {
 
 /// Lets go of those that are gone.
 fn bury() {
-    lock(&ENDING)
-        .retain(|process| matches!(waitpid(*process, Some(WaitPidFlag::WNOHANG)), Ok(WaitStatus::StillAlive)));
+    lock(&ENDING).retain(|process| {
+        matches!(waitpid(*process, Some(WaitPidFlag::WNOHANG)), Ok(WaitStatus::StillAlive))
+    });
 }
 
 /// Starts a program that copies itself.

@@ -7,11 +7,11 @@ use std::{
 };
 
 use bytes::Bytes;
-use isolation::{
+use labrpc::End;
+use messages::{
     Applied, Event, Outside, Site, Turn, Wake,
     events::{self, Value as Cell},
 };
-use labrpc::End;
 use protocol::FailureKind;
 use simulator::processes::{self, Value};
 use tokio::{

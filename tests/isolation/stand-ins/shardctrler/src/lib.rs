@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use isolation::service::{Configuration, CtrlerOperation, CtrlerOutput};
 use labrpc::End;
+use messages::service::{Configuration, CtrlerOperation, CtrlerOutput};
 use raft::{Beginning, Persister, Process, Raft, RaftEnd, ServerId, Storage};
 
 /// How many shards there are.

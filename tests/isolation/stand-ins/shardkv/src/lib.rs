@@ -2,8 +2,8 @@
 
 #![warn(clippy::disallowed_methods)]
 
-use isolation::service::ShardKvPlace;
 use labrpc::End;
+use messages::service::ShardKvPlace;
 use raft::{Beginning, Persister, Process, Raft, RaftEnd, ServerId, Storage};
 use shardctrler::{Gid, N_SHARDS};
 

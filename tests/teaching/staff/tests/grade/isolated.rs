@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use isolation::copies::{Beginning, copied};
+use messages::copies::{Beginning, copied};
 use protocol::shell::word;
 use serde_json::Value;
 

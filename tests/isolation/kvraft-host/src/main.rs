@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use bytes::Bytes;
 use host::{Clerk, Ground, Server, Start};
-use isolation::service::KvOperation;
 use kvraft::{KvClerk, KvServer};
+use messages::service::KvOperation;
 
 fn main() -> ExitCode {
     host::run(Start { server, clerk: |ground| OneClerk(KvClerk::new(&ground.ends)) })

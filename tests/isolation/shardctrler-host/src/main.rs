@@ -4,7 +4,7 @@ use std::{fmt::Display, process::ExitCode};
 
 use bytes::Bytes;
 use host::{Clerk, Ground, Server, Start};
-use isolation::service::{Configuration, CtrlerOperation, CtrlerOutput};
+use messages::service::{Configuration, CtrlerOperation, CtrlerOutput};
 use shardctrler::Config;
 
 fn main() -> ExitCode {

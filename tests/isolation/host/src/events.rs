@@ -5,7 +5,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use isolation::{
+use messages::{
     Outside, Site,
     events::{Fields, Value},
 };

@@ -4,7 +4,7 @@ use std::{process::ExitCode, sync::Arc};
 
 use bytes::Bytes;
 use host::{Clerk, Ground, Server, Start};
-use isolation::service::{KvOperation, ShardKvPlace};
+use messages::service::{KvOperation, ShardKvPlace};
 use shardkv::{MakeEnd, Place, ShardKvServer};
 
 fn main() -> ExitCode {

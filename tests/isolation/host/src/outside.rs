@@ -10,11 +10,11 @@ use std::{
     task::{Context, Poll, Waker},
 };
 
-use isolation::{
+use labrpc::{Carrier, End};
+use messages::{
     Line, Order, Outside, Turn, Wake,
     events::{self, Fields},
 };
-use labrpc::{Carrier, End};
 use tokio::sync::oneshot;
 
 use crate::{machine, serve};

@@ -8,11 +8,11 @@ use std::{
 };
 
 use bytes::Bytes;
-use isolation::{
+use labrpc::End;
+use messages::{
     Applied, Event, Order, Outside, Place, Role, Status, Wake,
     copies::{Beginning, copied},
 };
-use labrpc::End;
 use protocol::NO_THREADS;
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, ServerId};
 use tarpc::context;
