@@ -14,6 +14,7 @@ mod history;
 mod moments;
 mod pace;
 pub mod play;
+mod preempted;
 mod section;
 
 pub use caller::Caller;
@@ -21,4 +22,5 @@ pub use difference::difference;
 pub use events::{client_calls, client_is_answered, client_returns, client_submits};
 pub use history::{CHECK_OF_KEYS, Log};
 pub use pace::Pace;
+pub use preempted::PreemptedLeader;
 pub use section::Baseline;

@@ -50,6 +50,7 @@ mod idle;
 mod lock;
 mod naming;
 mod places;
+mod preemption;
 pub mod processes;
 mod program;
 mod progress;
@@ -68,6 +69,7 @@ pub use checks::Checks;
 pub use context::{OwnWork, Sim, Step};
 pub use filter::Filter;
 pub use lock::Lock;
+pub use preemption::{Preempted, Preemption};
 pub use program::program;
 /// The released name of [`AllowedFaults`].
 #[doc(hidden)]

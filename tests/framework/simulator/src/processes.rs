@@ -55,6 +55,11 @@ pub(crate) fn belong_to(sim: &Sim, recorder: Option<&Recorder>) {
     RUN.set((sim.clone(), recorder.cloned())).ok();
 }
 
+/// Whether servers of this run have processes of their own.
+pub(crate) fn are_used() -> bool {
+    !USED.lock().living.is_empty()
+}
+
 /// Whether all events of the run are wanted, or only those that the checks look at.
 pub fn are_taped() -> bool {
     matches!(RUN.get(), Some((_, Some(recorder))) if recorder.is_taping())

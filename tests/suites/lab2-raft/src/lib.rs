@@ -14,6 +14,7 @@
 
 mod agreement_2b;
 mod applier;
+mod busy_service;
 mod checks;
 mod churn;
 mod config;
@@ -25,6 +26,7 @@ mod later_years;
 mod logs;
 mod persistence_2c;
 mod play;
+mod preempted;
 mod rough;
 mod scenarios;
 mod scenarios_election;
@@ -72,6 +74,8 @@ pub fn cases() -> Vec<Case> {
         strict_boundary::CASES,
         strict_storage::CASES,
         strict_timers::CASES,
+        busy_service::CASES,
+        preempted::CASES,
         rough::CASES,
         scenarios_election::CASES,
         scenarios::CASES,

@@ -23,6 +23,7 @@ pub mod interface;
 mod part_3a;
 mod part_3b;
 mod play;
+mod preempted;
 mod quiet;
 mod rough;
 mod strict;
@@ -38,6 +39,8 @@ use simulator::Case;
 /// The tests of Lab 3, in the course's order.
 pub fn cases() -> Vec<Case> {
     let official = [part_3a::CASES, part_3b::CASES].concat();
-    let strict = [strict::CASES, strict_late::CASES, rough::CASES, worlds::CASES, play::CASES].concat();
+    let strict =
+        [strict::CASES, strict_late::CASES, preempted::CASES, rough::CASES, worlds::CASES, play::CASES]
+            .concat();
     [&official, &strict, inside::REDIS, inside::CASES, fixtures::CASES, fixtures_slow::CASES].concat()
 }

@@ -26,6 +26,7 @@ pub mod interface;
 #[cfg_attr(not(feature = "inside"), path = "language_unknown.rs")]
 mod language;
 mod play;
+mod preempted;
 mod random_ops;
 mod rough;
 mod script;
@@ -54,7 +55,8 @@ use simulator::Case;
 /// The tests of Lab 4B, in the course's order.
 pub fn cases() -> Vec<Case> {
     let official = [basic::CASES, concurrent::CASES, unreliable::CASES, challenge::CASES];
-    let strict = [strict::CASES, strict_faults::CASES, strict_bounds::CASES, scripted::CASES];
+    let strict =
+        [strict::CASES, strict_faults::CASES, strict_bounds::CASES, scripted::CASES, preempted::CASES];
     let rough = [rough::CASES, strict_rough::CASES, worlds::CASES, play::CASES];
     [official.concat(), strict.concat(), rough.concat(), fixtures::CASES.to_vec()].concat()
 }

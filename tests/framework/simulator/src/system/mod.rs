@@ -3,6 +3,7 @@
 //! | file | what it does | guarded by |
 //! | --- | --- | --- |
 //! | `entropy` | defines `getrandom`: the run's thread gets bytes from the seed | its unit tests; `lab test --check-determinism` |
+//! | `futex` | defines `syscall`: a thread observes where it waits for a mutex and unlocks it | the unit tests of `preemption` |
 //! | `cpu` | reads clocks of processor time | its unit test |
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for its turn | its unit test |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab --test limits --test hangs` |
@@ -17,5 +18,6 @@ pub(crate) mod board;
 pub(crate) mod cpu;
 pub mod entropy;
 pub(crate) mod fork;
+pub(crate) mod futex;
 pub(crate) mod sealed;
 pub(crate) mod stuck;

@@ -3,6 +3,7 @@
 mod division;
 mod faults;
 mod history;
+mod preempted;
 mod requests;
 mod rough;
 
@@ -19,7 +20,16 @@ use super::inside::{lagging_server_4a, refusals_4a};
 use super::{checks::check, interface::NO_GROUP};
 
 pub(super) fn cases() -> Vec<Case> {
-    [division::CASES, requests::CASES, OF_THE_REFERENCE, history::CASES, faults::CASES, rough::CASES].concat()
+    [
+        division::CASES,
+        requests::CASES,
+        OF_THE_REFERENCE,
+        history::CASES,
+        faults::CASES,
+        preempted::CASES,
+        rough::CASES,
+    ]
+    .concat()
 }
 
 /// Tests of what the course does not ask for.

@@ -1,0 +1,127 @@
+//! The test of a handler that is preempted, which is the same for every service on Raft.
+
+use std::{sync::Arc, time::Duration};
+
+use labrpc::{Network, Server, Service};
+use simulator::{Lock, Preemption, Sim};
+use tokio::{
+    sync::oneshot,
+    time::{Instant, sleep, timeout},
+};
+
+/// A handler that polls Raft unlocks without end; it has called `Start` by then.
+const UNLOCKS_MAX: usize = 6;
+/// Calls that show how long one takes.
+const SAMPLES: usize = 4;
+/// More than the hops of two agreements differ by.
+const JITTER: Duration = Duration::from_millis(15);
+/// Longer than handlers pause between two polls, and shorter than their usual timeouts.
+const GRACE: Duration = Duration::from_millis(250);
+
+/// The leader of a group whose network is reliable, and whose handlers can be preempted.
+pub struct PreemptedLeader {
+    sim: Sim,
+    name: String,
+    get_state: Box<dyn Fn() -> (u64, bool) + Send + Sync>,
+    next: Arc<Lock<Option<Plan>>>,
+}
+
+/// What happens to the next handler.
+struct Plan {
+    /// After which unlock of Raft's mutex it is preempted.
+    nth: usize,
+    pause: Duration,
+    began: oneshot::Sender<()>,
+    /// Gets whether it has unlocked so often.
+    ended: oneshot::Sender<bool>,
+}
+
+impl PreemptedLeader {
+    /// Replaces the server `name` in the network. `services` are all that it offers, `raft` and `get_state` those of its Raft.
+    pub fn new(
+        sim: &Sim,
+        net: &Network,
+        name: String,
+        (services, raft): (Server, Service),
+        get_state: impl Fn() -> (u64, bool) + Clone + Send + Sync + 'static,
+    ) -> Self {
+        let asked = get_state.clone();
+        let preemption = sim.preemption(move || _ = asked());
+        let next = Arc::default();
+        let handlers = preempting(sim.clone(), services, preemption, Arc::clone(&next));
+        net.add_server(&name, Server::new().with(raft).with(handlers));
+        PreemptedLeader { sim: sim.clone(), name, get_state: Box::new(get_state), next }
+    }
+
+    /// Repeats `call`, and preempts its handler after each unlock of Raft's mutex in turn, for as long as a command takes to be applied.
+    /// Fails if the handler does not answer then. `what` names the operation.
+    pub async fn answers<C, F: Future<Output = C>>(&self, what: &str, client: C, call: impl Fn(C) -> F) -> C {
+        // Not measured: messages to the server that was replaced are lost.
+        let mut client = call(client).await;
+        let mut slowest = Duration::ZERO;
+        for _ in 0..SAMPLES {
+            let start = Instant::now();
+            client = call(client).await;
+            slowest = slowest.max(start.elapsed());
+        }
+        for nth in 1..=UNLOCKS_MAX {
+            let was_preempted;
+            (was_preempted, client) = tokio::join!(biased; self.preempt(what, nth, slowest), call(client));
+            if !was_preempted {
+                break;
+            }
+        }
+        client
+    }
+
+    /// Returns whether the next handler has unlocked so often.
+    async fn preempt(&self, what: &str, nth: usize, slowest: Duration) -> bool {
+        let ((began, has_begun), (ended, has_ended)) = (oneshot::channel(), oneshot::channel());
+        let (pause, before) = (slowest + JITTER, (self.get_state)());
+        let limit = pause + 2 * slowest + GRACE;
+        *self.next.lock() = Some(Plan { nth, pause, began, ended });
+        if timeout(limit, has_begun).await.is_err() {
+            self.sim.skip(format!("the clerk does not ask server {}, which was the leader", self.name));
+        }
+        match timeout(limit, has_ended).await {
+            Ok(was_preempted) => was_preempted.unwrap_or(false),
+            Err(_) if before.1 && (self.get_state)() == before => self.fail(what, [pause, limit, slowest]),
+            // After an election a handler may wait for as long as it likes.
+            Err(_) => false,
+        }
+    }
+
+    fn fail(&self, what: &str, times: [Duration; 3]) -> ! {
+        let [pause, limit, slowest] = times.map(|time| time.as_millis());
+        self.sim.fail(format!(
+            "the handler of a {what} on server {} missed its result: the command was applied before the handler began to wait for it\n\
+             its thread was preempted for {pause} ms after a call of Raft, and it has not answered after {limit} ms; other calls take {slowest} ms\n\
+             hold the service's lock from before Start() until the handler is in the table of waiters",
+            self.name
+        ))
+    }
+}
+
+/// Passes requests on to `services`, and preempts a handler if `next` has a plan for it.
+fn preempting(sim: Sim, services: Server, preemption: Preemption, next: Arc<Lock<Option<Plan>>>) -> Service {
+    let (services, preemption) = (Arc::new(services), Arc::new(preemption));
+    Service::elsewhere(move |service, request| {
+        let (services, service) = (services.clone(), service.to_owned());
+        let handler = async move {
+            let handler = services.try_dispatch(&service, tarpc::context::current(), request);
+            handler.unwrap_or_else(|error| panic!("labrpc: {error}")).await
+        };
+        let Some(Plan { nth, pause, began, ended }) = next.lock().take() else { return Box::pin(handler) };
+        let (sim, preemption) = (sim.clone(), preemption.clone());
+        Box::pin(async move {
+            began.send(()).ok();
+            let meanwhile = async {
+                sim.scene(format!("the handler is preempted after unlock {nth} of Raft's mutex"));
+                sleep(pause).await;
+            };
+            let preempted = preemption.run(nth, handler, meanwhile).await;
+            ended.send(preempted.meanwhile.is_some()).ok();
+            preempted.output
+        })
+    })
+}

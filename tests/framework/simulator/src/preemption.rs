@@ -1,0 +1,313 @@
+//! Preempts a call where it unlocks a mutex, and lets the rest of the run go on: a race between threads, on the virtual clock.
+//!
+//! On one thread nothing runs between two statements, so code that checks under one lock and acts under the next never fails there, and on the real
+//! clock it fails by luck. Here the call gets a second thread, and the two threads alternate: only one runs at any time. So the run stays a function
+//! of its seed, however busy the machine is, and what happens is something that the scheduler of an operating system could do.
+//!
+//! A mutex reports an unlock only if its owner had to wait for it (`system/futex.rs`). So the second thread locks the mutex in advance, and unlocks it
+//! when the call begins to wait.
+
+#![allow(clippy::disallowed_methods, reason = "a second thread is what this is about")]
+
+use std::{
+    cell::Cell,
+    future::poll_fn,
+    pin::pin,
+    rc::Rc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+        mpsc::{Receiver, Sender, channel},
+    },
+    task::{Context, Poll, Waker},
+    thread,
+    time::Duration,
+};
+
+use protocol::Clock;
+use rand::{RngExt, rngs::SmallRng};
+use tokio::runtime::Handle;
+
+use crate::{
+    context::Sim,
+    lock::Lock,
+    processes,
+    system::{
+        entropy,
+        futex::{self, CONTENDED, Call, ForeignMutex},
+    },
+};
+
+/// Two threads that have competed for so many rounds and never waited for each other share no mutex. A few rounds are the rule.
+const ROUNDS_MAX: usize = 1000;
+/// Calls in one round.
+const CALLS: usize = 50;
+
+/// Preempts calls at one mutex of the code under test.
+pub struct Preemption {
+    mutex: ForeignMutex,
+    /// Keeps the mutex alive.
+    owner: Arc<dyn Fn() + Send + Sync>,
+    /// Seeds the threads.
+    rng: Lock<SmallRng>,
+}
+
+/// What has come of [`Preemption::run`].
+pub struct Preempted<T, M> {
+    /// What the call has returned.
+    pub output: T,
+    /// What was done while it stood still. `None`: it has not unlocked the mutex so often.
+    pub meanwhile: Option<M>,
+}
+
+impl Sim {
+    /// Finds the `std::sync::Mutex` that `locks` takes. It is called many times, must change nothing, and must own the mutex or a handle to it.
+    /// Skips the test if there is no such mutex, or no call can be preempted in this run.
+    pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preemption {
+        if self.clock() == Clock::Real || processes::are_used() {
+            self.skip("it preempts a thread, which needs the virtual clock and all servers in one process");
+        }
+        let _own_work = self.own_work();
+        let Some(mutex) = find_mutex(&locks) else {
+            self.skip("it preempts a thread where that unlocks a std::sync::Mutex, and has found none");
+        };
+        Preemption { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }
+    }
+}
+
+/// Calls `locks` on two threads until this one has to wait for the other.
+fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
+    let (is_over, calls, found) = (AtomicBool::new(false), AtomicU64::new(0), Rc::new(Cell::new(None)));
+    let runtime = Handle::current();
+    thread::scope(|scope| {
+        let rival = scope.spawn(|| {
+            let _inside = runtime.enter();
+            while !is_over.load(Ordering::Relaxed) {
+                locks();
+                calls.fetch_add(1, Ordering::Relaxed);
+            }
+        });
+        let mut rounds = 0;
+        while found.get().is_none() && rounds < ROUNDS_MAX && !rival.is_finished() {
+            let before = calls.load(Ordering::Relaxed);
+            // With one core, waking up is what interrupts the rival while it has the mutex.
+            thread::sleep(Duration::from_micros(20));
+            let found = found.clone();
+            let _observing = futex::observe(move |call| {
+                if let Call::Wait { address, expected: CONTENDED } = call {
+                    found.set(Some(ForeignMutex::at(address)));
+                }
+            });
+            (0..CALLS).for_each(|_| locks());
+            // On a busy machine the rival may not have run at all.
+            rounds += usize::from(calls.load(Ordering::Relaxed) > before);
+        }
+        is_over.store(true, Ordering::Relaxed);
+    });
+    // Other things that a thread can wait for are counters, which do not go back to "unlocked".
+    found.get().filter(|mutex| mutex.try_lock().is_some())
+}
+
+impl Preemption {
+    /// Carries out `call` on a second thread, which stands still after its `nth` unlock of the mutex (from 1) until `meanwhile` is done.
+    /// It goes on earlier if the run needs another lock that it holds. Tasks that the call spawns are not preempted.
+    pub async fn run<T: Send + 'static, M>(
+        &self,
+        nth: usize,
+        call: impl Future<Output = T> + Send + 'static,
+        meanwhile: impl Future<Output = M>,
+    ) -> Preempted<T, M> {
+        let ((turns, their_turns), (their_stops, stops)) = (channel(), channel());
+        let (mutex, owner, runtime) = (self.mutex, self.owner.clone(), Handle::current());
+        let seed = self.rng.lock().random();
+        let thread = thread::spawn(move || {
+            entropy::seed_this_thread(seed);
+            let (_owner, _inside) = (owner, runtime.enter());
+            let unlocks_left = Cell::new(nth);
+            Rc::new(Second { mutex, unlocks_left, turns: their_turns, stops: their_stops }).carry_out(call)
+        });
+        let first = Arc::new(Lock::new(First { turns, stops, last: Stop::Pending }));
+        let mut done = None;
+        if poll_fn(|cx| first.lock().poll(cx)).await == Stop::Halted {
+            let blocked = first.clone();
+            let observing = futex::observe(move |call| {
+                if let Call::Wait { .. } = call {
+                    blocked.lock().resume(Turn::ResumeUntilBlocked);
+                }
+            });
+            done = Some(meanwhile.await);
+            drop(observing);
+            first.lock().resume(Turn::Resume);
+            poll_fn(|cx| first.lock().poll(cx)).await;
+        }
+        let output = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        Preempted { output: output.expect("the call has had all its turns"), meanwhile: done }
+    }
+}
+
+/// What the second thread is to do.
+enum Turn {
+    Poll(Waker),
+    Resume,
+    /// The run's thread waits for a lock, and may hold another that the second thread will need.
+    ResumeUntilBlocked,
+}
+
+/// Why the second thread has given the turn back.
+#[derive(Clone, Copy, PartialEq)]
+enum Stop {
+    Pending,
+    /// In the middle of a poll.
+    Halted,
+    Ended,
+}
+
+/// The side of the run's thread.
+struct First {
+    turns: Sender<Turn>,
+    stops: Receiver<Stop>,
+    last: Stop,
+}
+
+impl First {
+    fn give(&mut self, turn: Turn) {
+        // A thread that has ended has closed both channels.
+        self.turns.send(turn).ok();
+        self.last = self.stops.recv().unwrap_or(Stop::Ended);
+    }
+
+    fn poll(&mut self, cx: &Context<'_>) -> Poll<Stop> {
+        self.give(Turn::Poll(cx.waker().clone()));
+        if self.last == Stop::Pending { Poll::Pending } else { Poll::Ready(self.last) }
+    }
+
+    fn resume(&mut self, turn: Turn) {
+        if self.last == Stop::Halted {
+            self.give(turn);
+        }
+    }
+}
+
+/// The side of the second thread.
+struct Second {
+    mutex: ForeignMutex,
+    unlocks_left: Cell<usize>,
+    turns: Receiver<Turn>,
+    stops: Sender<Stop>,
+}
+
+impl Second {
+    /// `None` if the run has ended first.
+    fn carry_out<T>(self: Rc<Self>, call: impl Future<Output = T>) -> Option<T> {
+        let mut call = pin!(call);
+        while let Ok(Turn::Poll(waker)) = self.turns.recv() {
+            let observing = futex::observe(self.clone().observer());
+            let polled = call.as_mut().poll(&mut Context::from_waker(&waker));
+            drop(observing);
+            if let Poll::Ready(output) = polled {
+                return Some(output);
+            }
+            self.stops.send(Stop::Pending).ok()?;
+        }
+        None
+    }
+
+    /// Counts the unlocks of one poll, and halts at the last.
+    fn observer(self: Rc<Self>) -> impl FnMut(Call) {
+        let mut in_advance = self.lock_in_advance();
+        let mut until_blocked = false;
+        move |call| match call {
+            Call::Wait { address, .. } if self.mutex.is_at(address) && in_advance.is_some() => {
+                in_advance = None
+            }
+            Call::Wait { .. } if until_blocked => until_blocked = self.halt(),
+            Call::Wake { address } if self.mutex.is_at(address) && self.unlocks_left.get() > 0 => {
+                self.unlocks_left.update(|left| left - 1);
+                in_advance = self.lock_in_advance();
+                if self.unlocks_left.get() == 0 {
+                    until_blocked = self.halt();
+                }
+            }
+            Call::Wait { .. } | Call::Wake { .. } => {}
+        }
+    }
+
+    fn lock_in_advance(&self) -> Option<futex::Locked> {
+        if self.unlocks_left.get() > 0 { self.mutex.try_lock() } else { None }
+    }
+
+    /// Waits for the next turn. Returns whether that lasts only until this thread blocks.
+    fn halt(&self) -> bool {
+        self.stops.send(Stop::Halted).ok();
+        matches!(self.turns.recv(), Ok(Turn::ResumeUntilBlocked))
+    }
+}
+
+#[cfg(all(test, target_os = "linux", target_env = "gnu"))]
+mod tests {
+    use std::sync::RwLock;
+
+    use super::*;
+
+    type Shared = Arc<Lock<Vec<u32>>>;
+
+    fn preemption(list: &Shared) -> Preemption {
+        let list = list.clone();
+        Sim::unwatched(1).preemption(move || drop(list.lock()))
+    }
+
+    /// Goal: the call stands still after exactly the unlock that was asked for, also behind an await. Method: it pushes three numbers, the run a zero.
+    #[tokio::test(start_paused = true)]
+    async fn a_call_is_preempted_after_each_of_its_unlocks() {
+        let list = Shared::default();
+        let preemption = preemption(&list);
+        let wanted: [&[u32]; 4] = [&[1, 0, 2, 3], &[1, 2, 0, 3], &[1, 2, 3, 0], &[1, 2, 3]];
+        for (nth, wanted) in (1..).zip(wanted) {
+            let theirs = list.clone();
+            let call = async move {
+                theirs.lock().push(1);
+                theirs.lock().push(2);
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                theirs.lock().push(3);
+            };
+            let meanwhile = async {
+                tokio::time::sleep(Duration::from_secs(10)).await;
+                list.lock().push(0);
+            };
+            let preempted = preemption.run(nth, call, meanwhile).await;
+            assert_eq!(std::mem::take(&mut *list.lock()), wanted);
+            assert_eq!(preempted.meanwhile.is_some(), nth <= 3);
+        }
+    }
+
+    /// Goal: correct code does not deadlock because it is preempted. Method: the run needs a lock that the halted call holds, and holds one that the
+    /// call needs afterwards.
+    #[tokio::test(start_paused = true)]
+    async fn the_threads_alternate_when_they_need_each_others_locks() {
+        let [list, outer, later]: [Shared; 3] = Default::default();
+        let theirs = [&list, &outer, &later].map(Arc::clone);
+        let call = async move {
+            let [list, outer, later] = theirs;
+            let mut outer = outer.lock();
+            drop(list.lock());
+            outer.push(1);
+            drop(outer);
+            later.lock().push(3);
+        };
+        let meanwhile = async {
+            let mut later = later.lock();
+            later.append(&mut outer.lock());
+            later.push(2);
+        };
+        preemption(&list).run(1, call, meanwhile).await;
+        assert_eq!(*later.lock(), [1, 2, 3]);
+    }
+
+    /// Goal: nothing else is taken for a mutex and written to.
+    #[tokio::test]
+    async fn other_locks_are_not_found() {
+        let lock = RwLock::new(0);
+        assert!(find_mutex(&|| ()).is_none());
+        assert!(find_mutex(&|| drop(lock.write())).is_none());
+    }
+}

@@ -1,0 +1,151 @@
+//! Lets a thread observe its own use of `std::sync::Mutex`.
+//!
+//! A mutex is one word, and calls `futex(2)` only if it is contended: before it sleeps, and after it is unlocked by a thread that had to wait for it.
+//! This file defines the C function through which the standard library makes those calls. Every call still goes to the kernel, unchanged.
+
+#![allow(
+    unsafe_code,
+    reason = "a C symbol can only be defined, and a mutex only be locked by its address, this way"
+)]
+
+use std::{
+    cell::Cell,
+    sync::atomic::{AtomicU32, Ordering},
+};
+
+const UNLOCKED: u32 = 0;
+/// The state of a mutex that is locked, and whose owner must wake a waiter.
+pub(crate) const CONTENDED: u32 = 2;
+
+/// A call of `futex(2)` that the thread is about to make.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "no call is observed there"))]
+pub(crate) enum Call {
+    /// It sleeps, if the word at this address still has the expected value.
+    Wait { address: usize, expected: u32 },
+    /// It wakes a thread that sleeps at this address.
+    Wake { address: usize },
+}
+
+type Observer = Box<dyn FnMut(Call)>;
+
+thread_local! {
+    static OBSERVER: Cell<Option<Observer>> = const { Cell::new(None) };
+}
+
+/// Calls `observer` before each call of this thread, except those that it makes itself, until the result is dropped.
+pub(crate) fn observe(observer: impl FnMut(Call) + 'static) -> Observing {
+    OBSERVER.set(Some(Box::new(observer)));
+    Observing
+}
+
+/// See [`observe`].
+pub(crate) struct Observing;
+
+impl Drop for Observing {
+    fn drop(&mut self) {
+        drop(OBSERVER.take());
+    }
+}
+
+/// A mutex of other code, known by the address at which a thread has waited for it.
+#[derive(Clone, Copy)]
+pub(crate) struct ForeignMutex(usize);
+
+impl ForeignMutex {
+    /// `address` comes from a [`Call::Wait`] that expected [`CONTENDED`], and the caller keeps what holds the mutex alive.
+    pub(crate) fn at(address: usize) -> Self {
+        Self(address)
+    }
+
+    pub(crate) fn is_at(self, address: usize) -> bool {
+        self.0 == address
+    }
+
+    /// Locks it as a thread does that has had to wait.
+    pub(crate) fn try_lock(self) -> Option<Locked> {
+        let locked = self.word().compare_exchange(UNLOCKED, CONTENDED, Ordering::Acquire, Ordering::Relaxed);
+        locked.is_ok().then(|| Locked(self))
+    }
+
+    fn word(&self) -> &AtomicU32 {
+        // SAFETY: the standard library has passed an `AtomicU32` at this address to the kernel, and it is kept alive (see `at`).
+        unsafe { &*std::ptr::with_exposed_provenance(self.0) }
+    }
+}
+
+/// Unlocks the mutex when it is dropped.
+pub(crate) struct Locked(ForeignMutex);
+
+impl Drop for Locked {
+    fn drop(&mut self) {
+        self.0.word().store(UNLOCKED, Ordering::Release);
+        // SAFETY: the call reads and writes no memory.
+        #[cfg(target_os = "linux")]
+        unsafe {
+            libc::syscall(libc::SYS_futex, self.0.0, libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG, 1);
+        }
+    }
+}
+
+/// Where a variadic C function gets its integers as any other function does. Elsewhere no call is observed.
+#[cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod glibc {
+    use std::{
+        ffi::{c_long, c_void},
+        sync::atomic::{AtomicPtr, Ordering},
+    };
+
+    use super::{Call, OBSERVER};
+
+    type Syscall = unsafe extern "C" fn(c_long, ...) -> c_long;
+
+    /// `syscall(2)` as the C library offers it.
+    ///
+    /// # Safety
+    /// As for the system call of this number.
+    #[unsafe(no_mangle)]
+    unsafe extern "C" fn syscall(
+        number: c_long,
+        a: usize,
+        b: usize,
+        c: usize,
+        d: usize,
+        e: usize,
+        f: usize,
+    ) -> c_long {
+        if number == libc::SYS_futex {
+            match b as i32 & libc::FUTEX_CMD_MASK {
+                libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
+                    announce(Call::Wait { address: a, expected: c as u32 });
+                }
+                libc::FUTEX_WAKE => announce(Call::Wake { address: a }),
+                _ => {}
+            }
+        }
+        // SAFETY: the arguments are passed on unchanged.
+        unsafe { original()(number, a, b, c, d, e, f) }
+    }
+
+    fn announce(call: Call) {
+        // Out of its cell while it runs, so that it does not observe itself.
+        if let Ok(Some(mut observer)) = OBSERVER.try_with(std::cell::Cell::take) {
+            observer(call);
+            OBSERVER.set(Some(observer));
+        }
+    }
+
+    /// Not in a `OnceLock`, which may itself wait by this function.
+    fn original() -> Syscall {
+        static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
+        let mut found = ORIGINAL.load(Ordering::Relaxed);
+        if found.is_null() {
+            // SAFETY: the name ends with a zero.
+            found = unsafe { libc::dlsym(libc::RTLD_NEXT, c"syscall".as_ptr()) };
+            assert!(!found.is_null(), "the C library has a function `syscall`");
+            ORIGINAL.store(found, Ordering::Relaxed);
+        }
+        // SAFETY: that is the type of the C library's function.
+        unsafe { std::mem::transmute::<*mut c_void, Syscall>(found) }
+    }
+}

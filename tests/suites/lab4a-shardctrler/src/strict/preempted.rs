@@ -1,0 +1,41 @@
+//! A handler's thread is preempted, and the group goes on without it.
+
+use clients::PreemptedLeader;
+use simulator::{Case, Sim, cases};
+
+use crate::{
+    client::{Client, numbered},
+    config::Config,
+    interface::Server,
+};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4A" Extra "TestPreemptedHandler4A" preempted_handler_4a "Test: a handler is preempted after Start() (4A)";
+};
+
+/// Goal: a handler gets its result however soon the command is applied. Method: its thread stands still after each call of Raft in turn, until the
+/// command has been applied. Error: it enters the table of waiters after Start() has returned, under a lock of its own.
+async fn preempted_handler_4a(sim: Sim) {
+    let cfg = Config::make(&sim, 3, false).begun();
+    let mut client = cfg.make_client(&cfg.all());
+    client.join(numbered(1, &["a"])).await;
+    let Some(leader) = cfg.leader() else { sim.skip("the leader has stepped down without a fault") };
+    let server = cfg.cluster().replica(leader).expect("a leader is alive");
+    let raft = Server::raft(&server).clone();
+    let services = (Server::services(&server), raft.service());
+    let leader =
+        PreemptedLeader::new(&sim, &cfg.cluster().net, cfg.cluster().name(leader), services, move || {
+            raft.get_state()
+        });
+    let move_shard = |mut client: Client| async move {
+        client.move_shard(0, 1).await;
+        client
+    };
+    let query = |mut client: Client| async move {
+        client.newest().await;
+        client
+    };
+    let client = leader.answers("Move", client, move_shard).await;
+    leader.answers("Query", client, query).await;
+    cfg.finish();
+}
