@@ -218,7 +218,7 @@ impl Second {
         let mut until_blocked = false;
         move |call| match call {
             Call::Wait { address, .. } if self.mutex.is_at(address) && in_advance.is_some() => {
-                in_advance = None
+                in_advance = None;
             }
             Call::Wait { .. } if until_blocked => until_blocked = self.halt(),
             Call::Wake { address } if self.mutex.is_at(address) && self.unlocks_left.get() > 0 => {

@@ -12,6 +12,6 @@ runner::official! {
 /// Goal: a failure under `cargo test` says what the same failure says under `lab test`. Method: call a fixture that fails.
 #[test]
 #[should_panic(expected = "replay: make test-sim TEST=sim/TestFixtureCheck SEED=")]
-fn a_failure_tells_how_to_replay_it() {
+fn a_failure_says_how_to_replay_it() {
     runner::by_name::run(env!("CARGO_BIN_EXE_ground-suite"), "sim", "TestFixtureCheck");
 }

@@ -95,9 +95,9 @@ async fn bad_places(sim: Sim) {
     .await;
     let elsewhere = rig.folder().join("elsewhere");
     fs::create_dir(&elsewhere).expect("a folder can be made");
-    let book =
-        fs::canonicalize(rig.folder().join(&rig.files[0])).expect("the book is there").display().to_string();
-    let second = rig.start_in(&elsewhere, "mrcoordinator", &words(&["--listen=../mr-socket", &book]));
+    let text =
+        fs::canonicalize(rig.folder().join(&rig.files[0])).expect("the text is there").display().to_string();
+    let second = rig.start_in(&elsewhere, "mrcoordinator", &words(&["--listen=../mr-socket", &text]));
     check_refused(&rig, second, &["../mr-socket is in use by another coordinator"]).await;
     live.kill().await;
     rig.check(rig.exists(socket), "--- a killed coordinator cannot have removed its socket");
@@ -112,11 +112,11 @@ async fn bad_places(sim: Sim) {
         "--- it was overwritten",
     );
     if Path::new("/proc/self").exists() {
-        // Nobody can write there, not even who may write everywhere.
+        // Nobody can write there, not even root.
         let process =
-            rig.start_in(Path::new("/proc"), "mrcoordinator", &words(&["--listen=/tmp/never", &book]));
+            rig.start_in(Path::new("/proc"), "mrcoordinator", &words(&["--listen=/tmp/never", &text]));
         check_refused(&rig, process, &["cannot write files in this directory"]).await;
-        let process = rig.start_in(Path::new("/proc"), "mrsequential", &words(&["wc", &book]));
+        let process = rig.start_in(Path::new("/proc"), "mrsequential", &words(&["wc", &text]));
         check_refused(&rig, process, &["cannot write mr-out-0"]).await;
     }
     rig.passed();

@@ -1,4 +1,4 @@
-//! What goes wrong in real life: processes die at any moment, stand still, come back, and say things twice.
+//! Faults of real jobs: processes die at any moment, stand still, come back, and say things twice.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -25,7 +25,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 const ROUNDS: usize = 20;
-/// As many files of results has a job, unless it is told otherwise.
+/// The number of result files of a job, unless an option sets it.
 const REDUCES: usize = 10;
 
 /// Goal: a worker may die at any instant. Method: twenty jobs; in each, workers are killed at random and replaced.
@@ -243,8 +243,8 @@ async fn crash_before_rename(sim: Sim) {
 }
 
 /// Goal: a completion that is reported twice counts once, and a worker that leaves with a task is not waited for. Method: a client of
-/// our own takes a task and leaves; when another worker has done it, the client tells so too, again and again. Before that it has
-/// told much of another job.
+/// our own takes a task and leaves; when another worker has done it, the client reports it too, again and again. Before that it has
+/// reported much of another job.
 async fn reported_twice(sim: Sim) {
     let rig = Rig::new(&sim, "reported twice");
     let correct = rig.sequential("wc").await;

@@ -1,7 +1,7 @@
 //! All that the official tests of Lab 1 need of a solution: the programs of the course's script, made by the crate `mapreduce`. They run in an empty folder, with
 //! the arguments that stand here and no others; how they are built inside is nobody's business.
 //!
-//! The applications are given: what they map and reduce stands in `app.rs` and `apps/`. What needs to know more of the programs, their options for instance,
+//! The applications are given: what they map and reduce is in `app.rs` and `apps/`. What needs to know more of the programs, their options for instance,
 //! is behind the feature `inside`, and does not run where there is another solution than the reference.
 
 /// `mrcoordinator FILE...` shares out one map task for each file, and ten reduce tasks. When it ends the results are in the files `mr-out-*` of the working

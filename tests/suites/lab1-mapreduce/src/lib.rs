@@ -1,6 +1,6 @@
 //! Lab 1: the course's test script, test by test, and what it leaves untried. Real processes, in real time.
 //!
-//! For a test of one's own (the book's page *A test of your own* has an example), [`Rig`] has the books, a working directory, and the
+//! For a test of one's own (the page *A test of your own* has an example), [`Rig`] has the books, a working directory, and the
 //! programs to run there; each is a [`Process`]. Such a test runs on the real clock: [`Case::on_real_clock`].
 //!
 //! This crate must not know how the work is shared out: it starts the programs of `interface.rs`, and reads their files. Start reading at `official.rs`,

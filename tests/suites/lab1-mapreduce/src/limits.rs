@@ -23,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Goal: a job may have more files than a process may have open. Method: 200 inputs and 100 reduce tasks, at `ulimit -n 64`; with and
-/// without combiner, with one thread and with more than there is room for.
+/// without combiner, with one thread and with more than the limit allows.
 async fn few_descriptors(sim: Sim) {
     let rig = Rig::new(&sim, "few descriptors");
     let text = |number| format!("every file says this, and {}\n", "more ".repeat(number));
@@ -61,14 +61,14 @@ async fn full_disk(sim: Sim) {
     check_refused(&rig, rig.start_after(limit, "mrsequential", &all), &["cannot write mr-out-0"]).await;
     let text: String = (0..1000).map(|number| format!("{}x ", "ab".repeat(number % 40))).collect();
     let text = [rig.write_input("text", text)];
-    for (app, inputs, told) in
+    for (app, inputs, expected) in
         [("nocrash", &files[..], "cannot write mr-out-"), ("wc", &text, "cannot write mr-0-0")]
     {
-        let _step = rig.round(told);
+        let _step = rig.round(expected);
         let coordinator = rig.coordinator_of(inputs, &["--reducers=1"]);
         let arguments = words(&["--retry=20", "--threads=1", "--no-combine", app]);
-        check_refused(&rig, rig.start_after(limit, "mrworker", &arguments), &[told]).await;
-        check_refused(&rig, coordinator, &[told]).await;
+        check_refused(&rig, rig.start_after(limit, "mrworker", &arguments), &[expected]).await;
+        check_refused(&rig, coordinator, &[expected]).await;
     }
     rig.check_clean();
     rig.passed();
@@ -108,12 +108,12 @@ async fn names_of_bytes(sim: Sim) {
     rig.passed();
 }
 
-/// How a worker finds whoever is at `place`.
+/// How a worker reaches what listens at `place`.
 fn visitor(place: &str) -> Vec<String> {
     words(&["--threads=1", "--retry=60", &format!("--coordinator={place}"), "wc"])
 }
 
-/// Goal: a worker that is sent to the wrong place says so at once, or after ten seconds to one who is silent. Method: a file, a folder,
+/// Goal: a worker that is sent to the wrong place says so at once, or after ten seconds if the peer is silent. Method: a file, a folder,
 /// and sockets whose owners talk differently, say nothing, or hang up. And a coordinator is not disturbed by such a visitor.
 async fn strangers(sim: Sim) {
     let rig = Rig::new(&sim, "strangers");
@@ -127,13 +127,13 @@ async fn strangers(sim: Sim) {
         ("mail", b"220 me\r\n", "another program listens there: it says \"220 me"),
         ("old", b"6.824 MapReduce talk 01\n", "it speaks version 01 of the protocol"),
     ];
-    for (place, says, told) in cases {
+    for (place, says, expected) in cases {
         let _step = rig.round(place);
         let listener = UnixListener::bind(rig.folder().join(place)).expect("a socket can be made");
         let worker = rig.start("mrworker", &visitor(place));
         let (mut wire, _) = listener.accept().await.expect("a worker comes");
         wire.write_all(says).await.expect("it listens");
-        check_refused(&rig, worker, &[told]).await;
+        check_refused(&rig, worker, &[expected]).await;
     }
     let _step = rig.round("a silent one");
     let silent = UnixListener::bind(rig.folder().join("silent")).expect("a socket can be made");
@@ -144,7 +144,7 @@ async fn strangers(sim: Sim) {
     rig.check(status.is_some_and(|status| status.code() == Some(1)), &format!("--- {status:?}: {output}"));
     rig.check(output.contains("nobody has greeted within 10 s"), &format!("--- {output}"));
     drop(wire);
-    let _step = rig.round("one who hangs up");
+    let _step = rig.round("a peer that hangs up");
     let closing = UnixListener::bind(rig.folder().join("closing")).expect("a socket can be made");
     let worker = rig.start("mrworker", &words(&["--threads=1", "--coordinator=closing", "wc"]));
     drop(closing.accept().await.expect("a worker comes"));
@@ -208,16 +208,19 @@ async fn signals(sim: Sim) {
 /// Goal: a worker is a process, whatever it does at the same time. Method: one of four threads, then four of one.
 async fn workers_counted(sim: Sim) {
     let rig = Rig::new(&sim, "workers counted");
-    for (count, threads, told) in
+    for (count, threads, expected) in
         [(1, "--threads=4", "1 worker (4 threads)"), (4, "--threads=1", "4 workers")]
     {
-        let _step = rig.round(told);
+        let _step = rig.round(expected);
         let mut coordinator = rig.coordinator(&[&format!("--workers={count}")]);
         let workers: Vec<_> = (0..count).map(|_| rig.early_worker("early_exit", &[threads])).collect();
         rig.check(coordinator.exit().await.success(), "--- the coordinator did not end well");
         let output = coordinator.output();
         let reduce = output.lines().find(|line| line.starts_with("reduce: "));
-        rig.check(reduce.is_some_and(|line| line.ends_with(told)), &format!("--- no `{told}` in: {output}"));
+        rig.check(
+            reduce.is_some_and(|line| line.ends_with(expected)),
+            &format!("--- no `{expected}` in: {output}"),
+        );
         rig.end_well(workers).await;
     }
     rig.passed();

@@ -83,20 +83,23 @@ async fn summary(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: who has a large file hears once what `--split-bytes` would bring, and who says it gets pieces of the same size, and no word more; both hear
+/// Goal: a user with a large file hears once what `--split-bytes` would bring, and one that gives it gets pieces of the same size, and no word more; both hear
 /// how fast it was. Method: a file of 17 MB of spaces, with and without; the pieces are the map tasks of the summary.
 async fn large_file(sim: Sim) {
     let rig = Rig::new(&sim, "large file");
     let file = [rig.write_input("large", vec![b' '; 17_000_000])];
     let advice = "note: ../large (17 MB) is one map task, so a single thread works on it; --split-bytes=1416667 would make it 12, if";
-    for (options, maps, told) in [(&["--json"][..], 1, 1), (&["--json", "--split-bytes=1416667"], 12, 0)] {
+    for (options, maps, notes) in [(&["--json"][..], 1, 1), (&["--json", "--split-bytes=1416667"], 12, 0)] {
         let mut coordinator = rig.coordinator_of(&file, options);
         let worker = rig.early_worker("wc", &[]);
         let status = coordinator.exit().await;
         let output = coordinator.output();
         rig.check(status.success(), &format!("--- the coordinator: {status}: {output}"));
         let count = |words: &str| output.matches(words).count();
-        rig.check(count(advice) == told && count("note: ") == told, &format!("--- the advice in: {output}"));
+        rig.check(
+            count(advice) == notes && count("note: ") == notes,
+            &format!("--- the advice in: {output}"),
+        );
         rig.check(count(&format!("\"maps\":{maps},")) == 1, &format!("--- not {maps} map tasks: {output}"));
         rig.check(
             count(&format!("map: {maps} tasks done (17.0 MB at ")) == 1,
@@ -112,8 +115,8 @@ const GRACE_MAX: f64 = 1.0;
 /// One of so many jobs ends sooner: a machine may be busy, but a habit shows in each.
 const JOBS: usize = 5;
 
-/// Goal: a coordinator ends when all workers know that the job is over; only for one who is expected and does not come it stays, for a second.
-/// Method: jobs with two workers, of whom one has threads without work; then one that waits for a third. How soon workers know is up to them:
+/// Goal: a coordinator ends when all workers know that the job is over; only for one that is expected and does not come it stays, for a second.
+/// Method: jobs with two workers, of which one has threads without work; then one that waits for a third. How soon workers know is up to them:
 /// where they only ask now and then nothing is tested, and the test says so.
 async fn ends_when_all_know(sim: Sim) {
     let rig = Rig::new(&sim, "ends when all know");
@@ -127,7 +130,7 @@ async fn ends_when_all_know(sim: Sim) {
             "these workers learn late that the job is over, by asking now and then: {stays:.3?} seconds"
         ));
     }
-    let _step = rig.round("one who does not come");
+    let _step = rig.round("a worker that does not come");
     let stay = stay(&rig, "--workers=3").await;
     rig.check(stay >= GRACE_MAX, &format!("--- it stayed for {stay:.3} seconds only, and one had not come"));
     rig.passed();

@@ -51,7 +51,7 @@ fn write_own(rig: &Rig) -> Files {
 }
 
 /// What there is but `own`: the lines of the results. Wants all that is `own` to be as it was, and nothing else to be there.
-fn results_beside(rig: &Rig, own: &Files) -> Vec<String> {
+fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
     let mut now = files(rig);
     for (name, contents) in own {
         let is_same = now.remove(name).is_some_and(|found| found == *contents);
@@ -82,8 +82,8 @@ async fn chained_jobs(sim: Sim) {
             let arguments: Vec<&str> = app.into_iter().chain([input]).collect();
             let mut job = rig.start(program, &words(&arguments));
             let status = job.exit_within(REFUSAL_TIME_MAX).await;
-            let told = job.output().contains("run this one in another directory");
-            rig.check(status.is_some_and(|status| status.code() == Some(1)) && told, &job.output());
+            let is_explained = job.output().contains("run this one in another directory");
+            rig.check(status.is_some_and(|status| status.code() == Some(1)) && is_explained, &job.output());
             rig.check(files(&rig) == before, "--- a refused job has touched files");
         }
     }
@@ -121,13 +121,13 @@ async fn earlier_results(sim: Sim) {
     }
     let mut refused = rig.coordinator_of(&["mr-0-9".into()], &[]);
     let code = refused.exit().await.code();
-    let is_told = refused.output().contains("is a file of an earlier job");
-    rig.check(code == Some(1) && is_told && files(&rig) == before, "--- an input that would be removed");
+    let is_explained = refused.output().contains("is a file of an earlier job");
+    rig.check(code == Some(1) && is_explained && files(&rig) == before, "--- an input that would be removed");
     let job = rig.coordinator_of(&[second], &["--reducers=3"]);
     rig.end_well([job, rig.early_worker("wc", &[])]).await;
     let expected = [("old-mr-out-1", "j 1, I think"), ("old-mr-out-12", "mine")];
     let own = expected.map(|(name, text)| (name.to_owned(), text.as_bytes().to_vec())).into();
-    let lines = results_beside(&rig, &own);
+    let lines = results_among(&rig, &own);
     rig.check(lines == ["k 1", "l 1", "m 1", "n 1"], &format!("--- {lines:?}"));
     rig.check(!rig.exists("mr-out-3"), "--- a result of the earlier job is left");
     rig.passed();
@@ -199,7 +199,7 @@ async fn killed_among_files(sim: Sim) {
             interrupt(way.start(&rig, &inputs), &mut rng).await;
         }
         rig.end_well(way.start(&rig, &inputs)).await;
-        let lines = results_beside(&rig, &own);
+        let lines = results_among(&rig, &own);
         rig.check(lines == correct, &format!("--- {lines:?}"));
     }
     rig.passed();

@@ -3,7 +3,7 @@
 /// What follows a panic's message, once per process.
 const ADVICE: &str = "note: run with `RUST_BACKTRACE";
 const BACKTRACE: &str = "stack backtrace:";
-const HEADLINE: &str = " panicked at ";
+const MARKER: &str = " panicked at ";
 
 /// A panic of another process.
 #[derive(Debug, PartialEq, Eq)]
@@ -13,7 +13,7 @@ pub(super) struct Panic {
     pub(super) message: String,
 }
 
-/// Hears what a process writes, line by line, and notices the first panic.
+/// Hears what a process writes, line by line, and detects the first panic.
 #[derive(Default)]
 pub(super) struct Listener {
     /// The panic whose message is coming in.
@@ -25,7 +25,7 @@ impl Listener {
     pub(super) fn hear(&mut self, line: &str) -> Option<Panic> {
         let line = line.trim_end();
         match &mut self.coming {
-            None => self.coming = headline(line),
+            None => self.coming = panic_in(line),
             Some(_) if line.starts_with(ADVICE) || line == BACKTRACE => return self.coming.take(),
             Some(panic) if panic.message.is_empty() => panic.message = line.to_owned(),
             Some(panic) => panic.message += &format!("\n{line}"),
@@ -46,8 +46,8 @@ pub(super) fn in_log(text: &str) -> Option<Panic> {
 }
 
 /// `thread 'main' (1234) panicked at mapreduce/src/worker.rs:94:9:`
-fn headline(line: &str) -> Option<Panic> {
-    let (thread, place) = line.split_once(HEADLINE)?;
+fn panic_in(line: &str) -> Option<Panic> {
+    let (thread, place) = line.split_once(MARKER)?;
     let mut place = place.trim_end_matches(':').rsplitn(3, ':');
     let (_column, line, file) = (place.next()?, place.next()?.parse().ok()?, place.next()?);
     let is_ours = thread.starts_with("thread ");
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_is_told_from_other_complaints() {
+    fn a_panic_is_distinguished_from_other_complaints() {
         assert_eq!(in_log("error: a worker panicked at noon\nmap: 8 tasks done\n"), None);
         let panic = |message: &str| {
             Some(Panic { file: "mapreduce/src/a.rs".into(), line: 7, message: message.into() })

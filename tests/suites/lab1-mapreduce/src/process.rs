@@ -43,7 +43,7 @@ impl Process {
         arguments: &[OsString],
         folder: &Path,
         (log, journal): (PathBuf, Option<PathBuf>),
-        told: Option<(&str, usize)>,
+        numbered: Option<(&str, usize)>,
         started: &Started,
     ) -> Self {
         let output = File::create(&log).expect("the log can be written");
@@ -51,7 +51,7 @@ impl Process {
         // By the environment: programs of somebody else's design need not know such options, and pass by what they do not know.
         set(&mut command, "MR_JOURNAL", journal.as_deref().map(Path::as_os_str));
         for name in ["MR_WORKERS", "MR_THREADS"] {
-            let number = told.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
+            let number = numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
             set(&mut command, name, number.as_deref().map(OsStr::new));
         }
         let mut child = command
@@ -112,7 +112,7 @@ impl Process {
     }
 }
 
-/// Sets a variable, or takes away what whoever runs the tests has set.
+/// Sets a variable, or takes away what the caller of the tests has set.
 fn set(command: &mut Command, name: &str, value: Option<&OsStr>) {
     match value {
         Some(value) => command.env(name, value),

@@ -107,7 +107,7 @@ impl Rig {
         program: &Path,
         folder: &Path,
         has_journal: bool,
-        told: Option<(&str, usize)>,
+        numbered: Option<(&str, usize)>,
         arguments: &[impl AsRef<OsStr>],
     ) -> Process {
         let number = self.started.count();
@@ -115,7 +115,7 @@ impl Rig {
         let log = self.root.path().join("logs").join(format!("{number:03}-{name}"));
         let journal = has_journal.then(|| log.with_extension("journal"));
         let arguments: Vec<OsString> = arguments.iter().map(|argument| argument.as_ref().into()).collect();
-        Process::start(&self.sim, program, &arguments, folder, (log, journal), told, &self.started)
+        Process::start(&self.sim, program, &arguments, folder, (log, journal), numbered, &self.started)
     }
 
     /// A round of a test with several begins: what was before is no part of the report of its failure.
@@ -148,7 +148,7 @@ impl Rig {
     }
 
     /// The official beginning: a coordinator, and time for it to listen. It hears from its environment how many workers will come, so that one
-    /// who comes when the others have done it all hears of that; its arguments are the course's.
+    /// a worker that comes when the others have done it all hears of that; its arguments are the course's.
     pub async fn coordinator_ahead(&self, workers: usize) -> Process {
         let program = programs().join(COORDINATOR);
         let coordinator =
@@ -317,7 +317,7 @@ fn other_file_system() -> Option<TempDir> {
     others.filter_map(|folder| tempfile::tempdir_in(folder).ok()).next()
 }
 
-/// The programs of the lab stand beside the one that runs this.
+/// The programs of the lab are next to the one that runs this.
 fn programs() -> PathBuf {
     let own = env::current_exe().expect("a program knows where it is");
     own.parent().expect("a program is in a folder").to_owned()

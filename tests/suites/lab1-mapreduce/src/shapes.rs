@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "workers leave in time" workers_leave_in_time "*** Starting workers leave in time test.";
 };
 
-/// How long after the coordinator's job a worker may stay. Whoever asks once a second, of a coordinator that stays for one more, needs three.
+/// How long after the coordinator's job a worker may stay. One that asks once a second, of a coordinator that stays for one more, needs three.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// Goal: the course's books have the answers that the course's programs find. Method: count, index, compare; with other books,
@@ -159,7 +159,7 @@ async fn workers_leave_in_time(sim: Sim) {
     }
     let status = coordinator.exit_within(LEAVE_TIME_MAX).await;
     rig.check(status.is_some_and(|status| status.success()), &format!("--- the coordinator: {status:?}"));
-    // Who comes too late is told so at once.
+    // A worker that comes too late learns that at once.
     let mut late = rig.worker("wc");
     let status = late.exit_within(LEAVE_TIME_MAX).await;
     rig.check(

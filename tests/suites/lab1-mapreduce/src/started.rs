@@ -19,7 +19,7 @@ use super::{
 
 /// Characters of the last words of a process.
 const LAST_WORDS_MAX: usize = 200;
-/// So many lines of one kind are told, and the number of the others.
+/// So many lines of one kind are printed, and the number of the others.
 const LINES_MAX: usize = 12;
 /// How the programs say why they end.
 const COMPLAINT: &str = "error: ";
@@ -142,7 +142,7 @@ impl Started {
         lines
     }
 
-    /// How far the job is, and who keeps the test from its end if all is done.
+    /// How far the job is, and which process keeps the test from its end if all is done.
     pub(super) fn progress(&self) -> String {
         let journals = self.journals();
         let works: Vec<Work<'_>> = journals.iter().filter_map(|entries| Work::new(entries)).collect();
@@ -180,7 +180,7 @@ impl One {
         let text = fs::read_to_string(&self.log).ok()?;
         let last = match panics::in_log(&text) {
             Some(panic) => format!("panicked at {}:{}", panic.file, panic.line),
-            None => told(&text).unwrap_or("(has said nothing)").to_owned(),
+            None => last_words(&text).unwrap_or("(has said nothing)").to_owned(),
         };
         let last = last.chars().take(LAST_WORDS_MAX).collect::<String>();
         Some(format!("{} {}{how}: {last}", self.program, self.pid))
@@ -188,7 +188,7 @@ impl One {
 }
 
 /// Why a program ends, or else what it said last. An error's further lines are advice.
-fn told(text: &str) -> Option<&str> {
+fn last_words(text: &str) -> Option<&str> {
     text.lines().rfind(|line| line.starts_with(COMPLAINT)).or(text.lines().last())
 }
 

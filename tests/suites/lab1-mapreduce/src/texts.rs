@@ -90,7 +90,7 @@ async fn not_text(sim: Sim) {
 /// Far more than a start takes, and far less than reading such a file.
 const REFUSAL_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// Goal: what is beyond the limits that `--help` states is refused at once. Method: a file of 5 GB that takes no room, and more tasks than a directory
+/// Goal: what is beyond the limits that `--help` states is refused at once. Method: a file of 5 GB that takes no space, and more tasks than a directory
 /// has files.
 async fn too_large(sim: Sim) {
     let rig = Rig::new(&sim, "too large");
@@ -104,10 +104,10 @@ async fn too_large(sim: Sim) {
         ("mrcoordinator", &["--split-bytes=1", &large], "more than 1000000 intermediate files"),
         ("mrcoordinator", &["--reducers=4294967295", small], "more than 1000000 intermediate files"),
     ];
-    for (program, arguments, told) in cases {
+    for (program, arguments, expected) in cases {
         let _step = rig.round(format!("{program} {}", arguments.join(" ")));
         let start = Instant::now();
-        check_refused(&rig, rig.start(program, arguments), &[told]).await;
+        check_refused(&rig, rig.start(program, arguments), &[expected]).await;
         rig.check(start.elapsed() < REFUSAL_TIME_MAX, &format!("--- refused after {:?}", start.elapsed()));
     }
     rig.check_clean();

@@ -1,4 +1,4 @@
-//! What became of the tasks, as the coordinators' journals tell it: which rule was broken, and what nobody is doing.
+//! What became of the tasks, as the coordinators' journals record it: which rule was broken, and what nobody is doing.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use mapreduce::{
     journal::{Entry, Event},
 };
 
-/// A job, told from its coordinator's journal.
+/// A job, read from its coordinator's journal.
 pub(super) struct Work<'a> {
     entries: &'a [Entry],
     maps: u32,
@@ -60,7 +60,7 @@ impl<'a> Work<'a> {
         format!("tasks done: {maps} of {} maps, {reduces} of {} reduces", self.maps, self.reduces)
     }
 
-    /// How far the job is, and who has each task that was given out and is not done. `seconds` makes a moment of the test of one since
+    /// How far the job is, and which worker has each task that was given out and is not done. `seconds` makes a moment of the test of one since
     /// 1970, and `now` is such a moment.
     pub(super) fn state(&self, seconds: impl Fn(f64) -> f64, now: f64) -> Vec<String> {
         let done: BTreeSet<Task> = self.all_done().collect();
@@ -85,12 +85,12 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// Who was the last to be given this task, and what became of it.
+    /// Which worker was the last to be given this task, and what became of it.
     fn holder(&self, task: Task, seconds: &impl Fn(f64) -> f64, now: f64) -> Option<String> {
         let at = self.entries.iter().rposition(|entry| entry.event == Event::Given(task))?;
         let Entry { at: when, worker, .. } = self.entries[at];
-        let who = worker.unwrap_or_default();
-        let text = format!("{} was given to worker {who} at {:.1} s", name(task), seconds(when));
+        let number = worker.unwrap_or_default();
+        let text = format!("{} was given to worker {number} at {:.1} s", name(task), seconds(when));
         let later = self.entries[at..].iter().filter(|entry| entry.worker == worker);
         let end = later.filter(|entry| match &entry.event {
             Event::Left => true,
@@ -148,15 +148,15 @@ mod tests {
     #[test]
     fn a_task_that_nobody_has_is_named() {
         let map = Task::Map(1);
-        let told = |end: Option<(f64, u32, Event)>| {
+        let described = |end: Option<(f64, u32, Event)>| {
             let given = (103.25, 7, Event::Given(map));
             let entries = entries(&[vec![given], end.into_iter().collect()].concat());
             Work::new(&entries).expect("it began").state(|at| at - 99.0, 120.0)
         };
-        let dead = told(Some((103.5, 7, Event::Left)));
+        let dead = described(Some((103.5, 7, Event::Left)));
         let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; nobody was given it again, for 115.5 s now";
         assert_eq!(dead, ["tasks done: 0 of 2 maps, 0 of 1 reduces", expected]);
-        assert!(told(Some((103.5, 8, Event::Left)))[1].ends_with("which still has it"));
-        assert_eq!(told(Some((103.5, 7, Event::Reported(map)))).len(), 1);
+        assert!(described(Some((103.5, 8, Event::Left)))[1].ends_with("which still has it"));
+        assert_eq!(described(Some((103.5, 7, Event::Reported(map)))).len(), 1);
     }
 }

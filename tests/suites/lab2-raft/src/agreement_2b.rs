@@ -26,8 +26,8 @@ async fn basic_agree_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     for index in 1..=3 {
         let (count, _) = cfg.n_committed(index);
-        let who = cfg.logs().whereabouts(index);
-        sim.check(count == 0, format!("some have committed before Start()\n{who}"));
+        let details = cfg.logs().whereabouts(index);
+        sim.check(count == 0, format!("some have committed before Start()\n{details}"));
         let got = cfg.one(index * 100, 3, false).await;
         cfg.check_index(index * 100, got, index);
     }
@@ -89,12 +89,13 @@ async fn fail_no_agree_2b(sim: Sim) {
     (1..=3).for_each(|k| cfg.disconnect(leader + k));
     let (index, term, accepted) = cfg.start_on(leader, 20).expect("the leader is alive");
     sim.check(accepted, format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"));
-    let who = format!("server {leader}, leader of term {term}, with one committed entry, gave index {index}");
-    sim.check(index == 2, format!("expected index 2, got {index}\n{who}"));
+    let details =
+        format!("server {leader}, leader of term {term}, with one committed entry, gave index {index}");
+    sim.check(index == 2, format!("expected index 2, got {index}\n{details}"));
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
     let (count, _) = cfg.n_committed(index);
-    let who = cfg.logs().whereabouts(index);
-    sim.check(count == 0, format!("{count} committed but no majority\n{who}"));
+    let details = cfg.logs().whereabouts(index);
+    sim.check(count == 0, format!("{count} committed but no majority\n{details}"));
     // Repair. The disconnected majority may have chosen a leader from among themselves, forgetting index 2.
     (1..=3).for_each(|k| cfg.connect(leader + k));
     let leader2 = cfg.check_one_leader().await;
@@ -103,8 +104,8 @@ async fn fail_no_agree_2b(sim: Sim) {
         accepted,
         format!("leader2 rejected Start()\nserver {leader2} led, and does not in term {term2}"),
     );
-    let who = format!("server {leader2}, leader of term {term2}, gave it; expected index 2 or 3");
-    sim.check((2..=3).contains(&index2), format!("unexpected index {index2}\n{who}"));
+    let details = format!("server {leader2}, leader of term {term2}, gave it; expected index 2 or 3");
+    sim.check((2..=3).contains(&index2), format!("unexpected index {index2}\n{details}"));
     cfg.one(1000, servers, true).await;
     cfg.end("");
 }
@@ -211,7 +212,7 @@ async fn backup_2b(sim: Sim) {
     cfg.disconnect(other);
     submit_fifty(&cfg, leader2);
     tokio::time::sleep(ELECTION_TIMEOUT / 2).await;
-    // Bring the original leader back to life.
+    // Bring the original leader back.
     (0..servers).for_each(|i| cfg.disconnect(i));
     [leader1, leader1 + 1, other].into_iter().for_each(|i| cfg.connect(i));
     commit_fifty(&cfg, 3).await;
@@ -280,10 +281,10 @@ async fn count_attempt(cfg: &Config) -> Option<u64> {
             Waited::Committed(got) => {
                 let expected = Value::Int(command);
                 let index = start_index + i;
-                let who = format!("server {leader}, leader of term {term}, gave {expected} this index");
+                let details = format!("server {leader}, leader of term {term}, gave {expected} this index");
                 cfg.sim().check(
                     got == expected,
-                    format!("wrong value {got} for index {index}, expected {expected}\n{who}"),
+                    format!("wrong value {got} for index {index}, expected {expected}\n{details}"),
                 );
             }
         }
@@ -308,8 +309,9 @@ fn submit_eleven(cfg: &Config, leader: usize, start_index: Index, term: Term) ->
             return None;
         }
         let expected = start_index + i;
-        let who = format!("server {leader}, leader of term {term}: expected index {expected}, got {index}");
-        cfg.sim().check(expected == index, format!("Start() failed: wrong index\n{who}"));
+        let details =
+            format!("server {leader}, leader of term {term}: expected index {expected}, got {index}");
+        cfg.sim().check(expected == index, format!("Start() failed: wrong index\n{details}"));
         commands.push(command);
     }
     Some(commands)

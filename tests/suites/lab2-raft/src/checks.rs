@@ -134,9 +134,11 @@ impl Config {
             }
             let (count, value) = config.n_committed_at(index, at);
             if count < servers {
-                let who = config.logs().whereabouts(index);
-                config
-                    .fail_at(at, format!("only {count} decided for index {index}; wanted {servers}\n{who}"));
+                let details = config.logs().whereabouts(index);
+                config.fail_at(
+                    at,
+                    format!("only {count} decided for index {index}; wanted {servers}\n{details}"),
+                );
             }
             Waited::Committed(value.expect("a counted command is there"))
         }
@@ -192,7 +194,7 @@ struct Accepted {
 }
 
 /// Which attempts at [`Config::one`] were accepted, and what has become of the last one.
-fn told(config: &Config, command: &Value, expected: usize, accepted: &[Accepted]) -> String {
+fn attempts(config: &Config, command: &Value, expected: usize, accepted: &[Accepted]) -> String {
     let Some(Accepted { by, index, term }) = accepted.last() else {
         return "no connected server said that it is the leader".to_owned();
     };
@@ -210,8 +212,8 @@ async fn one(config: Config, command: Value, expected: usize, retry: bool, at: P
     let mut server = 0;
     let mut accepted = Vec::new();
     let fail = |accepted: &[Accepted]| -> ! {
-        let told = told(&config, &command, expected, accepted);
-        config.fail_at(at, format!("one({command}) failed to reach agreement\n{told}"))
+        let attempts = attempts(&config, &command, expected, accepted);
+        config.fail_at(at, format!("one({command}) failed to reach agreement\n{attempts}"))
     };
     // The ten seconds are looked at only here: the last attempt may take two more.
     while start.elapsed() < Duration::from_secs(10) && !config.is_finished() {

@@ -1,4 +1,4 @@
-//! Churn: clients that submit to whoever accepts, while servers are disconnected, crashed and restarted at random.
+//! Churn: clients that submit to any server that accepts, while servers are disconnected, crashed and restarted at random.
 
 use std::{
     collections::HashSet,
@@ -27,7 +27,7 @@ impl Submitters {
         Submitters { clients: clients.collect(), stop }
     }
 
-    /// Tells the clients to finish what they are at, and returns every value that one of them saw committed.
+    /// Asks the clients to finish what they are at, and returns every value that one of them saw committed.
     pub async fn seen(self) -> Vec<Value> {
         self.stop.store(true, Ordering::Release);
         let mut seen = Vec::new();
@@ -72,8 +72,14 @@ async fn watch(cfg: &Config, index: Index, value: &Value) -> Option<Value> {
 }
 
 impl Config {
-    /// Independent faults, round by round: servers are disconnected, crashed, and brought back at random. A round takes 0.7 s.
+    /// The name under which students' own tests may know [`Config::random_faults`].
+    #[doc(hidden)]
     pub async fn accidents(&self, rounds: usize) {
+        self.random_faults(rounds).await;
+    }
+
+    /// Independent faults, round by round: servers are disconnected, crashed, and brought back at random. A round takes 0.7 s.
+    pub async fn random_faults(&self, rounds: usize) {
         let any = || self.random(self.servers() as u64 - 1) as usize;
         for _ in 0..rounds {
             if self.chance(200) {
@@ -97,7 +103,7 @@ impl Config {
         }
     }
 
-    /// Ends all trouble: the network becomes reliable, no crash is to come, dead servers start again, and all are connected. It takes an election until the
+    /// Ends all faults: the network becomes reliable, no crash is to come, dead servers start again, and all are connected. It takes an election until the
     /// group works again.
     pub fn heal(&self) {
         self.net().reliable(true);

@@ -68,7 +68,7 @@ impl Config {
     }
 
     /// A second group in the same run, on a network of its own. Its servers' names are `prefix` and a number.
-    pub fn beside(sim: &Sim, prefix: &str, servers: usize) -> Config {
+    pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
         let cluster = Cluster::named(sim, sim.network(), prefix, servers);
         Self::of(sim, cluster, &format!("test {prefix}"), true, None)
     }
@@ -217,7 +217,7 @@ impl Config {
             .map_or_else(Bytes::new, |storage| storage.read_snapshot())
     }
 
-    /// RPCs that reached the present life of a server.
+    /// RPCs that reached the present incarnation of a server.
     pub fn rpc_count(&self, i: usize) -> u64 {
         self.net().count(i)
     }
@@ -276,7 +276,7 @@ impl Config {
         self.sim().begin(title);
     }
 
-    /// Kills all servers of a group beside the one that the test is about.
+    /// Kills all servers of a group other than the one that the test is about.
     pub fn end_quietly(&self) {
         self.shared.finished.store(true, Ordering::Release);
         self.shared.cluster.cleanup();

@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2A" Fixture "TestFixtureNoAnswer2A" no_answer_2a "Test (2A): an answer that never comes";
     "2B" Fixture "TestFixtureNobodyApplies2B" nobody_applies_2b "Test (2B): nobody takes what is committed";
     "2A" Fixture "TestFixtureSkipped2A" skipped_2a "Test (2A): what needs to know more";
-    "2A" Fixture "TestFixtureNoStatus2A" no_status_2a "Test (2A): a server that tells nothing";
+    "2A" Fixture "TestFixtureNoStatus2A" no_status_2a "Test (2A): a server that reports nothing";
 };
 
 fn ends(net: &Network, name: &str, count: usize) -> Vec<End> {
@@ -97,7 +97,7 @@ fn silent(sim: &Sim) -> Cluster<()> {
 async fn no_status_2a(sim: Sim) {
     sim.begin(sim.title());
     let servers = silent(&sim);
-    let told = servers.clone();
-    sim.report_servers_by(move || told.status());
+    let asked = servers.clone();
+    sim.report_servers_by(move || asked.status());
     sim.check(servers.leader().is_some(), "nobody leads");
 }

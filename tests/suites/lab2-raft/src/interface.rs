@@ -2,7 +2,7 @@
 //! the types `Index` and `Term` (`u64`), `ServerId` (`usize`), and `RaftEnd`, a `labrpc::ClientEnd<Request, Response>` of its own
 //! `#[tarpc::service]` trait. How it is built inside is nobody's business.
 //!
-//! Three files are given: `persister.rs`, `apply.rs` and `status.rs`. What a solution may show of itself besides stands in the crate `cluster`,
+//! Three files are given: `persister.rs`, `apply.rs` and `status.rs`. What else a solution may show of itself is in the crate `cluster`,
 //! `views.rs`.
 
 #![deny(unconditional_recursion)]

@@ -1,10 +1,10 @@
 //! Lab 2: harness, the 25 official tests, one file per part, extra tests, and scenarios.
 //!
-//! For a test of one's own (the book's page *A test of your own* has an example):
+//! For a test of one's own (the page *A test of your own* has an example):
 //!
 //! * [`Config`] is the harness: servers, network, what has been delivered. It asks (`check_one_leader`, `one`, `wait`, `n_committed`),
-//!   it waits (`eventually`, `require_leader`), it makes trouble and ends it (`accidents`, `heal`).
-//! * [`Submitters`] are clients that go on meanwhile, and tell what they saw committed.
+//!   it waits (`eventually`, `require_leader`), it injects faults and ends them (`random_faults`, `heal`).
+//! * [`Submitters`] are clients that go on meanwhile, and report what they saw committed.
 //! * [`Value`] is a command, [`Logs`] what the servers have delivered.
 //!
 //! This crate must not know how a solution is built: it uses the labs' interface only, [`interface::Server`], and no service on Raft. Start reading at `election_2a.rs`,
@@ -14,38 +14,26 @@
 
 mod agreement_2b;
 mod applier;
-mod busy_service;
+mod bounded;
+mod bounded_liveness;
 mod checks;
 mod churn;
 mod config;
 mod election_2a;
+mod extra;
 mod fixtures;
-mod fixtures_told;
+mod fixtures_messages;
 pub mod interface;
-mod later_years;
 mod logs;
 mod persistence_2c;
 mod play;
-mod preempted;
-mod rough;
 mod scenarios;
 mod scenarios_election;
 mod snapshot_2d;
 mod snapshot_stage;
 mod start;
-mod strict;
-mod strict_boundary;
-mod strict_late;
-mod strict_quiet;
-mod strict_refused;
-mod strict_scripted;
-mod strict_snapshots;
-mod strict_storage;
-mod strict_timers;
 mod threaded;
 mod waits;
-mod worlds;
-mod worlds_steady;
 
 pub use applier::{Pace, Paces};
 pub use checks::Waited;
@@ -64,27 +52,15 @@ pub fn cases() -> Vec<Case> {
         persistence_2c::CASES,
         snapshot_2d::CASES,
         threaded::CASES,
-        later_years::CASES,
-        strict::CASES,
-        strict_quiet::CASES,
-        strict_scripted::CASES,
-        strict_snapshots::CASES,
-        strict_late::CASES,
-        strict_refused::CASES,
-        strict_boundary::CASES,
-        strict_storage::CASES,
-        strict_timers::CASES,
-        busy_service::CASES,
-        preempted::CASES,
-        rough::CASES,
+        &extra::cases(),
         scenarios_election::CASES,
         scenarios::CASES,
-        worlds::CASES,
-        worlds_steady::CASES,
-        worlds::STAGE,
+        bounded::CASES,
+        bounded_liveness::CASES,
+        bounded::STAGE,
         play::CASES,
         fixtures::CASES,
-        fixtures_told::CASES,
+        fixtures_messages::CASES,
     ];
     parts.concat()
 }

@@ -39,7 +39,7 @@ pub struct Logs {
     delivered: Vec<Vec<Option<Value>>>,
     /// Per server: the last index delivered in order (2D). Belongs to the number, not to the instance.
     pub last_applied: Vec<Index>,
-    /// Per server: the index of the snapshot that its present life has begun with; 0 if there was none (2D).
+    /// Per server: the index of the snapshot that its present incarnation has begun with; 0 if there was none (2D).
     restored: Vec<Index>,
     /// Every snapshot that somebody has taken or been given, by index, with its term once that is known (2D).
     snapshots: BTreeMap<Index, (Bytes, Option<Term>)>,
@@ -186,8 +186,10 @@ impl Logs {
         let mut count = 0;
         for value in (0..self.delivered.len()).filter_map(|server| self.get(server, index)) {
             if let Some(other) = found.filter(|&other| other != value) {
-                let who = self.whereabouts(index);
-                return Err(format!("committed values do not match: index {index}, {other}, {value}\n{who}"));
+                let details = self.whereabouts(index);
+                return Err(format!(
+                    "committed values do not match: index {index}, {other}, {value}\n{details}"
+                ));
             }
             found = Some(value);
             count += 1;

@@ -216,7 +216,7 @@ async fn churn(sim: Sim, reliable: bool) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, reliable, false).begun();
     let submitters = Submitters::start(&cfg, 3);
-    cfg.accidents(20).await;
+    cfg.random_faults(20).await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;
     cfg.heal();
     let seen = submitters.seen().await;

@@ -1,7 +1,7 @@
-//! Questions of the lectures about the log, played and checked. `lab scenario` shows them; the book tells more.
+//! Questions of the lectures about the log, played and checked. `lab scenario` shows them; the documentation explains them.
 //!
 //! A scenario directs what happens by crashes and connections, waits for events and not for times, and says on the way what is to be
-//! seen. It fails if the answer is not as the book has it.
+//! seen. It fails if the answer is not as the documentation has it.
 
 use std::ops::RangeInclusive;
 
@@ -37,7 +37,7 @@ pub(super) fn accepted(cfg: &Config, leader: usize, command: u64) -> (Index, Ter
 }
 
 /// Goal: what is committed is not lost, whichever server crashes (§5.4.1). Method: an entry reaches three of five; its leader commits it and
-/// crashes before it can tell. Of the next three servers that can reach each other, one has the entry: that one must win.
+/// crashes before it can say so. Of the next three servers that can reach each other, one has the entry: that one must win.
 /// Error: a vote without the up-to-date check.
 async fn crash_after_commit(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun();

@@ -229,7 +229,7 @@ async fn election_of_two(cfg: &Config) -> Option<(usize, usize, Term)> {
     Some((candidate, voter, term))
 }
 
-/// Who asks for votes just now, and in which term.
+/// Which server asks for votes just now, and in which term.
 fn candidate_among(cfg: &Config, servers: &[usize]) -> Option<(usize, Term)> {
     let asks = servers.iter().filter_map(|&i| status(cfg, i)).find(|status| status.role == "candidate");
     asks.map(|status| (status.server, status.term))

@@ -1,4 +1,4 @@
-//! What directed tests about snapshots have in common: who leads, what a snapshot looks like from outside, what must still be there.
+//! What directed tests about snapshots have in common: the leader, what a snapshot looks like from outside, what must still be there.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ pub(super) const MIDDLE: usize = 600;
 /// More than one has that carries some dozens.
 pub(super) const LARGE: usize = 4000;
 
-/// Who does not win one of so many elections never will.
+/// A server that does not win one of so many elections never will.
 const ELECTIONS_MAX: usize = 40;
 
 /// A command that goes into every snapshot, so that the test recognises one by its size.
@@ -87,13 +87,13 @@ impl Config {
         }
     }
 
-    /// What was committed must have been delivered by so many servers at least. `who` had committed it.
+    /// What was committed must have been delivered by so many servers at least. `committer` had committed it.
     #[track_caller]
-    pub(super) fn still_there(&self, committed: &[Committed], servers: usize, who: &str) {
+    pub(super) fn still_there(&self, committed: &[Committed], servers: usize, committer: &str) {
         for (index, value) in committed {
             let (count, found) = self.n_committed(*index);
             let message = format!(
-                "{who} had committed {value} at index {index}; {count} servers have delivered {found:?} there, and {servers} must"
+                "{committer} had committed {value} at index {index}; {count} servers have delivered {found:?} there, and {servers} must"
             );
             self.sim().check(count >= servers && found.as_ref() == Some(value), message);
         }

@@ -1,4 +1,4 @@
-//! How a server is started, and who takes what it applies.
+//! How a server is started, and the task that takes what it applies.
 
 use cluster::Controls;
 use labrpc::Server;

@@ -185,7 +185,7 @@ fn ask_on(cfg: &Config) -> Questions {
                     raft.snapshot(0, Vec::new());
                 }
             }
-            // Leave something to those who work.
+            // Leave something to the threads that work.
             std::thread::sleep(std::time::Duration::from_micros(200));
         }
     });

@@ -67,7 +67,7 @@ impl Config {
         states.iter().find(leads).map(|(leader, (term, _))| (*leader, *term))
     }
 
-    /// Looks every millisecond who leads which term, for as long as the test runs. Election Safety (§5.2): at most one
+    /// Looks every millisecond which server leads which term, for as long as the test runs. Election Safety (§5.2): at most one
     /// server leads a term, however short, connected or not. Await the task after [`Config::end`].
     pub fn watch_election_safety(&self) -> JoinHandle<()> {
         let cfg = self.clone();

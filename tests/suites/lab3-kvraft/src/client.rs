@@ -30,7 +30,7 @@ impl Config {
 }
 
 impl<S: Server> Harness<S> {
-    /// Waits for the answer to a call of a clerk of another service. The call is counted, stands in the trace, and has a name if it hangs.
+    /// Waits for the answer to a call of a clerk of another service. The call is counted, is in the trace, and has a name if it hangs.
     #[track_caller]
     pub fn call<T: Debug>(
         &self,
@@ -171,7 +171,7 @@ fn are_in_order(client: usize, value: &str, count: usize) -> bool {
     found == count
 }
 
-/// What stands in a long text around this place.
+/// What is in a long text around this place.
 fn around(text: &str, at: usize) -> String {
     const CHARACTERS: usize = 60;
     let before: Vec<char> = text[..at].chars().rev().take(CHARACTERS).collect();
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn each_mistake_is_told_with_its_place_and_not_with_all_the_text() {
+    fn each_error_is_reported_with_its_place_and_not_with_all_the_text() {
         assert_eq!(check_appends(3, &appended(&[0, 1, 2]), 3), Ok(()));
         let long: Vec<usize> = (0..500).filter(|&j| j != 250).collect();
         let cases = [

@@ -59,7 +59,7 @@ impl<S: Server> Harness<S> {
         Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
-    /// The same for a client who is alone: with hops of a millisecond at most it makes as many operations as the course's does. Several of them
+    /// The same for a client that is alone: with hops of a millisecond at most it makes as many operations as the course's does. Several of them
     /// would make ten times as many.
     pub fn make_for_one(
         sim: &Sim,
@@ -152,7 +152,7 @@ impl<S: Server> Harness<S> {
         let server = cluster.on_behalf_of(i, || S::start(ends, i, persister, most));
         self.log().note(AnnotationKind::Restart, format!("server {i} starts"));
         if let Some(state) = views::watch_state(server.raft()) {
-            // Not `tokio::spawn`: where the harness waits is of no use to who reads of a hang.
+            // Not `tokio::spawn`: where the harness waits is of no use in the report of a hang.
             Handle::current().spawn(note_leadership(self.log().clone(), i, state));
         }
         let killed = server.clone();
@@ -171,7 +171,7 @@ impl<S: Server> Harness<S> {
         &self.shared.log
     }
 
-    /// Crashes server `i`: network first, then its storage is cut off, then it is told.
+    /// Crashes server `i`: network first, then its storage is cut off, then it is killed.
     pub fn shutdown_server(&self, i: usize) {
         if self.sim().may_inject("crash", &self.shared.cluster.name(i)) {
             self.crash(i);
@@ -310,7 +310,7 @@ impl<S: Server> Harness<S> {
         self.random(99) < percent
     }
 
-    /// Fate's choice, of partitions and crashes: a uniformly distributed number from `0..=most`.
+    /// A random choice for faults, of partitions and crashes: a uniformly distributed number from `0..=most`.
     pub fn random_fault(&self, most: u64) -> u64 {
         self.shared.faults.lock().random_range(0..=most)
     }

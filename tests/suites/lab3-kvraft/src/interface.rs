@@ -1,7 +1,7 @@
 //! All that the tests of Lab 3 need of a solution: the course's interface, in Rust's names. The crate `kvraft` offers it as methods of its
 //! `KvServer` and `KvClerk`; how it is built inside is nobody's business.
 //!
-//! What needs to know more stands in `inside`, and does not run where there is another solution than the reference.
+//! What needs to know more is in `inside`, and does not run where there is another solution than the reference.
 
 #![deny(unconditional_recursion)]
 
@@ -14,7 +14,7 @@ pub trait Server: Clone + Send + Sync + 'static {
     /// `StartKVServer`: goes on with what is in `persister`, and returns at once. When the Raft state has more bytes than `maxraftstate`, it is
     /// time for a snapshot; `None` stands for the course's -1, never.
     fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>) -> Self;
-    /// The Raft server below: the tests ask it who leads.
+    /// The Raft server below: the tests ask it whether it leads.
     fn raft(&self) -> &Raft;
     /// What it offers on the network: its own service to clerks, and that of its Raft server to the others.
     fn services(&self) -> labrpc::Server;

@@ -1,6 +1,6 @@
 //! Lab 3: harness, the 23 official tests, extra tests, and scenarios.
 //!
-//! For a test of one's own (the book's page *A test of your own* has an example):
+//! For a test of one's own (the page *A test of your own* has an example):
 //!
 //! * [`Config`] is the harness: servers of the key/value service, crashes and partitions. [`Harness`] is the same for any other service on Raft that
 //!   has an [`interface::Server`].
@@ -8,13 +8,15 @@
 //! * [`Generic`] is what most official tests consist of: clients at work, with what its flags say happening meanwhile.
 //! * [`element`] and [`check_appends`] are what clients append, and whether all of it is there.
 //!
-//! This crate must not know how Raft agrees, nor how the service is built: all that it needs of a solution stands in [`interface`]. Start reading
+//! This crate must not know how Raft agrees, nor how the service is built: all that it needs of a solution is in [`interface`]. Start reading
 //! at `generic.rs`: the body of most tests.
 
 #![warn(clippy::disallowed_methods)]
 
+mod bounded;
 mod client;
 mod config;
+mod extra;
 mod fixtures;
 mod fixtures_slow;
 mod generic;
@@ -23,12 +25,7 @@ pub mod interface;
 mod part_3a;
 mod part_3b;
 mod play;
-mod preempted;
 mod quiet;
-mod rough;
-mod strict;
-mod strict_late;
-mod worlds;
 
 pub use client::{Client, check_appends, element};
 pub use config::{Config, Harness};
@@ -39,8 +36,6 @@ use simulator::Case;
 /// The tests of Lab 3, in the course's order.
 pub fn cases() -> Vec<Case> {
     let official = [part_3a::CASES, part_3b::CASES].concat();
-    let strict =
-        [strict::CASES, strict_late::CASES, preempted::CASES, rough::CASES, worlds::CASES, play::CASES]
-            .concat();
-    [&official, &strict, inside::REDIS, inside::CASES, fixtures::CASES, fixtures_slow::CASES].concat()
+    let ours = [&extra::cases(), bounded::CASES, play::CASES].concat();
+    [&official, &ours, inside::REDIS, inside::CASES, fixtures::CASES, fixtures_slow::CASES].concat()
 }

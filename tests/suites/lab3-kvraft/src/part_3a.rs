@@ -112,7 +112,7 @@ async fn one_partition_3a(sim: Sim) {
         completed.is_ok(),
         "Put did not complete\nfour seconds after all servers and clerks were connected again",
     );
-    // The original means to wait for the Get as well, but does not; a strict sibling would.
+    // The original means to wait for the Get as well, but does not; an extra test would.
     clerk.check("1", "15").await;
     cfg.finish();
 }

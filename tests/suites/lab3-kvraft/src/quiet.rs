@@ -23,7 +23,7 @@ pub(super) async fn cut_off_leader(cfg: &Config, clerk: &mut Client) -> (usize, 
     (minority[1], majority)
 }
 
-/// Waits until Raft on server `i` is as `reached` says. Looks every 10 ms: nobody is told when Raft stores an entry.
+/// Waits until Raft on server `i` is as `reached` says. Looks every 10 ms: there is no event when Raft stores an entry.
 pub(super) async fn until(cfg: &Config, i: usize, reached: impl Fn(&raft::Status) -> bool) {
     cfg.needs_status();
     let server = cfg.server(i);

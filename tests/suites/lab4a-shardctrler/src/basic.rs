@@ -140,7 +140,7 @@ async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfi
         ck.leave(&[gid]).await;
     }
     let after = ck.newest().await;
-    // The original looks at the groups of the earlier configuration here: who had a shard still has it.
+    // The original looks at the groups of the earlier configuration here: a group that had a shard still has it.
     check_minimal_as_in_the_course(cfg.sim(), &after, before, "non-minimal transfer after Leave()s");
     cfg.end();
 }

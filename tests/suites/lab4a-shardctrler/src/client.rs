@@ -105,7 +105,7 @@ impl Client {
         self.config.sim().step_at(what, at)
     }
 
-    /// What the tests ask for is in order: whoever refuses it has lost count of the groups. Whoever does not tell what the change has made is
+    /// What the tests ask for is in order: a controller that refuses it has lost count of the groups. One that does not return what the change has made is
     /// asked for the newest configuration.
     async fn accepted(&mut self, what: &str, answer: Answer, at: &'static Location<'static>) -> ShardConfig {
         match answer {

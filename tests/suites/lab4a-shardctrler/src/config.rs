@@ -80,7 +80,7 @@ impl Config {
         start_server(self.cluster(), i);
     }
 
-    /// Crashes server `i`: network first, then its storage is cut off, then it is told.
+    /// Crashes server `i`: network first, then its storage is cut off, then it is killed.
     pub fn shutdown_server(&self, i: usize) {
         if self.sim().may_inject("crash", &self.cluster().name(i)) {
             self.cluster().crash(i);
@@ -137,8 +137,8 @@ impl Config {
             let made = clerk.newest().await.num;
             self.sim().check(made == newest, format!("{newest} changes were asked for, {made} made"));
             for num in 0..=newest {
-                let told = clerk.query(num).await.num;
-                self.sim().check(told == num, format!("configuration {num} says it is {told}"));
+                let found = clerk.query(num).await.num;
+                self.sim().check(found == num, format!("configuration {num} says it is {found}"));
             }
         }
     }

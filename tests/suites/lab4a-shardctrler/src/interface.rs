@@ -20,7 +20,7 @@ pub const NEWEST: ConfigNum = ConfigNum::MAX;
 pub trait Server: Clone + Send + Sync + 'static {
     /// `StartServer`, here a function `start_server`: goes on with what is in `persister`, and returns at once.
     fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> Self;
-    /// The Raft server below: the tests ask it who leads.
+    /// The Raft server below: the tests ask it whether it leads.
     fn raft(&self) -> &Raft;
     /// What it offers on the network: its own service to clerks, and that of its Raft server to the others.
     fn services(&self) -> labrpc::Server;
@@ -74,37 +74,37 @@ impl Clerk for shardctrler::Clerk {
     }
 
     async fn join(&mut self, servers: BTreeMap<Gid, Vec<String>>) -> Answer {
-        shardctrler::Clerk::join(self, servers).await.told()
+        shardctrler::Clerk::join(self, servers).await.into_answer()
     }
 
     async fn leave(&mut self, gids: &[Gid]) -> Answer {
-        shardctrler::Clerk::leave(self, gids).await.told()
+        shardctrler::Clerk::leave(self, gids).await.into_answer()
     }
 
     async fn move_shard(&mut self, shard: usize, gid: Gid) -> Answer {
-        shardctrler::Clerk::move_shard(self, shard, gid).await.told()
+        shardctrler::Clerk::move_shard(self, shard, gid).await.into_answer()
     }
 }
 
 /// What a solution's own functions may return.
-trait Told {
-    fn told(self) -> Answer;
+trait IntoAnswer {
+    fn into_answer(self) -> Answer;
 }
 
-impl Told for () {
-    fn told(self) -> Answer {
+impl IntoAnswer for () {
+    fn into_answer(self) -> Answer {
         Ok(None)
     }
 }
 
-impl Told for Answer {
-    fn told(self) -> Answer {
+impl IntoAnswer for Answer {
+    fn into_answer(self) -> Answer {
         self
     }
 }
 
-impl<E: Display> Told for Result<Config, E> {
-    fn told(self) -> Answer {
+impl<E: Display> IntoAnswer for Result<Config, E> {
+    fn into_answer(self) -> Answer {
         self.map(Some).map_err(|refusal| refusal.to_string())
     }
 }

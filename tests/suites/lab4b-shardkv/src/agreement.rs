@@ -1,6 +1,6 @@
 //! What a report says of a group: one line if its servers agree.
 
-/// Lines of one group's servers, as they tell of themselves. If these differ in who leads only, one line stands for all.
+/// Lines of one group's servers, as they describe themselves. If these differ only in the role, one line stands for all.
 pub(super) fn together(lines: Vec<String>) -> Vec<String> {
     if lines.len() > 1 && lines.iter().all(|line| line.ends_with(": dead")) {
         return vec![format!("all {} servers: dead", lines.len())];
@@ -22,8 +22,8 @@ pub(super) fn together(lines: Vec<String>) -> Vec<String> {
 
 /// `server 1: leader term 3, …` as its three parts.
 fn parts(line: &str) -> Option<(&str, &str, &str)> {
-    let (server, told) = line.split_once(": ")?;
-    let (role, state) = told.split_once(' ')?;
+    let (server, status) = line.split_once(": ")?;
+    let (role, state) = status.split_once(' ')?;
     matches!(role, "leader" | "follower" | "candidate").then_some((server, role, state.trim_start()))
 }
 
@@ -42,7 +42,7 @@ mod tests {
     }
 
     #[test]
-    fn who_differs_is_shown() {
+    fn a_server_that_differs_is_shown() {
         let behind = ["server 0: follower  term 2, committed 8", "server 1: leader    term 2, committed 9"];
         assert_eq!(together_of(&behind), behind);
         let dead = ["server 0: dead", "server 1: dead"];

@@ -66,7 +66,7 @@ impl Appending {
 }
 
 impl Appenders {
-    /// Tells the clients to finish the append in hand.
+    /// Asks the clients to finish the append in hand.
     pub fn stop(&self) {
         self.done.store(true, Ordering::Release);
     }

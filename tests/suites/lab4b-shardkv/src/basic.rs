@@ -54,8 +54,8 @@ pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: 
     while let Ok(Some((key, right, got))) = tokio::time::timeout(Duration::from_secs(2), reports.recv()).await
     {
         if !right {
-            let who = cfg.told_of("one of ten clients", &key.to_string());
-            cfg.sim().fail(format!("Get({key}): expected:\n{}\nreceived:\n{got}\n{who}", values.0[key]));
+            let details = cfg.describe_key("one of ten clients", &key.to_string());
+            cfg.sim().fail(format!("Get({key}): expected:\n{}\nreceived:\n{got}\n{details}", values.0[key]));
         }
         completed += 1;
     }

@@ -1,4 +1,4 @@
-//! Tests 11 to 13: the challenges. Delete what has been handed over; serve what can be served during a change.
+//! Tests 11 to 13: the challenges. Delete what has been transferred; serve what can be served during a change.
 
 use std::time::Duration;
 
@@ -102,7 +102,7 @@ async fn challenge_2_unaffected(sim: Sim) {
     sleep(SECOND).await;
     let mut values = vec!["100".to_owned(); 10];
     for key in 0..10 {
-        // The original takes the key's number for its shard's. The key's owner is alive whoever it is, so that is harmless;
+        // The original takes the key's number for its shard's. The key's owner is alive whichever it is, so that is harmless;
         // it is kept, and so is the value the key has afterwards.
         if owned[key] {
             ck.put(&key.to_string(), "101").await;
@@ -110,7 +110,7 @@ async fn challenge_2_unaffected(sim: Sim) {
         }
     }
     cfg.shutdown_group(0);
-    // It can never hand over.
+    // It can never transfer a shard.
     cfg.leave(&[0]).await;
     sleep(SECOND).await;
     use_owned(&mut ck, owned, &values, "-1").await;

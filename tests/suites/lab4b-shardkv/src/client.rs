@@ -111,9 +111,10 @@ impl Client {
         async move {
             let got = self.call(Op::Get, &key, "", at).await;
             if got != wanted {
-                let (parting, who) =
-                    (clients::difference(&wanted, &got), self.config.told_of(self.name(), &key));
-                let message = format!("Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}{who}");
+                let (parting, details) =
+                    (clients::difference(&wanted, &got), self.config.describe_key(self.name(), &key));
+                let message =
+                    format!("Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}{details}");
                 self.config.sim().fail_at(FailureKind::Check, message, at);
             }
         }

@@ -81,7 +81,7 @@ impl Config {
         Self::on(sim, net, CONTROLLER, groups, unreliable, raft_state_bytes_max)
     }
 
-    /// The same without a controller: whoever has a question asks the servers whose names begin with `asked`.
+    /// The same without a controller: servers and clerks ask the servers whose names begin with `asked`.
     pub(super) fn without_controller(
         sim: &Sim,
         asked: &'static str,
@@ -138,7 +138,7 @@ impl Config {
         config
     }
 
-    /// Says who starts this group's servers again that a schedule has crashed.
+    /// Says what starts this group's servers again that a schedule has crashed.
     fn revive_group(&self, group: usize) {
         let weak = Arc::downgrade(&self.shared);
         self.group(group).cluster.revive_by(move |i| {
@@ -308,12 +308,12 @@ impl Config {
         (0..length).map(|_| char::from(ALPHABET[rng.random_range(0..ALPHABET.len())])).collect()
     }
 
-    /// Fate's choice: a uniformly distributed number from `0..=most`.
+    /// A random choice for faults: a uniformly distributed number from `0..=most`.
     pub fn random_fault(&self, most: u64) -> u64 {
         self.shared.faults.lock().random_range(0..=most)
     }
 
-    /// Fate's choice: a pause of 0 to 899 ms.
+    /// A random choice for faults: a pause of 0 to 899 ms.
     pub fn random_pause(&self) -> Duration {
         Duration::from_millis(self.random_fault(899))
     }

@@ -39,7 +39,7 @@ pub(super) struct Ends {
     owners: Lock<BTreeMap<String, Owner>>,
 }
 
-/// Somebody who has ends.
+/// A server or client that has ends.
 #[derive(Default)]
 struct Owner {
     ends: Vec<String>,
@@ -133,7 +133,7 @@ impl Group {
     }
 }
 
-/// A server of a group as a member of a cluster: of its shards it tells too, if it can.
+/// A server of a group as a member of a cluster: it reports its shards too, if it can.
 fn controls(server: &ShardKvServer) -> Controls {
     let (killed, asked) = (server.clone(), server.clone());
     let controls = Controls::new(server.raft(), server.services(), move || killed.kill());

@@ -25,7 +25,7 @@ use shardkv::{MakeEnd, Place, ShardKvServer};
 pub trait Server: Clone + Send + Sync + 'static {
     /// `StartServer`: goes on with what is in its storage, and returns at once.
     fn start(place: Place) -> Self;
-    /// The Raft server below: the tests ask it who leads.
+    /// The Raft server below: the tests ask it whether it leads.
     fn raft(&self) -> &Raft;
     /// What it offers on the network: its own service to clerks and other groups, and that of its Raft server to the others of its group.
     fn services(&self) -> labrpc::Server;

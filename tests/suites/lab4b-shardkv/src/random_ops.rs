@@ -16,14 +16,14 @@ pub struct RandomOps {
 }
 
 impl RandomOps {
-    /// Starts them. Their operations stand in the harness's log.
+    /// Starts them. Their operations are in the harness's log.
     pub fn start(cfg: &Config) -> RandomOps {
         let done = Arc::new(AtomicBool::new(false));
         let clients = (0..10).map(|_| tokio::spawn(work(cfg.clone(), done.clone()))).collect();
         RandomOps { done, clients }
     }
 
-    /// Tells the clients to finish the operation in hand.
+    /// Asks the clients to finish the operation in hand.
     pub fn stop(&self) {
         self.done.store(true, Ordering::Release);
     }

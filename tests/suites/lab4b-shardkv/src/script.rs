@@ -1,6 +1,6 @@
 //! A list of configurations in the place of a controller: Lab 4B without Lab 4A.
 //!
-//! Servers and clerks cannot tell the difference. They ask as they always do, and are answered from the list; there is no Raft, no log and
+//! Servers and clerks see no difference. They ask as they always do, and are answered from the list; there is no Raft, no log and
 //! no rebalancing behind it. A configuration is written as one character per shard: the group's index in the harness (`0`, `1`,
 //! `2`), or `.` for nobody.
 

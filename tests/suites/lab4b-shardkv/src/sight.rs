@@ -1,7 +1,7 @@
 //! What can be seen of shards from outside, as events of a recorded run: which configurations there are, which server has heard of which, and which
 //! messages bring a shard's contents to another group. So a solution without events of its own has a history too.
 //!
-//! What groups say to each other is the solution's business. But whatever it is, clients' keys stand in it as [`labgob`] writes them, and so do
+//! What groups say to each other is the solution's business. But whatever it is, clients' keys are in it as [`labgob`] writes them, and so do
 //! configurations.
 
 use std::{
@@ -29,13 +29,13 @@ pub(super) struct Sight(Arc<Lock<Seen>>);
 // In order: a hash map more would give other seeds to those of the code under test.
 #[derive(Default)]
 struct Seen {
-    /// Each configuration as it stands in a message.
+    /// Each configuration as it is in a message.
     configurations: BTreeMap<ConfigNum, Vec<u8>>,
     /// Of each key, with what its last values begin.
     keys: BTreeMap<String, [String; 2]>,
     heard: BTreeSet<(String, ConfigNum)>,
     carried: BTreeSet<(Gid, Gid, usize, ConfigNum)>,
-    /// What servers were answered of which no configuration is known yet: whoever has made it may hear of it later than they.
+    /// What servers were answered of which no configuration is known yet: the caller that has made it may hear of it later than they.
     unread: Vec<(String, Vec<u8>)>,
 }
 

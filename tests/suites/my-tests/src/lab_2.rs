@@ -41,7 +41,7 @@ async fn mine_2d(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, false, true).begun();
     let submitters = Submitters::start(&cfg, 3);
-    cfg.accidents(15).await;
+    cfg.random_faults(15).await;
     cfg.heal();
     let seen = submitters.seen().await;
     tokio::time::sleep(ELECTION_TIMEOUT).await;

@@ -93,7 +93,7 @@ impl Model for TicketsModel {
     }
 }
 
-/// Goal: no number is given twice, none is left out, and who comes later gets a higher one. Method: five clients take twenty numbers each
+/// Goal: no number is given twice, none is left out, and a later call gets a higher one. Method: five clients take twenty numbers each
 /// while the servers are split at random; in the end all servers crash, and go on from their snapshots.
 async fn mine_3b(sim: Sim) {
     let cfg = Harness::<TicketServer>::make(&sim, 5, true, Some(1000)).begun();

@@ -63,7 +63,7 @@ fn decode_all(bytes: &[u8]) -> Result<(i64, i64, T1, T2), DecodeError> {
     Ok(all)
 }
 
-/// Goal: whatever servers tell each other arrives as it was sent. Method: defaults and other values, slices, maps, boxes
+/// Goal: whatever servers send each other arrives as it was sent. Method: defaults and other values, slices, maps, boxes
 /// and a field of several types, all in one stream; they come back equal, in their order, and nothing is left over.
 async fn gob(sim: Sim) {
     let warnings = labgob::warnings();
@@ -99,8 +99,8 @@ async fn capital(sim: Sim) {
     let warnings = labgob::warnings();
     let value = vec![BTreeMap::from([(Box::new(T4 { yes: 87, no: 99 }), 1_i64)])];
     for meeting in ["first", "second"] {
-        let survived = labgob::check_round_trip(&value);
-        sim.check(!survived, format!("a lost field was not noticed when met the {meeting} time"));
+        let is_intact = labgob::check_round_trip(&value);
+        sim.check(!is_intact, format!("a lost field was not detected when met the {meeting} time"));
     }
     let grown = labgob::warnings() - warnings;
     sim.check(grown == 1, format!("{grown} warnings about one lost field, not 1"));
@@ -115,7 +115,7 @@ struct D1 {
 }
 
 /// Goal: a reply variable that is used again keeps nothing of the reply before. Method: a default is decoded over a value
-/// without a single default. In Go this is what goes wrong, so the original counts one warning; here it goes right, so
+/// without a single default. In Go this loses values, so the original counts one warning; here it works, so
 /// it must not count any.
 async fn default(sim: Sim) {
     let warnings = labgob::warnings();

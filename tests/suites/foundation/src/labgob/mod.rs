@@ -1,6 +1,6 @@
 //! The official tests of labgob.
 //!
-//! The originals watch for two mistakes that Go's codec makes easy. The codec here makes both impossible, so what is
+//! The originals watch for two errors that Go's codec makes easy. The codec here makes both impossible, so what is
 //! checked is what became of them: see the table in labgob's documentation.
 
 mod codec;

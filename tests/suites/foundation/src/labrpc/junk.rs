@@ -91,19 +91,19 @@ impl Junk for JunkServer {
 }
 
 /// A network with one junk server.
-pub(super) struct Bench {
+pub(super) struct Setup {
     pub(super) net: Network,
     pub(super) junk: JunkServer,
     server: String,
 }
 
-impl Bench {
+impl Setup {
     pub(super) fn make(sim: &Sim, server: impl Display) -> Self {
         let (net, junk, server) = (sim.network(), JunkServer::default(), server.to_string());
         let served = junk.clone();
         let service = Service::new("Junk", move |ctx, request| served.clone().serve().serve(ctx, request));
         net.add_server(&server, Server::new().with(service));
-        Bench { net, junk, server }
+        Setup { net, junk, server }
     }
 
     /// A client whose end is bound and switched on.

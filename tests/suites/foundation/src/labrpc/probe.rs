@@ -22,7 +22,7 @@ pub trait Probe {
     async fn mark(id: usize);
     /// Returns after so many milliseconds.
     async fn work(id: usize, millis: u64);
-    /// Returns when the gate is open.
+    /// Returns when the handlers are released.
     async fn wait(id: usize);
 }
 
@@ -35,7 +35,7 @@ pub struct ProbeServer {
     started: Arc<[OnceLock<Instant>]>,
     ended: Arc<[OnceLock<Instant>]>,
     /// Closed until it has a permit.
-    gate: Arc<Semaphore>,
+    released: Arc<Semaphore>,
 }
 
 fn blank(calls: usize) -> Arc<[OnceLock<Instant>]> {
@@ -43,9 +43,9 @@ fn blank(calls: usize) -> Arc<[OnceLock<Instant>]> {
 }
 
 impl ProbeServer {
-    /// Room for so many calls.
+    /// With capacity for so many calls.
     pub fn new(calls: usize) -> Self {
-        ProbeServer { started: blank(calls), ended: blank(calls), gate: Arc::new(Semaphore::new(0)) }
+        ProbeServer { started: blank(calls), ended: blank(calls), released: Arc::new(Semaphore::new(0)) }
     }
 
     /// When the handler of this call started, if it did.
@@ -64,8 +64,8 @@ impl ProbeServer {
     }
 
     /// Lets all waiting handlers go, and those to come.
-    pub fn open_gate(&self) {
-        self.gate.add_permits(1);
+    pub fn release_handlers(&self) {
+        self.released.add_permits(1);
     }
 
     fn note_start(&self, id: usize) {
@@ -101,13 +101,13 @@ impl Probe for ProbeServer {
     async fn wait(self, _: context::Context, id: usize) {
         self.note_start(id);
         // The permit goes back when it is dropped, so one is enough for all.
-        let _permit = self.gate.acquire().await;
+        let _permit = self.released.acquire().await;
         self.note_end(id);
     }
 }
 
 /// A network with one probe, `server`, and one end, `end`.
-pub struct Bench {
+pub struct Setup {
     /// The network.
     pub net: Network,
     /// The server object.
@@ -124,13 +124,13 @@ pub struct Ended {
     pub at: Instant,
 }
 
-impl Bench {
-    /// Room for so many calls.
+impl Setup {
+    /// With capacity for so many calls.
     pub fn make(net: Network, calls: usize) -> Self {
         let probe = ProbeServer::new(calls);
         net.add_server("server", probe.server());
         let client = plug::<ProbeRequest, ProbeResponse>(&net, "end", "server").into();
-        Bench { net, probe, client }
+        Setup { net, probe, client }
     }
 
     /// Starts a call whose handler returns at once.
@@ -145,7 +145,7 @@ impl Bench {
         start(async move { client.work(context::current(), id, millis).await })
     }
 
-    /// Starts a call whose handler waits for the gate.
+    /// Starts a call whose handler waits to be released.
     pub fn wait(&self, id: usize) -> JoinHandle<Ended> {
         let client = self.client.clone();
         start(async move { client.wait(context::current(), id).await })

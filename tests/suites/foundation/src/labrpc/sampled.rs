@@ -26,7 +26,7 @@
 //!
 //! # What the clock adds
 //!
-//! On the virtual clock each hop may take 1 ms, and which ones did cannot be told from outside. So the modes are sampled on
+//! On the virtual clock each hop may take 1 ms, and which ones did cannot be seen from outside. So the modes are sampled on
 //! a network without hops, where every delay is the drawn one and all else takes no time at all: this is checked too. The
 //! hops are sampled on their own.
 
@@ -47,7 +47,7 @@ use tokio::{
 
 use super::{
     plug,
-    probe::{Bench, Client, ProbeRequest, ProbeResponse, ProbeServer},
+    probe::{Client, ProbeRequest, ProbeResponse, ProbeServer, Setup},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -99,8 +99,8 @@ async fn sampled_modes(sim: Sim) {
     check_late_requests(&sim).await;
 }
 
-fn healthy_end(bench: &Bench) -> Vec<Client> {
-    vec![bench.client.clone()]
+fn healthy_end(setup: &Setup) -> Vec<Client> {
+    vec![setup.client.clone()]
 }
 
 /// A reliable network on the virtual clock delivers everything, and a hop takes 0 or 1 ms.
@@ -113,9 +113,9 @@ async fn check_healthy(sim: &Sim) {
 }
 
 async fn check_unreliable(sim: &Sim) {
-    let set_up = |bench: &Bench| {
-        bench.net.reliable(false);
-        healthy_end(bench)
+    let set_up = |setup: &Setup| {
+        setup.net.reliable(false);
+        healthy_end(setup)
     };
     let samples = sample(sim, "unreliable", Latency::None, SAMPLES, set_up).await;
     // A request that is lost is lost after its wait.
@@ -132,20 +132,20 @@ async fn check_unreliable(sim: &Sim) {
 }
 
 /// Three ends of which none leads to a server: switched off, bound to nothing, bound to nobody.
-fn dead_ends(bench: &Bench) -> Vec<Client> {
-    let net = &bench.net;
+fn dead_ends(setup: &Setup) -> Vec<Client> {
+    let net = &setup.net;
     net.enable("end", false);
     let unbound = net.make_end("unbound");
     net.enable("unbound", true);
     let astray = plug::<ProbeRequest, ProbeResponse>(net, "astray", "nobody");
-    vec![bench.client.clone(), unbound.client::<ProbeRequest, ProbeResponse>().into(), astray.into()]
+    vec![setup.client.clone(), unbound.client::<ProbeRequest, ProbeResponse>().into(), astray.into()]
 }
 
 async fn check_undeliverable(sim: &Sim, what: &str, long: bool, range: RangeInclusive<u64>) {
     let mean = *range.end() as f64 / 2.0;
-    let set_up = move |bench: &Bench| {
-        bench.net.long_delays(long);
-        dead_ends(bench)
+    let set_up = move |setup: &Setup| {
+        setup.net.long_delays(long);
+        dead_ends(setup)
     };
     let samples = sample(sim, what, Latency::None, SAMPLES, set_up).await;
     sim.check(samples.iter().all(|s| s.started.is_none()), format!("{what}: a dead end leads somewhere"));
@@ -156,9 +156,9 @@ async fn check_undeliverable(sim: &Sim, what: &str, long: bool, range: RangeIncl
 
 /// Long reordering holds replies back, in reliable mode too, and does nothing to requests.
 async fn check_reordering(sim: &Sim) {
-    let set_up = |bench: &Bench| {
-        bench.net.long_reordering(true);
-        healthy_end(bench)
+    let set_up = |setup: &Setup| {
+        setup.net.long_reordering(true);
+        healthy_end(setup)
     };
     let samples = sample(sim, "reordering", Latency::None, 2 * SAMPLES, set_up).await;
     sim.check(samples.iter().all(|s| s.answered), "a reply that was held back never came");
@@ -176,13 +176,13 @@ async fn check_reordering(sim: &Sim) {
     check_mean(sim, "time held back", held.into_iter(), 699.75);
 }
 
-/// With late requests (ours, not the course's) callers are told the same at the same times, but what they are told is lost
+/// With late requests (ours, not the course's) callers get the same at the same times, but what seems lost to them
 /// arrives after all.
 async fn check_late_requests(sim: &Sim) {
-    let set_up = |bench: &Bench| {
-        bench.net.reliable(false);
-        bench.net.late_requests(true);
-        healthy_end(bench)
+    let set_up = |setup: &Setup| {
+        setup.net.reliable(false);
+        setup.net.late_requests(true);
+        healthy_end(setup)
     };
     let samples = sample(sim, "late requests", Latency::None, SAMPLES, set_up).await;
     sim.check(samples.iter().all(|s| s.started.is_some()), "a late request has never arrived");
@@ -230,21 +230,21 @@ fn check_near(sim: &Sim, what: &str, found: f64, expected: f64) {
     sim.check(near, format!("{what}: {found:.5} on average, expected {expected:.5} within 1 %"));
 }
 
-/// Makes calls through a network of its own, always on the virtual clock, because only there can delays be told exactly.
+/// Makes calls through a network of its own, always on the virtual clock, because only there can delays be measured exactly.
 /// `set_up` sets the modes, and says which ends are to be used, in turn.
 async fn sample(
     sim: &Sim,
     mode: &str,
     latency: Latency,
     calls: usize,
-    set_up: impl Fn(&Bench) -> Vec<Client> + Send + 'static,
+    set_up: impl Fn(&Setup) -> Vec<Client> + Send + 'static,
 ) -> Vec<Sample> {
     let _step = sim.step(format!("sampling: {mode}"));
     let seed = sim.seed(mode);
     let work = async move {
-        let bench = Bench::make(Network::new(seed, latency), calls);
-        let ends = set_up(&bench);
-        all_calls(&bench.probe, &ends, calls).await
+        let setup = Setup::make(Network::new(seed, latency), calls);
+        let ends = set_up(&setup);
+        all_calls(&setup.probe, &ends, calls).await
     };
     match sim.clock() {
         Clock::Virtual => work.await,
@@ -267,7 +267,7 @@ async fn all_calls(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<Sa
     });
     let samples = join_all(clients).await.into_iter().flat_map(|done| done.expect("no client panics"));
     let mut samples: Vec<Sample> = samples.collect();
-    // A request may arrive when its caller has long been told that it is lost.
+    // A request may arrive when its caller has long known that it is lost.
     sleep(Duration::from_millis(1000)).await;
     for sample in &mut samples {
         sample.started = probe.started(sample.id);

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     plug,
-    probe::{Bench, Client, ProbeRequest, ProbeResponse, ends},
+    probe::{Client, ProbeRequest, ProbeResponse, Setup, ends},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -21,7 +21,7 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestCleanup" cleanup "";
 };
 
-/// Two services whose methods and arguments are called the same, so that only the type tells them apart.
+/// Two services whose methods and arguments are called the same, so that only the type distinguishes them.
 #[tarpc::service]
 trait Adder {
     async fn apply(a: u64, b: u64) -> u64;
@@ -85,29 +85,29 @@ async fn several_services(sim: Sim) {
 /// handler was started count for the server, answered or not; replies count if they were delivered. Method: lose calls in
 /// every way there is, and work out the counters from the calls themselves.
 async fn counts_of_lost_calls(sim: Sim) {
-    let bench = Bench::make(sim.network(), 301);
-    bench.net.reliable(false);
-    let calls: Vec<_> = (0..300).map(|id| bench.mark(id)).collect();
+    let setup = Setup::make(sim.network(), 301);
+    setup.net.reliable(false);
+    let calls: Vec<_> = (0..300).map(|id| setup.mark(id)).collect();
     let answered = ends(calls).await.iter().filter(|end| end.answered).count();
-    bench.net.reliable(true);
+    setup.net.reliable(true);
     for i in 0..20 {
-        sim.check(!into_nothing(bench.net.clone(), i).await, "a dead end leads somewhere");
+        sim.check(!into_nothing(setup.net.clone(), i).await, "a dead end leads somewhere");
     }
-    let dying = bench.wait(300);
-    bench.start_of(300).await;
-    bench.net.enable("end", false);
-    sim.check(!ends([dying]).await[0].answered, "a call survived its end");
+    let dying = setup.wait(300);
+    setup.start_of(300).await;
+    setup.net.enable("end", false);
+    sim.check(!ends([dying]).await[0].answered, "a call outlived its end");
 
-    let (count, taken) = (bench.net.count("server"), bench.net.total_count());
-    let started = bench.probe.started_len();
+    let (count, taken) = (setup.net.count("server"), setup.net.total_count());
+    let started = setup.probe.started_len();
     sim.check(count == started as u64, format!("wrong count {count}, expected {started}"));
     sim.check(taken == 321, format!("wrong total count {taken}, expected 321"));
     let marks = (0..300).chain(repeat_n(0, 20)).map(|id| ProbeRequest::Mark { id });
     let requests: u64 = marks.chain([ProbeRequest::Wait { id: 300 }]).map(|request| bytes_of(&request)).sum();
     let wanted = requests + answered as u64 * bytes_of(&ProbeResponse::Mark(()));
-    let bytes = bench.net.total_bytes();
+    let bytes = setup.net.total_bytes();
     sim.check(bytes == wanted, format!("wrong byte count {bytes}, expected {wanted}"));
-    bench.net.cleanup();
+    setup.net.cleanup();
 }
 
 fn bytes_of<T: Serialize>(message: &T) -> u64 {
@@ -118,19 +118,19 @@ fn bytes_of<T: Serialize>(message: &T) -> u64 {
 /// calls in a handler, replies held back, and requests on dead ends.
 async fn cleanup(sim: Sim) {
     let (held_ids, late_ids) = (1..101, 101..121);
-    let bench = Bench::make(sim.network(), late_ids.end);
-    bench.net.long_delays(true);
-    let waiting = bench.wait(0);
-    bench.start_of(0).await;
-    bench.net.long_reordering(true);
-    let held: Vec<_> = held_ids.map(|id| bench.mark(id)).collect();
-    let dead: Vec<_> = (0..20).map(|i| tokio::spawn(into_nothing(bench.net.clone(), i))).collect();
+    let setup = Setup::make(sim.network(), late_ids.end);
+    setup.net.long_delays(true);
+    let waiting = setup.wait(0);
+    setup.start_of(0).await;
+    setup.net.long_reordering(true);
+    let held: Vec<_> = held_ids.map(|id| setup.mark(id)).collect();
+    let dead: Vec<_> = (0..20).map(|i| tokio::spawn(into_nothing(setup.net.clone(), i))).collect();
     // All are taken, and no reply that is held back has come.
     sleep(Duration::from_millis(100)).await;
     let cleaned = Instant::now();
-    bench.net.cleanup();
-    calls_fail_at_once(&sim, &bench, late_ids).await;
-    bench.probe.open_gate();
+    setup.net.cleanup();
+    calls_fail_at_once(&sim, &setup, late_ids).await;
+    setup.probe.release_handlers();
     sim.check(ends([waiting]).await[0].answered, "the clean-up broke off a handler");
     let held = ends(held).await;
     sim.check(held.iter().all(|end| end.answered), "the clean-up lost a reply that was held back");
@@ -146,12 +146,12 @@ async fn into_nothing(net: Network, i: usize) -> bool {
 }
 
 /// Neither a good end nor a dead one makes a caller wait for the failure, and nothing of it is counted.
-async fn calls_fail_at_once(sim: &Sim, bench: &Bench, ids: Range<usize>) {
-    let net = &bench.net;
+async fn calls_fail_at_once(sim: &Sim, setup: &Setup, ids: Range<usize>) {
+    let net = &setup.net;
     let counted = (net.total_count(), net.count("server"));
     let start = Instant::now();
     for id in ids {
-        let answered = bench.client.mark(context::current(), id).await.is_ok();
+        let answered = setup.client.mark(context::current(), id).await.is_ok();
         sim.check(!answered, "a call was answered after the clean-up");
         let led = into_nothing(net.clone(), id).await;
         sim.check(!led, "a dead end leads somewhere");

@@ -15,7 +15,7 @@ use tokio::{sync::Notify, task::JoinSet};
 
 pub(super) const CASES: &[Case] = cases! {
     "sim" Fixture "TestFixtureCheck" check "Test (sim): a failed check";
-    "sim" Fixture "TestFixturePromise" promise "Test (sim): two leaders in one term";
+    "sim" Fixture "TestFixturePromise" two_leaders "Test (sim): two leaders in one term";
     "sim" Fixture "TestFixturePanic" panic_in_body "Test (sim): a panic";
     "sim" Fixture "TestFixtureTaskPanic" panic_in_task "Test (sim): a panic in a task";
     "sim" Fixture "TestFixtureDeadlock" deadlock "Test (sim): a blocking call that never returns";
@@ -45,7 +45,7 @@ async fn check(sim: Sim) {
 }
 
 /// A broken invariant of Raft, as `trace::invariants` sees it. The test itself would pass.
-async fn promise(sim: Sim) {
+async fn two_leaders(sim: Sim) {
     sim.begin(sim.title());
     for server in ["0", "1"] {
         tracing::trace!(
@@ -172,14 +172,14 @@ async fn storm(sim: Sim) {
     sim.begin(sim.title());
     let net = sim.network();
     net.add_server("server 0", Server::new());
-    let [eager, calm] = ["server 2", "server 1"].map(|owner| {
+    let [eager, modest] = ["server 2", "server 1"].map(|owner| {
         let end: ClientEnd<String, String> = net.make_end(owner).client();
         net.set_owner(owner, owner);
         end
     });
     let _step = sim.step("sending for ever");
     loop {
-        for (end, times) in [(&eager, 9), (&calm, 1)] {
+        for (end, times) in [(&eager, 9), (&modest, 1)] {
             for _ in 0..times {
                 let end = end.clone();
                 tokio::spawn(async move { end.call(context::current(), "again".into()).await });

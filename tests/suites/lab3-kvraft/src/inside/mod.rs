@@ -1,4 +1,4 @@
-//! Tests that know how the reference is built: they submit requests on its servers themselves, and look into its memory. Where another solution
+//! Tests that know how the reference is built: they submit requests on its servers themselves, and look at their session tables. Where another solution
 //! is tested, the feature `inside` is off, and they are skipped.
 
 #[cfg(feature = "redis")]
@@ -32,7 +32,7 @@ use self::{
 
 pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestAnotherAtIndexStrict3A" another_at_index_3a "Test: no answer for another's command at the same index (3A)";
-    "3A" Extra "TestDeposedLeaderStrict3A" deposed_leader_3a "Test: a deposed leader answers who waits (3A)";
+    "3A" Extra "TestDeposedLeaderStrict3A" deposed_leader_3a "Test: a deposed leader answers its waiters (3A)";
     "3A" Extra "TestInheritedEntryStrict3A" inherited_entry_3a "Test: a new leader commits what it has inherited (3A)";
     "3B" Extra slow "TestManySessionsStrict3B" many_sessions_3b "Test: ten thousand clients come and go (3B)";
     "3A" Scenario "ScenarioDuplicateInFlight" duplicate_in_flight "Scenario: a duplicate arrives while the original is under way";

@@ -1,4 +1,4 @@
-//! Clients of the real servers: the protocol of Redis, and behind it clerks who work for all clients of a server. The port is missing; all else runs
+//! Clients of the real servers: the protocol of Redis, and behind it clerks that work for all clients of a server. The port is missing; all else runs
 //! here as it does there.
 
 use std::{
@@ -31,7 +31,7 @@ const FAULTS_FOR: Duration = Duration::from_secs(10);
 /// Commands and answers of one client that are on their way.
 const WIRE_BYTES: usize = 1 << 16;
 
-/// Goal: what a Redis client is answered is true, and each of its commands is carried out at most once, whoever leads and whomever it asks. Method: clients on
+/// Goal: what a Redis client is answered is true, and each of its commands is carried out at most once, whichever server leads and whichever it asks. Method: clients on
 /// five keys, each connected to one server until that breaks; servers crash and are cut off. What was not answered may have been done, once, and so may what is
 /// uncertain. Error: a clerk is given back while its call is under way, a server answers from its own state though another one leads, or something is done that was
 /// refused.
@@ -53,7 +53,7 @@ struct Doors {
     open: Lock<Vec<Option<Open>>>,
     is_over: AtomicBool,
     answered: AtomicUsize,
-    /// The number of the next client. Who does not know what became of a command goes on as another one.
+    /// The number of the next client. One that does not know what became of a command goes on as another one.
     next: AtomicUsize,
 }
 
@@ -182,7 +182,7 @@ async fn ask(wire: &mut BufReader<DuplexStream>, input: &Input) -> Answer {
         Ok(Ok(output)) => Answer::Done(output),
         Ok(Err(refusal)) if refusal.starts_with("UNCERTAIN ") => Answer::Unknown { is_connected: true },
         Ok(Err(refusal)) if refusal.starts_with("CLUSTERDOWN ") => Answer::Refused,
-        Ok(Err(refusal)) => panic!("a client is told: {refusal}"),
+        Ok(Err(refusal)) => panic!("a client is answered: {refusal}"),
         Err(_) => Answer::Unknown { is_connected: false },
     }
 }

@@ -1,4 +1,4 @@
-//! Questions of the lectures about requests that come twice, played and checked. `lab scenario` shows them; the book tells more.
+//! Questions of the lectures about requests that come twice, played and checked. `lab scenario` shows them; the documentation explains them.
 //!
 //! Requests are submitted on the servers themselves: a clerk would never send an old one again at the moment we want it.
 
@@ -109,10 +109,10 @@ pub(super) async fn forget_requests(sim: Sim) {
     clerk.check("k", "ab").await;
     sim.scene("late copies again: the session table has come back with the snapshot, \"ab\" stays");
 
-    let forgetful = without_memory(&cfg, first);
+    let forgetful = without_sessions(&cfg, first);
     sim.check(
         forgetful == "aba",
-        format!("a machine without memory should have made \"aba\", not {forgetful:?}"),
+        format!("a machine without a session table should have made \"aba\", not {forgetful:?}"),
     );
     sim.scene(format!(
         "the same data without that table: the late copy counts as new and makes {forgetful:?}"
@@ -124,17 +124,17 @@ pub(super) async fn forget_requests(sim: Sim) {
 async fn late_copies(cfg: &Config, first: &Request<Command>, second: &Request<Command>) {
     let (server, old) = ask(cfg, &cfg.all(), first).await;
     let (_, last) = ask(cfg, &cfg.all(), second).await;
-    let told = |answer: &Option<String>| {
+    let describe = |answer: &Option<String>| {
         answer.as_ref().map_or("refused as old".into(), |it| format!("answered {it:?}"))
     };
     let message = format!(
         "the late copy of the first call was {}; it must be refused: its client has made a call since",
-        told(&old)
+        describe(&old)
     );
     cfg.sim().check(old.is_none(), message);
     let message = format!(
         "the copy of the last call was {}; it must be answered \"\" as the call itself was",
-        told(&last)
+        describe(&last)
     );
     cfg.sim().check(last.as_deref() == Some(""), message);
     let seen =
@@ -154,8 +154,8 @@ async fn until_snapshot(cfg: &Config, clerk: &mut Client) {
     }
 }
 
-/// What the key becomes if a late copy comes to a machine with the same data that has forgotten who was there.
-fn without_memory(cfg: &Config, late: Request<Command>) -> String {
+/// What the key becomes if a late copy comes to a machine with the same data that has forgotten its sessions.
+fn without_sessions(cfg: &Config, late: Request<Command>) -> String {
     let data: Kv = cfg.server(0).rsm().inspect(|machine| machine.machine().clone());
     let mut forgetful = ExactlyOnce::new(data);
     forgetful.apply(late);
@@ -167,17 +167,17 @@ fn append(value: &str) -> Command {
     Command::Append { key: "k".into(), value: value.into() }
 }
 
-/// Submits a request on server `i` itself. `who` is what the trace calls the client.
+/// Submits a request on server `i` itself. `client_name` is what the trace calls the client.
 async fn submit(
     cfg: Config,
-    who: &str,
+    client_name: &str,
     i: usize,
     request: Request<Command>,
 ) -> Result<Option<String>, kvraft::NotLeader> {
     let call = format!("append to k, call {}", request.serial);
-    clients::client_submits(who, &call);
+    clients::client_submits(client_name, &call);
     let answer = cfg.server(i).rsm().submit(request).await;
-    clients::client_is_answered(who, &call, &answer);
+    clients::client_is_answered(client_name, &call, &answer);
     answer
 }
 

@@ -1,5 +1,5 @@
-//! Strict siblings about those who wait for an index. A clerk asks another server after half a second, and so hides what becomes of
-//! the request it has left behind; here requests are submitted on a server itself, by nobody who loses patience.
+//! Extra tests about handlers that wait for an index. A clerk asks another server after half a second, and so hides what becomes of
+//! the request it has left behind; here requests are submitted on a server itself, without a timeout.
 
 use std::time::Duration;
 
@@ -20,10 +20,10 @@ const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 /// What a server says to a request.
 type Answer = Result<Option<String>, NotLeader>;
 
-/// Goal: who waits at an index is not answered when another's command is applied there. Method: ten times, three appends are
+/// Goal: a handler that waits at an index is not answered when another's command is applied there. Method: ten times, three appends are
 /// submitted on a leader that has just been cut off; the others commit their own at those indices; then the network is repaired.
 ///
-/// A server that compares nothing is caught if the index is all it goes by. One that is told of the new term as well has two guards:
+/// A server that compares nothing is caught if the index is all it goes by. One that learns of the new term as well has two guards:
 /// on one thread the news of the term always comes first, as Raft announces it before it delivers the entry, to tasks that run
 /// in the order of their waking. On several threads (the real clock) the entry may overtake it, and then only the
 /// comparison keeps the answer true.
@@ -47,7 +47,7 @@ pub(super) async fn another_at_index_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a leader that has lost its leadership answers those who wait, also if nothing is ever applied at their indices. Method: five
+/// Goal: a leader that has lost its leadership answers its waiters, also if nothing is ever applied at their indices. Method: five
 /// times, a command is submitted on a leader that has just been cut off; the others elect another, to which nobody sends
 /// anything; then the network is repaired.
 pub(super) async fn deposed_leader_3a(sim: Sim) {
@@ -66,7 +66,7 @@ pub(super) async fn deposed_leader_3a(sim: Sim) {
 
 /// Goal: an entry that a new leader has inherited is committed although nobody sends a new command (the no-op; §5.4.2 forbids to commit it
 /// by itself). Method: an append reaches one follower, too few to commit it; all crash, and those two return with a third, which
-/// cannot win. The append must be applied on all three. Who waited at the crashed leader must have been answered, too.
+/// cannot win. The append must be applied on all three. The handler that waited at the crashed leader must have been answered, too.
 pub(super) async fn inherited_entry_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -123,7 +123,7 @@ pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &
             );
         }
         Err(_) => sim.fail(format!(
-            "{when}: who waits for a command at a leader that was cut off is not answered within {HEALED_WITHIN:?}\n\
+            "{when}: a handler that waits for a command at a leader that was cut off is not answered within {HEALED_WITHIN:?}\n\
              the leadership is lost, and the command may never be committed: it must be answered that this is no leader (`NotLeader`)"
         )),
     }

@@ -3,7 +3,7 @@
 use shardctrler::N_SHARDS;
 use simulator::Sim;
 
-use crate::{client::numbered, config::Config, strict::random_change};
+use crate::{client::numbered, config::Config, extra::random_change};
 
 /// After so many changes, the log must have been cut: about twice as many as the reference needs.
 const MOVES_MAX: usize = 3000;

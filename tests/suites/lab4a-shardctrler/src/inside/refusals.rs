@@ -7,7 +7,7 @@ use crate::{
     checks::check_same_config,
     client::{Client, Groups, group},
     config::Config,
-    strict::check_division,
+    extra::check_division,
 };
 
 /// Goal: a bad argument is refused with the right word, and changes nothing, not even the part of it that is good. Method: every kind

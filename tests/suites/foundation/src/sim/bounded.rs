@@ -1,0 +1,152 @@
+//! Bounded scenarios with a known error in each, to test `lab explore` and `lab shrink` on. There is no lab in them.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
+
+use labrpc::{ClientEnd, Server, Service};
+use serde::{Deserialize, Serialize};
+use simulator::{AllowedFaults, Case, Sim, case, cases};
+use tarpc::{RequestName, client::stub::Stub, context};
+
+pub(super) const CASES: &[Case] = cases! {
+    "sim" World "TestWorldCounter" counter "Test (sim): a counter that counts repetitions";
+    "sim" World "TestWorldPatience" patience "Test (sim): a client that gives up at the second loss";
+    "sim" World "TestWorldRepetitions" repetitions "Test (sim): a client that says the same three times";
+    "sim" World "TestWorldLoop" endless "Test (sim): a client that loops when it gets no answer";
+    "sim" World "TestWorldServers" servers "Test (sim): servers that may fail";
+    "sim" World "TestWorldAbsent" absent "Test (sim): a scenario that not every solution can play";
+    "sim" Fixture "TestFixtureRepetition" repetition "Test (sim): the same counter by chance";
+};
+
+/// The only request. Of a client that numbers its requests, no two are equal.
+#[derive(Serialize, Deserialize)]
+struct Add(u64);
+
+impl RequestName for Add {
+    fn name(&self) -> &str {
+        "Counter.add"
+    }
+}
+
+/// A counter on the network, and a client's end to it.
+struct Group {
+    count: Arc<AtomicU64>,
+    end: ClientEnd<Add, ()>,
+}
+
+fn group(sim: &Sim, reliable: bool) -> Group {
+    let (net, count) = (sim.network(), Arc::new(AtomicU64::new(0)));
+    let counted = count.clone();
+    let add = move |_, _: Add| {
+        counted.fetch_add(1, Ordering::Relaxed);
+        async { Ok(()) }
+    };
+    net.add_server("counter", Server::new().with(Service::new("Counter", add)));
+    let end = net.make_end("end").client();
+    net.connect("end", "counter");
+    net.set_owner("end", "client");
+    net.enable("end", true);
+    net.reliable(reliable);
+    Group { count, end }
+}
+
+impl Group {
+    async fn add(&self) -> bool {
+        self.add_numbered(0).await
+    }
+
+    async fn add_numbered(&self, number: u64) -> bool {
+        self.end.call(context::current(), Add(number)).await.is_ok()
+    }
+
+    fn check(&self, sim: &Sim, wanted: u64) {
+        let count = self.count.load(Ordering::Relaxed);
+        sim.check(count == wanted, format!("{wanted} times asked to add, and it counts {count}"));
+    }
+}
+
+/// One lost answer is enough; a lost request does no harm.
+async fn counter(sim: Sim) {
+    sim.begin(sim.title());
+    let group = group(&sim, true);
+    sim.allow_faults(AllowedFaults::Network);
+    for _ in 0..2 {
+        while !group.add().await {}
+    }
+    sim.allow_faults(AllowedFaults::None);
+    group.check(&sim, 2);
+}
+
+/// It takes two faults, and not any two.
+async fn patience(sim: Sim) {
+    sim.begin(sim.title());
+    let group = group(&sim, true);
+    sim.allow_faults(AllowedFaults::Network);
+    let heard = [group.add_numbered(1).await, group.add_numbered(2).await, group.add_numbered(3).await];
+    sim.check(heard != [true, false, false], "both answers are missing after the first");
+}
+
+/// Nothing is wrong here. The second and the third call should show nothing that the first does not, and the fourth one is said to be nothing new.
+async fn repetitions(sim: Sim) {
+    sim.begin(sim.title());
+    let group = group(&sim, true);
+    sim.allow_faults(AllowedFaults::Network);
+    for _ in 0..3 {
+        group.add().await;
+    }
+    sim.nothing_new();
+    group.add_numbered(1).await;
+}
+
+/// What never ends must not hold up a search.
+async fn endless(sim: Sim) {
+    sim.begin(sim.title());
+    let group = group(&sim, true);
+    sim.allow_faults(AllowedFaults::Network);
+    if !group.add().await {
+        loop {
+            std::hint::spin_loop();
+        }
+    }
+}
+
+/// Moments at which servers may fail: none, a cut, and crashes as well.
+async fn servers(sim: Sim) {
+    sim.begin(sim.title());
+    for (save, allowed) in [(1, AllowedFaults::None), (2, AllowedFaults::Network), (3, AllowedFaults::All)] {
+        sim.allow_faults(allowed);
+        sim.fault_at(&format!("0 after save {save}"));
+    }
+}
+
+/// Wrong with five servers and a lost answer.
+async fn size(sim: Sim) {
+    sim.begin(sim.title());
+    let heard = group(&sim, true).add().await;
+    sim.check(heard || sim.servers() != Some(5), "one of five servers has no answer");
+}
+
+/// A test as `lab play` saves it: with its own schedule.
+pub(super) fn saved() -> Case {
+    const SCHEDULE: &str =
+        "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
+    case!("sim", Fixture, "", size, "Test (sim): a group of a certain size")
+        .played("TestFixtureSaved", SCHEDULE)
+}
+
+/// Most of what chance does to a hundred calls has nothing to do with the failure.
+async fn repetition(sim: Sim) {
+    sim.begin(sim.title());
+    let group = group(&sim, false);
+    for wanted in 1..=100 {
+        while !group.add().await {}
+        group.check(&sim, wanted);
+    }
+}
+
+/// Goal: a search does not count what it has not tried. Method: a solution that lacks what the scenario needs.
+async fn absent(sim: Sim) {
+    sim.skip("the solution lacks it");
+}

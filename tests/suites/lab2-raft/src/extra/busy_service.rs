@@ -1,0 +1,43 @@
+//! Extra test: commits while the service is busy. The service of the official tests takes every command at once.
+
+use raft::Index;
+use simulator::{Case, Sim, cases};
+
+use crate::{applier::Pace, config::Config};
+
+pub(super) const CASES: &[Case] = cases! {
+    "2B" Extra "TestCommitWhileBusy2B" commit_while_busy_2b "Test (2B): commits while the service is busy";
+};
+
+/// The service takes up to so many milliseconds for a command.
+const BUSY_MS: u64 = 600;
+/// Commands of one round.
+const COMMANDS: u64 = 3;
+
+/// Goal: what is committed while the applier waits for the service is delivered, though nothing is committed after it (Figure 2, All Servers).
+/// Method: slow services, a few commands that are committed one by one, and then no more. Error: the applier collects entries, sends them, and then
+/// waits for a wake-up that came while it was sending.
+async fn commit_while_busy_2b(sim: Sim) {
+    let never_a_snapshot = |_| Pace { interval: Index::MAX, before_message: BUSY_MS, ..Pace::OFFICIAL };
+    let cfg = Config::paced(&sim, 3, true, never_a_snapshot).begun();
+    for _ in 0..3 {
+        let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
+        let mut last = 0;
+        for _ in 0..COMMANDS {
+            (last, _, _) = cfg.start_on(leader, cfg.big()).expect("no server crashes in this test");
+            cfg.sleep_ms(120).await;
+        }
+        // One more for a no-op, and a second for agreement.
+        cfg.sleep_ms((COMMANDS + 1) * BUSY_MS + 1000).await;
+        let has_lasted = cfg.alive(leader).get_state() == (term, true);
+        if has_lasted && cfg.n_committed(last).0 < 3 {
+            let whereabouts = cfg.logs().whereabouts(last);
+            sim.fail(format!(
+                "index {last} was started while the service was busy, and is not delivered although the service is free again\n\
+                 {whereabouts}\n\
+                 a wake-up of the applier may be lost while it sends: compare commit_index with last_applied again before it waits"
+            ));
+        }
+    }
+    cfg.end("");
+}

@@ -1,0 +1,76 @@
+//! Tests that the course has added since 2022. They count as extra tests here.
+
+use simulator::{Case, Sim, cases};
+
+use crate::config::{Config, ELECTION_TIMEOUT};
+
+pub(super) const CASES: &[Case] = cases! {
+    "2B" Extra "TestFollowerFailure2B" follower_failure_2b "Test (2B): test progressive failure of followers";
+    "2B" Extra "TestLeaderFailure2B" leader_failure_2b "Test (2B): test failure of leaders";
+    "2D" Extra "TestSnapshotInit2D" snapshot_init_2d "Test (2D): snapshot initialization after crash";
+};
+
+/// Entries after which the tests' service takes a snapshot.
+const SNAPSHOT_INTERVAL: u64 = 10;
+
+/// Goal: a leader commits with one follower, and nothing without any. Method: the followers go one after the other.
+async fn follower_failure_2b(sim: Sim) {
+    let servers = 3;
+    let cfg = Config::make(&sim, servers, true, false).begun();
+    cfg.one(101, servers, false).await;
+    let leader = cfg.check_one_leader().await;
+    cfg.disconnect(leader + 1);
+    cfg.one(102, servers - 1, false).await;
+    tokio::time::sleep(ELECTION_TIMEOUT).await;
+    cfg.one(103, servers - 1, false).await;
+    let leader = cfg.check_one_leader().await;
+    [1, 2].into_iter().for_each(|k| cfg.disconnect(leader + k));
+    let (index, term, accepted) = cfg.start_on(leader, 104).expect("the leader is alive");
+    sim.check(accepted, format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"));
+    sim.check(index == 4, format!("expected index 4, got {index}"));
+    nothing_is_committed(&cfg, index).await;
+    cfg.end("");
+}
+
+/// Goal: two servers go on without their leader, and one alone commits nothing. Method: the leaders go one after the other.
+async fn leader_failure_2b(sim: Sim) {
+    let servers = 3;
+    let cfg = Config::make(&sim, servers, true, false).begun();
+    cfg.one(101, servers, false).await;
+    cfg.disconnect(cfg.check_one_leader().await);
+    cfg.one(102, servers - 1, false).await;
+    tokio::time::sleep(ELECTION_TIMEOUT).await;
+    cfg.one(103, servers - 1, false).await;
+    cfg.disconnect(cfg.check_one_leader().await);
+    for server in 0..servers {
+        cfg.start_on(server, 104);
+    }
+    nothing_is_committed(&cfg, 4).await;
+    cfg.end("");
+}
+
+async fn nothing_is_committed(cfg: &Config, index: u64) {
+    tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
+    let (count, _) = cfg.n_committed(index);
+    let details = cfg.logs().whereabouts(index);
+    cfg.sim().check(count == 0, format!("{count} committed but no majority\n{details}"));
+}
+
+/// Goal: a server that starts from a snapshot knows where its log begins, also the second time. Method: all crash behind a snapshot, and again after one entry
+/// more.
+async fn snapshot_init_2d(sim: Sim) {
+    let servers = 3;
+    let cfg = Config::make(&sim, servers, true, true).begun();
+    for _ in 0..=SNAPSHOT_INTERVAL + 1 {
+        cfg.one(cfg.big(), servers, true).await;
+    }
+    for _ in 0..2 {
+        (0..servers).for_each(|i| cfg.crash(i));
+        for i in 0..servers {
+            cfg.start_server(i);
+            cfg.connect(i);
+        }
+        cfg.one(cfg.big(), servers, true).await;
+    }
+    cfg.end("");
+}

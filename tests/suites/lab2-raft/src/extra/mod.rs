@@ -1,0 +1,38 @@
+//! Extra tests: what the official ones seem to check, but let through. They are ours, not the course's.
+
+mod busy_service;
+mod late_snapshots;
+mod later_years;
+mod preempted;
+mod quiet_leader;
+mod random_faults;
+mod refused_snapshot;
+mod safety;
+mod single_messages;
+mod snapshot_boundary;
+mod snapshots;
+mod storage;
+mod timers;
+
+use simulator::Case;
+
+pub(super) use self::random_faults::all_agree;
+
+pub(super) fn cases() -> Vec<Case> {
+    [
+        later_years::CASES,
+        safety::CASES,
+        quiet_leader::CASES,
+        single_messages::CASES,
+        snapshots::CASES,
+        late_snapshots::CASES,
+        refused_snapshot::CASES,
+        snapshot_boundary::CASES,
+        storage::CASES,
+        timers::CASES,
+        busy_service::CASES,
+        preempted::CASES,
+        random_faults::CASES,
+    ]
+    .concat()
+}

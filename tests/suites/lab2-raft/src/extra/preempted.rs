@@ -1,0 +1,140 @@
+//! Extra tests: a caller's thread is preempted where it unlocks the server's mutex, and the group goes on without it.
+//!
+//! What the tests in `../threaded.rs` find by luck, these find in every run: a check under one lock, and its use under the next.
+
+use raft::{Index, Term};
+use simulator::{Case, Preempted, Preemption, Sim, cases};
+
+use crate::{checks::Waited, config::Config, logs::Value};
+
+pub(super) const CASES: &[Case] = cases! {
+    "2B" Extra "TestPreemptedStart2B" preempted_start_2b "Test (2B): Start() is preempted between two locks";
+    "2B" Extra "TestPreemptedGetState2B" preempted_get_state_2b "Test (2B): GetState() is preempted between two locks";
+};
+
+/// No call is followed further than through so many unlocks.
+const UNLOCKS_MAX: usize = 8;
+const ALL: [usize; 3] = [0, 1, 2];
+
+/// Goal: Start() checks the role, chooses the index and appends in one step. Method: its thread stands still after each unlock in turn, while another
+/// command is started, and again while the server is deposed. Error: it asks "do I lead?" or reads the index under one lock, and appends under the next.
+async fn preempted_start_2b(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    for nth in 1..=UNLOCKS_MAX {
+        cfg.one(cfg.big(), 3, true).await;
+        let (leader, _) = cfg.require_leader(&ALL).await;
+        let preemption = preemption(&cfg, leader);
+        if !start_during_start(&cfg, &preemption, leader, nth).await {
+            break;
+        }
+        deposed_during_start(&cfg, &preemption, leader, nth).await;
+    }
+    cfg.end("");
+}
+
+/// Returns whether Start() unlocks so often.
+async fn start_during_start(cfg: &Config, preemption: &Preemption, leader: usize, nth: usize) -> bool {
+    let commands = [cfg.big(), cfg.big()];
+    let second = start(cfg, leader, commands[1].clone());
+    let Preempted { output, meanwhile } =
+        preemption.run(nth, start(cfg, leader, commands[0].clone()), second).await;
+    let Some(second) = meanwhile else { return false };
+    for ((index, term, accepted), command) in [output, second].into_iter().zip(commands) {
+        if accepted
+            && let Waited::Committed(found) = cfg.wait(index, 3, Some(term)).await
+            && found != command
+        {
+            cfg.sim().fail(format!(
+                "Start() on server {leader} returned index {index} for {command}, and {found} was committed there\n\
+                 its thread was preempted after an unlock, and another Start() came in between: choose the index and append under one lock"
+            ));
+        }
+    }
+    true
+}
+
+async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usize, nth: usize) {
+    let meanwhile = async {
+        cfg.sim().scene(format!("Start() is preempted on server {leader}"));
+        depose(cfg, leader).await;
+        // Behind every index that the old leader can have given out.
+        cfg.one(cfg.big(), 3, true).await;
+        (cfg.one(cfg.big(), 3, true).await, cfg.alive(leader).get_state())
+    };
+    let Preempted { output, meanwhile } = preemption.run(nth, start(cfg, leader, cfg.big()), meanwhile).await;
+    if let ((index, _, true), Some((last, (term, false)))) = (output, meanwhile)
+        && index > last
+    {
+        cfg.sim().fail(format!(
+            "Start() on server {leader} accepted a command for index {index} after the server had stepped down, as a follower in term {term}\n\
+             its thread was preempted after an unlock, and an election came in between: check the role and append under one lock"
+        ));
+    }
+}
+
+/// Goal: the term and the role that GetState() returns are of one moment. Method: its thread stands still after each unlock in turn, while the server
+/// is elected, and again while it is deposed. Error: it reads them under two locks, and claims a term that another server has led.
+async fn preempted_get_state_2b(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    for nth in 1..=UNLOCKS_MAX {
+        cfg.one(cfg.big(), 3, true).await;
+        let before = cfg.require_leader(&ALL).await;
+        let server = (before.0 + 1) % 3;
+        let preemption = preemption(&cfg, server);
+        let elected = preemption.run(nth, get_state(&cfg, server), elect(&cfg, server)).await;
+        if elected.meanwhile.is_none() {
+            break;
+        }
+        does_not_claim(&cfg, server, elected.output, before);
+        let deposed = preemption.run(nth, get_state(&cfg, server), depose(&cfg, server)).await;
+        if let Some(after) = deposed.meanwhile {
+            does_not_claim(&cfg, server, deposed.output, after);
+        }
+    }
+    cfg.end("");
+}
+
+fn does_not_claim(cfg: &Config, server: usize, state: (Term, bool), (leader, term): (usize, Term)) {
+    let message = format!(
+        "GetState() on server {server} says that it leads term {term}, whose leader is server {leader}\n\
+         its thread was preempted after an unlock, and an election came in between: read term and role under one lock"
+    );
+    cfg.sim().check(state != (term, true), message);
+}
+
+fn preemption(cfg: &Config, server: usize) -> Preemption {
+    let raft = cfg.alive(server);
+    cfg.sim().preemption(move || _ = raft.get_state())
+}
+
+fn start(cfg: &Config, server: usize, command: Value) -> impl Future<Output = (Index, Term, bool)> + use<> {
+    let cfg = cfg.clone();
+    async move { cfg.start_on(server, command).expect("no server crashes in this test") }
+}
+
+fn get_state(cfg: &Config, server: usize) -> impl Future<Output = (Term, bool)> + use<> {
+    let raft = cfg.alive(server);
+    async move { raft.get_state() }
+}
+
+/// Makes the server after the leader its successor: the third server lacks an entry, and cannot win (§5.4.1).
+async fn elect(cfg: &Config, server: usize) {
+    let (third, leader) = (server + 1, server + 2);
+    cfg.disconnect(third);
+    cfg.one(cfg.big(), 2, true).await;
+    cfg.disconnect(leader);
+    cfg.connect(third);
+    cfg.one(cfg.big(), 2, true).await;
+    cfg.connect(leader);
+    cfg.one(cfg.big(), 3, true).await;
+}
+
+/// The two others elect a leader, and this server follows it. Returns that leader and its term.
+async fn depose(cfg: &Config, server: usize) -> (usize, Term) {
+    cfg.disconnect(server);
+    cfg.one(cfg.big(), 2, true).await;
+    let successor = cfg.require_leader(&[server + 1, server + 2]).await;
+    cfg.connect(server);
+    cfg.one(cfg.big(), 3, true).await;
+    successor
+}

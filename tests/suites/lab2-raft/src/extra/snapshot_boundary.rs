@@ -1,0 +1,235 @@
+//! Extra tests for snapshots: the edge of the log, in elections and after them.
+
+use simulator::{Case, Sim, cases};
+use tokio::time::Instant;
+
+use crate::{
+    applier::Pace,
+    config::Config,
+    snapshot_stage::{MIDDLE, ballast},
+    waits::ELECTED_WITHIN,
+};
+
+pub(super) const CASES: &[Case] = cases! {
+    "2D" Extra "TestEmptyLogs2D" empty_logs_2d "Test (2D): elections with empty logs";
+    "2D" Extra "TestOneBehind2D" one_behind_2d "Test (2D): a follower that lacks the last entry of a snapshot";
+    "2D" Extra "TestConflictDropped2D" conflict_dropped_2d "Test (2D): a snapshot in the place of entries that never were";
+    "2D" Extra "TestSnapshotInIsolation2D" snapshot_in_isolation_2d "Test (2D): a snapshot taken in a later term";
+    "2D" Extra "TestSnapshotThenLeaderDies2D" snapshot_then_leader_dies_2d "Test (2D): the leader dies as soon as its snapshot has arrived";
+};
+
+/// Goal: index and term of the last entry in a snapshot stand for that entry, in elections as well as in log matching (§5.4.1, §7). Method: services
+/// take a snapshot after every entry. A leader that is cut off collects entries of an old term; the others commit some of a newer one, and
+/// their logs are empty. One of them and the old leader are a majority: the old leader must not win, and the other one must, within
+/// five seconds. Error: an empty log counts as term 0, or index 0.
+async fn empty_logs_2d(sim: Sim) {
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    for round in 0..8 {
+        let restarts = round % 2 == 1;
+        let before = cfg.one(cfg.big(), 3, true).await;
+        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let [one, other] = [1, 2].map(|k| (old + k) % 3);
+        cfg.disconnect(old);
+        for _ in 0..10 {
+            cfg.start_on(old, cfg.big());
+        }
+        cfg.require_leader(&[one, other]).await;
+        let values = [cfg.big(), cfg.big()];
+        for value in &values {
+            cfg.one(value.clone(), 2, true).await;
+        }
+        cfg.disconnect(other);
+        if restarts {
+            cfg.start_server(one);
+        }
+        cfg.connect(one);
+        cfg.connect(old);
+        let (elected, term) = cfg.require_leader(&[one, old]).await;
+        let message =
+            format!("server {elected} leads term {term}, and lacks what is committed behind index {before}");
+        sim.check(elected == one, message);
+        cfg.one(cfg.big(), 2, true).await;
+        cfg.connect(other);
+    }
+    cfg.one(cfg.big(), 3, true).await;
+    cfg.end("");
+}
+
+/// Goal: a follower that lacks entries that are in snapshots only gets there, however few they are (§7). Method: a follower is cut off while one, two or three
+/// entries are committed, the last of which is the last one in every snapshot. When it is back, it must deliver them, with no command to help.
+/// Error: the leader compares with the wrong end of its log, and sends AppendEntries, or a snapshot, that does not fit.
+async fn one_behind_2d(sim: Sim) {
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    for round in 0..9 {
+        cfg.one(cfg.big(), 3, true).await;
+        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let follower = (leader + 1) % 3;
+        cfg.disconnect(follower);
+        let mut last = 0;
+        for _ in 0..=round % 3 {
+            last = cfg.one(cfg.big(), 2, true).await;
+        }
+        if round >= 6 {
+            cfg.start_server(follower);
+        }
+        cfg.connect(follower);
+        cfg.wait(last, 3, None).await;
+    }
+    cfg.end("");
+}
+
+/// Goal: if a log does not agree with a snapshot, nothing of it stays, entries behind the snapshot included (Figure 13, 7). Method: a leader is
+/// cut off with ten commands that never commit; the others commit five, which are all in their snapshots. It comes back, gets the snapshot, and
+/// no command. Then it must win an election against the third server, which answers it and never campaigns: both logs end at the snapshot. Error: the
+/// entries behind stay, so that its log seems to end in an older term, and nobody votes for it any more.
+async fn conflict_dropped_2d(sim: Sim) {
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    // One that gives no vote for a while after each start, because it may have heard a leader before, elects nobody here.
+    let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+    cfg.crash(leader);
+    if !is_elected_by(&cfg, (leader + 1) % 3, (leader + 2) % 3).await {
+        sim.skip("a server that has just been started gives no vote, so the scene cannot be played");
+    }
+    cfg.heal();
+    for _ in 0..5 {
+        cfg.one(cfg.big(), 3, true).await;
+        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let others = [1, 2].map(|k| (old + k) % 3);
+        cfg.disconnect(old);
+        for _ in 0..10 {
+            cfg.start_on(old, cfg.big());
+        }
+        cfg.require_leader(&others).await;
+        let mut last = 0;
+        for _ in 0..5 {
+            last = cfg.one(cfg.big(), 2, true).await;
+        }
+        cfg.connect(old);
+        cfg.wait(last, 3, None).await;
+        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let third = if leader == others[0] { others[1] } else { others[0] };
+        (0..3).filter(|&i| i != old && i != third).for_each(|i| cfg.crash(i));
+        let message = format!(
+            "server {old} is not elected within {ELECTED_WITHIN:?}, though server {third} holds nothing that it does not hold"
+        );
+        sim.check(is_elected_by(&cfg, old, third).await, message);
+        cfg.heal();
+    }
+    cfg.one(cfg.big(), 3, true).await;
+    cfg.end("");
+}
+
+/// Whether a server wins with the vote of another one, which answers, and is started again so often that it never campaigns.
+async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
+    let start = Instant::now();
+    while !cfg.alive(candidate).get_state().1 {
+        if start.elapsed() > ELECTED_WITHIN {
+            return false;
+        }
+        cfg.restart(voter);
+        cfg.link(voter, candidate, false);
+        cfg.sleep_ms(100).await;
+    }
+    true
+}
+
+/// Goal: the term of a snapshot is that of the last entry in it, whenever it is taken (§7). Method: a follower is cut off, so that its term grows; the
+/// others commit two entries more. Now its service gives it a snapshot. Leader gone, it and the third server are a majority: the third one must win,
+/// for only it holds the two entries. Error: the snapshot gets the current term, and makes a log look newer than it is.
+async fn snapshot_in_isolation_2d(sim: Sim) {
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL }).begun().quick();
+    for round in 0..6 {
+        let last = cfg.one(cfg.big(), 3, true).await;
+        let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
+        let [alone, other] = [1, 2].map(|k| (leader + k) % 3);
+        cfg.disconnect(alone);
+        let mut committed = Vec::new();
+        for _ in 0..2 {
+            let value = cfg.big();
+            committed.push((cfg.one(value.clone(), 2, true).await, value));
+        }
+        // With pre-vote its term stays as it is; what follows must hold all the same.
+        cfg.campaigns_beyond(alone, term + 1).await;
+        cfg.alive(alone).snapshot(last, cfg.snapshot_of(alone, last));
+        if round % 2 == 1 {
+            cfg.start_server(alone);
+        }
+        cfg.disconnect(leader);
+        cfg.connect(alone);
+        cfg.connect(other);
+        cfg.require_leader(&[alone, other]).await;
+        cfg.one(cfg.big(), 2, true).await;
+        cfg.still_there(&committed, 3, "two servers");
+        cfg.connect(leader);
+    }
+    cfg.one(cfg.big(), 3, true).await;
+    cfg.end("");
+}
+
+/// Goal: a server that has got a snapshot, and nothing else yet, has what is in it and no more, and goes on from there (Figure 13). Method: it has
+/// been away; a leader of a later term, whose last entries are of an older one, sends it a snapshot, which does not cover the last two entries; as soon
+/// as that has arrived, the leader is cut off. Of the other two, only one has those entries, and must win. Error: the snapshot travels with the leader's term
+/// instead of its own; or commit index and log do not fit afterwards.
+async fn snapshot_then_leader_dies_2d(sim: Sim) {
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL }).begun().quick();
+    cfg.one(ballast(MIDDLE), 3, true).await;
+    let mut played = 0;
+    for round in 0..6 {
+        cfg.one(cfg.big(), 3, true).await;
+        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let scene = snapshot_then_leader_dies_scene(&cfg, (leader + 1) % 3, round % 2 == 1).await;
+        played += usize::from(scene.is_some());
+        for i in (0..3).filter(|&i| cfg.raft(i).is_some()) {
+            (0..3).for_each(|j| cfg.net().keep_no_requests(cfg.end_of(i, j)));
+        }
+        cfg.heal();
+    }
+    cfg.one(cfg.big(), 3, true).await;
+    cfg.must_have_played(played);
+    cfg.end("");
+}
+
+async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bool) -> Option<()> {
+    let others = [1, 2].map(|k| (away + k) % 3);
+    cfg.crash(away);
+    let middle = cfg.one(cfg.big(), 2, true).await;
+    let mut committed = Vec::new();
+    for _ in 0..2 {
+        let value = cfg.big();
+        committed.push((cfg.one(value.clone(), 2, true).await, value));
+    }
+    for i in others {
+        cfg.alive(i).snapshot(middle, cfg.snapshot_of(i, middle));
+    }
+    // A leader of a later term, which adds nothing of its own.
+    let (old, _) = cfg.require_leader(&others).await;
+    cfg.restart(old);
+    let (leader, _) = cfg.require_leader(&others).await;
+    let third = if leader == others[0] { others[1] } else { others[0] };
+    cfg.start_server(away);
+    let end = cfg.end_of(leader, away);
+    let before = cfg.stored_snapshot(away);
+    cfg.connect(away);
+    cfg.link(third, away, false);
+    cfg.link(away, third, false);
+    let has_come = cfg.comes_about(|| {
+        let has_come = cfg.stored_snapshot(away) != before;
+        if has_come {
+            cfg.net().keep_requests(&end, 0);
+        }
+        has_come
+    });
+    if !has_come.await {
+        return None;
+    }
+    cfg.disconnect(leader);
+    if restarts {
+        cfg.start_server(away);
+    }
+    cfg.connect(away);
+    cfg.require_leader(&[away, third]).await;
+    cfg.one(cfg.big(), 2, true).await;
+    // The old leader has begun again from its own snapshot.
+    cfg.still_there(&committed, 2, "two servers");
+    Some(())
+}

@@ -1,0 +1,117 @@
+//! Extra tests about stable storage: what was answered is in it, and nothing is anywhere else.
+
+use simulator::{Case, Sim, cases};
+
+use crate::config::Config;
+
+pub(super) const CASES: &[Case] = cases! {
+    "2C" Extra "TestCommittedSurvives2C" committed_survives_2c "Test (2C): everybody crashes at the first commit";
+    "2C" Extra "TestVoteInKnownTerm2C" vote_in_known_term_2c "Test (2C): a vote in a term that is no news survives a crash";
+    "2C" Extra "TestTwoGroups2C" two_groups_2c "Test (2C): two groups that know nothing of each other";
+};
+
+/// Goal: what is committed is in the storage of a majority (§5.1, §5.4). Method: as soon as somebody has delivered a command, all servers crash at
+/// once, and start again. Error: entries are saved a little later, or a follower answers first.
+async fn committed_survives_2c(sim: Sim) {
+    let servers = 3;
+    let cfg = Config::make(&sim, servers, true, false).begun();
+    for _ in 0..20 {
+        cfg.one(cfg.big(), servers, true).await;
+        let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let value = cfg.big();
+        let Some((index, _, true)) = cfg.start_on(leader, value.clone()) else { continue };
+        let delivered = || (cfg.n_committed(index).0 > 0).then_some(());
+        cfg.eventually("somebody has delivered the command", delivered).await;
+        (0..servers).for_each(|i| cfg.crash(i));
+        (0..servers).for_each(|i| cfg.restart(i));
+        cfg.one(cfg.big(), servers, true).await;
+        let found = cfg.n_committed(index);
+        let message = format!(
+            "{value} was delivered at index {index} before all crashed; servers with what: {found:?}"
+        );
+        sim.check(found == (servers, Some(value)), message);
+    }
+    cfg.end("");
+}
+
+/// Goal: a vote is saved before it is given, also in a term that the voter has known and saved before (§5.2). Method: of three servers, the old leader
+/// F learns from a reply that A is in a newer term T; A and B have both asked it for their vote in T, but these requests are held. F gets that of A,
+/// which is elected; F crashes, comes back, and gets that of B. Error: a vote is saved together with a new term only.
+async fn vote_in_known_term_2c(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begun();
+    let watch = cfg.watch_election_safety();
+    cfg.net().long_delays(false);
+    let mut played = 0;
+    for _ in 0..12 {
+        cfg.one(cfg.big(), 3, true).await;
+        let (f, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let [a, b] = [1, 2].map(|k| (f + k) % 3);
+        played += usize::from(two_candidates_scene(&cfg, f, a, b).await.is_some());
+        [a, b].into_iter().for_each(|i| cfg.net().release(cfg.end_of(i, f)));
+        cfg.heal();
+    }
+    cfg.one(cfg.big(), 3, true).await;
+    cfg.must_have_played(played);
+    cfg.end("");
+    watch.await.expect("the watch ends with the test");
+}
+
+async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Option<()> {
+    let net = cfg.net();
+    let term = |i: usize| cfg.alive(i).get_state().0;
+    (0..3).for_each(|i| cfg.disconnect(i));
+    for i in [a, b] {
+        net.hold_requests(cfg.end_of(i, f));
+        cfg.link(i, f, true);
+    }
+    let old = term(f);
+    if !cfg.comes_about(|| term(a) == term(b) && term(a) > old).await {
+        return None;
+    }
+    let known = term(a);
+    cfg.link(f, a, true);
+    if !cfg.comes_about(|| term(f) == known || term(a) > known || term(b) > known).await {
+        return None;
+    }
+    net.release(cfg.end_of(a, f));
+    cfg.comes_about(|| cfg.alive(a).get_state() == (known, true) || term(a) > known || term(b) > known).await;
+    let both_stand = cfg.alive(a).get_state() == (known, true) && term(b) == known;
+    cfg.start_server(f);
+    cfg.link(b, f, true);
+    net.release(cfg.end_of(b, f));
+    // There and back. The watch of the elections sees the rest.
+    cfg.sleep_ms(20).await;
+    both_stand.then_some(())
+}
+
+/// Goal: a server's state is its own: in memory while it lives, in its storage when it has crashed. Method: two groups of servers with the same
+/// numbers, in the same program, each with its own network and its own storage; they crash and start again in turn. Error: a `static` holds
+/// what should be saved, or what should have been sent.
+async fn two_groups_2c(sim: Sim) {
+    let servers = 3;
+    let (one, other) = (Config::make(&sim, servers, true, false), Config::second_group(&sim, "b", servers));
+    one.begin(sim.title());
+    for round in 0..5 {
+        for cfg in [&one, &other] {
+            for _ in 0..=round {
+                cfg.one(cfg.big(), servers, true).await;
+            }
+        }
+        for i in 0..servers {
+            one.crash(i);
+            other.crash(i);
+        }
+        for i in 0..servers {
+            one.restart(i);
+            other.restart(i);
+        }
+    }
+    for cfg in [&one, &other] {
+        let last = cfg.one(cfg.big(), servers, true).await;
+        for index in 1..=last {
+            cfg.wait(index, servers, None).await;
+        }
+    }
+    other.end_quietly();
+    one.end("");
+}

@@ -1,0 +1,35 @@
+//! Tests that fail on purpose, though no server does: their failure messages must be understood. Each is run by its exact name only,
+//! by the tests of `lab`.
+
+use simulator::{Case, Sim, cases};
+
+use super::Config;
+
+pub(super) const CASES: &[Case] = cases! {
+    "2B" Fixture "TestFixtureLeader2B" leader "Test (2B): a leader where there can be none";
+    "2B" Fixture "TestFixtureAgreement2B" agreement "Test (2B): agreement without a majority";
+    "2B" Fixture "TestFixtureIndex2B" index "Test (2B): an index that is not the next one";
+};
+
+/// Two followers without any connection, called as tests do: by how far they are from the leader.
+async fn leader(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begun();
+    let leader = cfg.check_one_leader().await;
+    (0..3).for_each(|i| cfg.disconnect(i));
+    cfg.require_leader(&[leader + 1, leader + 2, leader + 4]).await;
+}
+
+/// A leader that nobody hears.
+async fn agreement(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begun();
+    let leader = cfg.check_one_leader().await;
+    [leader + 1, leader + 2].into_iter().for_each(|i| cfg.disconnect(i));
+    cfg.one(7, 3, false).await;
+}
+
+/// The first command is expected as the fifth.
+async fn index(sim: Sim) {
+    let cfg = Config::make(&sim, 3, true, false).begun();
+    let got = cfg.one(7, 3, false).await;
+    cfg.check_index(7, got, 5);
+}

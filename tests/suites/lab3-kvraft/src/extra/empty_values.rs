@@ -1,0 +1,27 @@
+//! Extra test: keys that are missing, and values that are empty. `tests/suites/README.md` has it as the example to copy.
+
+use simulator::{Case, Sim, cases};
+
+use crate::config::Config;
+
+pub(super) const CASES: &[Case] = cases! {
+    // Part, kind, name, function, title.
+    "3A" Extra "TestEmptyValues3A" empty_values_3a "Test: missing keys and empty values (3A)";
+};
+
+/// Goal: a missing key reads as empty, an Append to it acts as a Put, and an empty value replaces another. Method: one client does each, and reads
+/// the keys again after all servers have restarted. Error: an empty value is taken for "no change", or an Append needs its key to exist.
+async fn empty_values_3a(sim: Sim) {
+    // Three servers, a network that loses nothing, no snapshots.
+    let cfg = Config::make(&sim, 3, false, None).begun();
+    let mut client = cfg.make_client(&cfg.all());
+    client.check("missing", "").await;
+    client.append("appended", "a").await;
+    client.put("emptied", "b").await;
+    client.put("emptied", "").await;
+    cfg.all().into_iter().for_each(|i| cfg.start_server(i));
+    cfg.connect_all();
+    client.check("appended", "a").await;
+    client.check("emptied", "").await;
+    cfg.finish();
+}

@@ -1,0 +1,136 @@
+//! Extra tests: requests that arrive when their clients have had their answers. What random lateness finds seldom is directed here.
+
+use std::{pin::pin, time::Duration};
+
+use simulator::{Case, Sim, cases};
+use tokio::time::{Instant, sleep};
+
+use crate::{client::element, config::Config};
+
+pub(super) const CASES: &[Case] = cases! {
+    "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: requests arrive after their answers (3A)";
+    "3B" Extra "TestLateAfterSnapshotStrict3B" late_after_snapshot_3b "Test: a late request meets an installed snapshot (3B)";
+};
+
+/// How often a test looks whether something has come about.
+const LOOK_INTERVAL: Duration = Duration::from_millis(1);
+/// A late request has been carried out by then, or never will be.
+const CARRIED_OUT: Duration = Duration::from_millis(200);
+
+/// Carries a call out; its first attempt at this end is kept back.
+async fn first_kept<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -> T {
+    let before = cfg.net().kept(end);
+    cfg.net().keep_requests(end, 0);
+    let mut call = pin!(call);
+    loop {
+        tokio::select! {
+            biased;
+            done = &mut call => {
+                cfg.net().keep_no_requests(end);
+                return done;
+            }
+            () = sleep(LOOK_INTERVAL) => {
+                if cfg.net().kept(end) > before {
+                    cfg.net().keep_no_requests(end);
+                }
+            }
+        }
+    }
+}
+
+/// Lets what was kept back arrive, one request after the other.
+async fn let_arrive(cfg: &Config, end: &str) {
+    while cfg.net().kept(end) > 0 {
+        cfg.net().deliver_kept_all_the_same(end, 1);
+        sleep(CARRIED_OUT).await;
+    }
+}
+
+/// Goal: a request that has been answered changes nothing any more, however late it comes, and whatever has come late before it. Method: a Get and
+/// then an Append of one client are kept back at their first attempts, and carried out at their next; then both arrive, in that order. The same
+/// with a Put that another client's Put has overwritten. Error: a repetition is known by the last request only, and a late Get makes it
+/// forget; or only Appends are remembered.
+async fn late_requests_3a(sim: Sim) {
+    let cfg = Config::make_fast(&sim, 3, false, None).begun();
+    let (mut late, mut other) = (cfg.make_client(&cfg.all()), cfg.make_client(&cfg.all()));
+    late.put("k", "").await;
+    let mut value = String::new();
+    for round in 0..6 {
+        let leader = cfg.leader().unwrap_or(0);
+        let end = cfg.clerk_end(late.number(), leader);
+        first_kept(&cfg, &end, late.get("k")).await;
+        let text = element(0, round);
+        first_kept(&cfg, &end, late.append("k", &text)).await;
+        value += &text;
+        let_arrive(&cfg, &end).await;
+        other.check("k", &value).await;
+        first_kept(&cfg, &end, late.put("k", "an old one")).await;
+        value = format!("of round {round} ");
+        other.put("k", &value).await;
+        let_arrive(&cfg, &end).await;
+        other.check("k", &value).await;
+    }
+    cfg.finish();
+}
+
+/// Goal: a server that has been brought up by a snapshot knows what has been carried out, as all others do. Method: an Append is kept back on its way
+/// to a server that is then cut off; the others carry it out, and go on until their logs are trimmed. That server gets their snapshot,
+/// becomes the leader, and then the Append arrives there. Error: the state is taken from a snapshot, and the session table is not.
+async fn late_after_snapshot_3b(sim: Sim) {
+    const BYTES_MAX: usize = 1000;
+    let cfg = Config::make_fast(&sim, 3, false, Some(BYTES_MAX)).begun();
+    let mut client = cfg.make_client(&cfg.all());
+    client.put("k", "").await;
+    let mut value = String::new();
+    for round in 0..4 {
+        let lagging = (cfg.leader().unwrap_or(0) + 1) % 3;
+        let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != lagging).collect();
+        let mut late = cfg.make_client(&[lagging]);
+        let (number, text) = (late.number(), element(1, round));
+        let end = cfg.clerk_end(number, lagging);
+        value += &text;
+        cfg.net().keep_requests(&end, 0);
+        let call = tokio::spawn(async move { late.append("k", &text).await });
+        while cfg.net().kept(&end) == 0 {
+            sleep(LOOK_INTERVAL).await;
+        }
+        cfg.partition(&others, &[lagging]);
+        cfg.connect_client(number, &others);
+        call.await.expect("the clerk ends well");
+        cfg.disconnect_client(number, &cfg.all());
+        let mut majority = cfg.make_client(&others);
+        for i in 0..20 {
+            majority.put(&(i % 5).to_string(), &"x".repeat(BYTES_MAX / 4)).await;
+        }
+        cfg.connect_all();
+        lead(&cfg, lagging).await;
+        cfg.net().deliver_kept_all_the_same(&end, 1);
+        sleep(CARRIED_OUT).await;
+        client.check("k", &value).await;
+        cfg.connect_all();
+    }
+    cfg.finish();
+}
+
+/// After so long a time without it, some twenty elections, a certain server of three never leads: some may always be slower than others.
+const LEADS_WITHIN: Duration = Duration::from_secs(60);
+
+/// Cuts off the leader, until this server does, and has applied what the others have. Skips the test if that does not come about.
+async fn lead(cfg: &Config, wanted: usize) {
+    let mut client = cfg.make_client(&cfg.all());
+    let start = Instant::now();
+    while start.elapsed() < LEADS_WITHIN {
+        cfg.connect_all();
+        client.put("probe", "").await;
+        // Old leaders hear of it.
+        sleep(CARRIED_OUT).await;
+        let Some(leader) = cfg.leader() else { continue };
+        if leader == wanted {
+            return;
+        }
+        let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != leader).collect();
+        cfg.partition(&others, &[leader]);
+        cfg.make_client(&others).put("probe", "not the last").await;
+    }
+    cfg.sim().skip(format!("server {wanted} has not won an election for {LEADS_WITHIN:?}"))
+}

@@ -1,0 +1,35 @@
+//! Extra test: a handler's thread is preempted, and the group goes on without it.
+
+use clients::PreemptedLeader;
+use simulator::{Case, Sim, cases};
+
+use crate::{client::Client, config::Config, interface::Server};
+
+pub(super) const CASES: &[Case] = cases! {
+    "3A" Extra "TestPreemptedHandler3A" preempted_handler_3a "Test: a handler is preempted after Start() (3A)";
+};
+
+/// Goal: a handler gets its result however soon the command is applied. Method: its thread stands still after each call of Raft in turn, until the
+/// command has been applied. Error: it enters the table of waiters after Start() has returned, under a lock of its own.
+async fn preempted_handler_3a(sim: Sim) {
+    let cfg = Config::make_for_one(&sim, 3, false, None).begun();
+    let mut client = cfg.make_client(&cfg.all());
+    client.put("k", "first").await;
+    let Some(leader) = cfg.leader() else { sim.skip("the leader has stepped down without a fault") };
+    let server = cfg.server(leader);
+    let raft = Server::raft(&server).clone();
+    let services = (Server::services(&server), raft.service());
+    let leader =
+        PreemptedLeader::new(&sim, cfg.net(), leader.to_string(), services, move || raft.get_state());
+    let put = |mut client: Client| async move {
+        client.put("k", "second").await;
+        client
+    };
+    let get = |mut client: Client| async move {
+        client.check("k", "second").await;
+        client
+    };
+    let client = leader.answers("Put", client, put).await;
+    leader.answers("Get", client, get).await;
+    cfg.finish();
+}

@@ -1,0 +1,61 @@
+//! Random faults: requests come late and twice as well, and servers crash between two saves.
+
+use std::time::Duration;
+
+use labrpc::Faults;
+use rand::{RngExt, rngs::SmallRng};
+use simulator::{Case, Sim, cases};
+use tokio::time::sleep;
+
+use crate::{checks::check, config::Config};
+
+use super::faults::{CLERKS, changes};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and doubled requests, every change is made once (4A)";
+};
+
+const NETWORK: Faults = Faults { lost: 5, doubled: 30, late: 15, late_up_to: Duration::from_millis(900) };
+const ROUNDS: u64 = 6;
+
+/// Goal: a request that comes twice, or late, adds no change and drops none; and a server that has crashed has the same configurations as before (§8).
+/// Method: clerks join, move and leave under random faults; in the end there are exactly as many configurations as changes, the same on each server. Error:
+/// requests are distinguished by less than client and serial number, or by what is lost in a crash.
+async fn random_faults_4a(sim: Sim) {
+    let cfg = Config::make(&sim, 3, false).begun();
+    cfg.cluster().net.faults(Some(NETWORK));
+    // Dropped, it causes none any more. That it went well is part of the test.
+    let faults = inject_faults(cfg.clone(), sim.rng("faults"));
+    let made = tokio::select! {
+        biased;
+        made = changes(&cfg, ROUNDS) => made,
+        () = faults => unreachable!("the faults have no end"),
+    };
+    cfg.cluster().net.faults(None);
+    cfg.all().into_iter().for_each(|i| cfg.cluster().crash_no_more(i));
+    repair(&cfg);
+    let mut ck = cfg.make_client(&cfg.all());
+    check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
+    // A request that is still on its way has come by then.
+    sleep(NETWORK.late_up_to).await;
+    cfg.same_history(made).await;
+    cfg.finish();
+}
+
+async fn inject_faults(cfg: Config, mut rng: SmallRng) {
+    loop {
+        let victim = rng.random_range(0..cfg.all().len());
+        if rng.random() {
+            cfg.shutdown_server(victim);
+        } else {
+            cfg.cluster().crash_after_saves(victim, rng.random_range(1..4));
+        }
+        sleep(Duration::from_millis(rng.random_range(0..600))).await;
+        repair(&cfg);
+    }
+}
+
+fn repair(cfg: &Config) {
+    cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
+    cfg.connect_all();
+}

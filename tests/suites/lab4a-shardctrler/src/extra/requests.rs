@@ -1,0 +1,70 @@
+//! What each request does, and what a bad one does not.
+
+use shardctrler::Config as ShardConfig;
+use simulator::{Case, Sim, cases};
+
+use super::check_division;
+use crate::{
+    checks::{check_same_config, check_servers},
+    client::group,
+    config::Config,
+    interface::NEWEST,
+};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4A" Extra "TestNumbersStrict4A" numbers_4a "Test: each change makes one configuration, and all can be asked for (4A)";
+    "4A" Extra "TestReusedGidStrict4A" reused_gid_4a "Test: a gid is used again (4A)";
+};
+
+/// Goal: Join, Leave and Move make exactly one configuration each; a Move to the present owner too. Old numbers give what there was,
+/// and numbers too large give the newest. A Move changes one shard, and the next Join divides all of them again. Method: one of each,
+/// and a look at all numbers after it.
+async fn numbers_4a(sim: Sim) {
+    let cfg = Config::make(&sim, 3, false).begun();
+    let mut ck = cfg.make_client(&cfg.all());
+    let mut all = vec![ShardConfig::default()];
+    all.push(ck.join(group(1, &["x"])).await);
+    all.push(ck.join(group(2, &["a"])).await);
+    for shard in 0..4 {
+        all.push(ck.move_shard(shard, 1).await);
+    }
+    all.push(ck.move_shard(0, 1).await);
+    let before = ck.newest().await;
+    sim.check(before.shards[..4] == [1; 4], format!("four Moves to group 1 made {before:?}"));
+    all.push(ck.join(group(3, &["d"])).await);
+    check_division(&sim, &before, &ck.newest().await);
+    all.push(ck.leave(&[1]).await);
+    for (num, wanted) in (0..).zip(&all) {
+        sim.check(wanted.num == num, format!("change {num} made configuration {}", wanted.num));
+        check_same_config(&sim, wanted, &ck.query(num).await);
+    }
+    let newest = &all[all.len() - 1];
+    for too_large in [newest.num + 1, newest.num + 1000, NEWEST - 1, NEWEST] {
+        check_same_config(&sim, newest, &ck.query(too_large).await);
+    }
+    cfg.same_history(newest.num).await;
+    cfg.finish();
+}
+
+/// Goal: a group that has left may come again, on other servers; the old configurations still name the old ones. Method: just that,
+/// three times.
+async fn reused_gid_4a(sim: Sim) {
+    let cfg = Config::make(&sim, 3, false).begun();
+    let mut ck = cfg.make_client(&cfg.all());
+    let incarnations = [["a", "b"], ["c", "d"], ["b", "a"]];
+    let mut joined = Vec::new();
+    for servers in &incarnations {
+        joined.push(ck.join(group(7, servers)).await.num);
+        ck.leave(&[7]).await;
+    }
+    for (num, servers) in joined.iter().zip(&incarnations) {
+        let config = ck.query(*num).await;
+        check_servers(&sim, &config, 7, servers);
+        sim.check(
+            config.shards == [7; shardctrler::N_SHARDS],
+            format!("every shard should be group 7's, the only one there was: {config:?}"),
+        );
+    }
+    cfg.same_history(ck.newest().await.num).await;
+    cfg.finish();
+}

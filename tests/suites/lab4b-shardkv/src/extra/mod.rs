@@ -1,0 +1,24 @@
+//! Extra tests: what the official ones seem to check, but let through. They are ours, not the course's.
+
+mod bounds;
+mod faults;
+mod late_messages;
+mod ownership;
+mod preempted;
+mod random_faults;
+mod scripted;
+
+use simulator::Case;
+
+pub(super) fn cases() -> Vec<Case> {
+    [
+        ownership::CASES,
+        faults::CASES,
+        bounds::CASES,
+        scripted::CASES,
+        preempted::CASES,
+        random_faults::CASES,
+        late_messages::CASES,
+    ]
+    .concat()
+}

@@ -1,0 +1,37 @@
+//! Extra test: a handler's thread is preempted, and its group goes on without it.
+
+use clients::PreemptedLeader;
+use simulator::{Case, Sim, cases};
+
+use crate::{client::Client, config::Config, interface::Server};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4B" Extra "TestPreemptedHandler4B" preempted_handler_4b "Test: a handler is preempted after Start() (4B)";
+};
+
+/// Goal: a handler gets its result however soon the command is applied. Method: its thread stands still after each call of Raft in turn, until the
+/// command has been applied. Error: it enters the table of waiters after Start() has returned, under a lock of its own.
+async fn preempted_handler_4b(sim: Sim) {
+    let cfg = Config::with_groups(&sim, 1, false, None).begun();
+    cfg.join(&[0]).await;
+    let mut client = cfg.make_client();
+    client.put("k", "first").await;
+    let group = &cfg.group(0).cluster;
+    let Some(leader) = group.leader() else { sim.skip("the leader has stepped down without a fault") };
+    let server = group.replica(leader).expect("a leader is alive");
+    let raft = Server::raft(&server).clone();
+    let services = (Server::services(&server), raft.service());
+    let leader =
+        PreemptedLeader::new(&sim, cfg.net(), group.name(leader), services, move || raft.get_state());
+    let put = |mut client: Client| async move {
+        client.put("k", "second").await;
+        client
+    };
+    let get = |mut client: Client| async move {
+        client.check("k", "second").await;
+        client
+    };
+    let client = leader.answers("Put", client, put).await;
+    leader.answers("Get", client, get).await;
+    cfg.end();
+}

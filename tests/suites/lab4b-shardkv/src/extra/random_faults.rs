@@ -1,0 +1,69 @@
+//! An extra test with random faults, as in Labs 2 and 3: all messages come late and twice, those that move shards too, and servers crash between
+//! two saves.
+
+use std::time::Duration;
+
+use labrpc::Faults;
+use simulator::{Case, Sim, cases};
+use tokio::time::{Instant, sleep};
+
+use crate::{config::Config, group::SERVERS, random_ops::RandomOps};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and doubled messages, crashes between saves";
+};
+
+const NETWORK: Faults = Faults { lost: 4, doubled: 20, late: 10, late_up_to: Duration::from_millis(700) };
+/// As long as the official tests' groups may take to come to rest, and more.
+const SETTLED_WITHIN: Duration = Duration::from_secs(20);
+
+/// Goal: a shard is in one place, and each request carried out once, however often and late messages come. Method: ten clients use ten keys under random
+/// faults, while groups join and leave and single servers crash between two saves; then there are no more faults. The history must be linearizable, and the shards come
+/// to rest. Error: a shard transfer that comes late, or twice, puts back what was written since; or it is acknowledged before it is saved.
+async fn random_faults_4b(sim: Sim) {
+    let cfg = Config::make(&sim, false, Some(500)).begun();
+    cfg.join(&[0]).await;
+    cfg.net().faults(Some(NETWORK));
+    let clients = RandomOps::start(&cfg);
+    let start = Instant::now();
+    while start.elapsed() < Duration::from_secs(15) {
+        inject_fault(&cfg);
+        cfg.change_at_random().await;
+        sleep(Duration::from_millis(cfg.random_fault(400))).await;
+        repair(&cfg);
+        // Time to elect, and to do some work.
+        sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
+    }
+    cfg.net().faults(None);
+    cfg.all()
+        .into_iter()
+        .for_each(|group| (0..SERVERS).for_each(|i| cfg.group(group).cluster.crash_no_more(i)));
+    repair(&cfg);
+    clients.join().await;
+    cfg.settle(&cfg.all(), SETTLED_WITHIN).await;
+    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.end();
+}
+
+fn inject_fault(cfg: &Config) {
+    let group = cfg.random_fault(cfg.all().len() as u64 - 1) as usize;
+    let victim = cfg.random_fault(SERVERS as u64 - 1) as usize;
+    match cfg.random_fault(3) {
+        0 => cfg.shutdown_server(group, victim),
+        1 => cfg.group(group).cluster.crash_after_saves(victim, 1 + cfg.random_fault(2)),
+        2 => cfg.isolate(group, victim, true),
+        _ => {}
+    }
+}
+
+fn repair(cfg: &Config) {
+    for group in cfg.all() {
+        for i in 0..SERVERS {
+            if cfg.group(group).cluster.is_alive(i) {
+                cfg.isolate(group, i, false);
+            } else {
+                cfg.start_server(group, i);
+            }
+        }
+    }
+}
