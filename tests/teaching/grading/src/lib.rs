@@ -55,6 +55,7 @@ use std::{env, ffi::OsString, io, num::NonZero, path::Path, thread};
 pub use batch::{ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, accept, grade_all};
 pub use compare::{HELP as COMPARE_HELP, Options as CompareOptions, compare};
 pub use hand_in::{HELP as HAND_IN_HELP, Options as HandInOptions, hand_in};
+pub use lock::Lock;
 pub use options::{HELP, Options};
 pub use step::{HELP as STEP_HELP, Options as StepOptions, step};
 

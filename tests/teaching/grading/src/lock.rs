@@ -1,4 +1,4 @@
-//! Files by which graders keep out of each other's way.
+//! Files by which processes keep out of each other's way.
 
 use std::{
     fs::{File, OpenOptions, TryLockError},
@@ -11,11 +11,14 @@ use nix::fcntl::OFlag;
 
 /// Ours until this is dropped, or the process ends in whatever way.
 #[derive(Debug)]
-pub(crate) struct Lock(File);
+pub struct Lock(File);
 
 impl Lock {
     /// `None`: another process has it.
-    pub(crate) fn take(file: &Path) -> io::Result<Option<Lock>> {
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub fn take(file: &Path) -> io::Result<Option<Lock>> {
         let lock = open(file)?;
         match lock.try_lock() {
             Ok(()) => Ok(Some(Lock(lock))),

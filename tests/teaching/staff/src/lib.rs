@@ -2,8 +2,8 @@
 //!
 //! | folder | command | what it does |
 //! | --- | --- | --- |
-//! | `zoo` | `lab zoo` | breaks the reference in classic ways, and sees which test notices |
-//! | `statistics` | `lab statistics` | the figures of the official tests, beside the course's |
+//! | `zoo` | `lab zoo` | breaks the reference in classic ways, and sees which test detects it |
+//! | `statistics` | `lab statistics` | the figures of the official tests, compared with the course's |
 //!
 //! A handout has nothing of this. Like `lab`, this program holds no lab's code, nor any test's: what it grades becomes programs of their own,
 //! which the crate `runner` starts and judges.
@@ -25,10 +25,10 @@ pub fn main() -> ExitCode {
     grading::guard_if_meant();
     machine::explain_panics();
     let code = match cli::parse() {
-        cli::Command::Handout(question) => hand_out::hand_out(&question),
-        cli::Command::Zoo(question) => zoo::visit(question),
-        cli::Command::Statistics(question) => statistics::tell(&question),
-        cli::Command::Grade(question) => grading::grade(&question),
+        cli::Command::Handout(options) => hand_out::hand_out(&options),
+        cli::Command::Zoo(options) => zoo::run(options),
+        cli::Command::Statistics(options) => statistics::run(&options),
+        cli::Command::Grade(options) => grading::grade(&options),
         cli::Command::GradeAll(options) => grading::grade_all(&options),
         cli::Command::GradeAccept(options) => grading::accept(&options),
         cli::Command::GradeCompare(options) => grading::compare(&options),

@@ -31,7 +31,7 @@ pub(super) struct Course {
     pub(super) part: BTreeMap<String, f64>,
 }
 
-/// Why one figure differs, wherever its name stands.
+/// Why one figure differs, wherever it is named.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Reason {
@@ -61,7 +61,7 @@ pub(super) struct Measured {
     runs: BTreeMap<String, u64>,
 }
 
-/// One section of a test, theirs beside ours.
+/// One section of a test, theirs and ours.
 #[derive(Debug)]
 pub(super) struct Row {
     pub(super) title: String,
@@ -76,8 +76,8 @@ impl Course {
         toml::from_str(include_str!("course.toml")).expect("course.toml is part of this program, and tested")
     }
 
-    /// Each published section beside ours of the same title.
-    pub(super) fn beside(&self, measured: &Measured) -> Vec<Row> {
+    /// Each published section compared with ours of the same title.
+    pub(super) fn compared_with(&self, measured: &Measured) -> Vec<Row> {
         self.section.iter().map(|known| self.row(known, measured)).collect()
     }
 

@@ -1,10 +1,10 @@
-//! `lab statistics`: the figures behind `... Passed --`, beside those that the course has published.
+//! `lab statistics`: the figures behind `... Passed --`, compared with those that the course has published.
 //!
-//! | file | its question |
+//! | file | job |
 //! | --- | --- |
-//! | `course.toml` | what did the course's solution need, and why do we differ? |
-//! | `compare` | where do we differ, and has it been explained? |
-//! | `page` | who is told? |
+//! | `course.toml` | the course's figures, and why ours differ |
+//! | `compare` | finds differences without a reason |
+//! | `page` | lines for the terminal, and the page of the documentation |
 
 mod compare;
 mod page;
@@ -35,13 +35,13 @@ struct Run {
     record: RunRecord,
 }
 
-/// Runs the official tests, compares, and tells.
-pub(super) fn tell(question: &cli::Statistics) -> io::Result<u8> {
+/// Runs the official tests, compares, and returns the exit code.
+pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
     let course = Course::read();
-    let Some(measured) = measure(question)? else { return Ok(FAILED) };
-    let rows = course.beside(&measured);
-    if let Some(file) = &question.markdown
-        && let Err(error) = fs::write(file, page::markdown(&course, &rows, &measured, question))
+    let Some(measured) = measure(options)? else { return Ok(FAILED) };
+    let rows = course.compared_with(&measured);
+    if let Some(file) = &options.markdown
+        && let Err(error) = fs::write(file, page::markdown(&course, &rows, &measured, options))
     {
         note(&format!("error: cannot write {}: {error}", file.display()));
         return Ok(USAGE);
@@ -53,10 +53,10 @@ pub(super) fn tell(question: &cli::Statistics) -> io::Result<u8> {
 }
 
 /// All official tests on the virtual clock; nothing, and a word about it, if one of them fails.
-fn measure(question: &cli::Statistics) -> io::Result<Option<Measured>> {
+fn measure(options: &cli::Statistics) -> io::Result<Option<Measured>> {
     let mut lab = Command::new(std::env::current_exe()?.with_file_name("lab"));
-    lab.args(["test", "--format", "jsonl", "--clock", "virtual", "--seed", &question.seed.to_string()]);
-    lab.args(["--runs", &question.runs.to_string(), "--"]).args(LABS);
+    lab.args(["test", "--format", "jsonl", "--clock", "virtual", "--seed", &options.seed.to_string()]);
+    lab.args(["--runs", &options.runs.to_string(), "--"]).args(LABS);
     let output = lab.stdin(Stdio::null()).stderr(Stdio::inherit()).output()?;
     let lines = output.stdout.split(|byte| *byte == b'\n');
     let mut measured = Measured::default();

@@ -1,4 +1,4 @@
-//! The page of the book, and the same in short for a terminal.
+//! The page of the documentation, and the same in short for a terminal.
 
 use std::{collections::BTreeSet, fmt::Write};
 
@@ -9,7 +9,7 @@ use super::{
     compare::{Course, FIGURES, Figure, Measured, Row, differs},
 };
 
-/// What stands above the tables.
+/// The text above the tables.
 const PREFACE: &str = include_str!("page.md");
 const FITS: &str = "a String takes everything";
 
@@ -22,9 +22,9 @@ pub(super) fn plainly(row: &Row) -> String {
 }
 
 /// The whole page.
-pub(super) fn markdown(course: &Course, rows: &[Row], measured: &Measured, question: &Statistics) -> String {
+pub(super) fn markdown(course: &Course, rows: &[Row], measured: &Measured, options: &Statistics) -> String {
     let mut text = PREFACE.to_owned();
-    writeln!(text, "\nMedians of {} runs, seeds {} and up.\n", question.runs, question.seed).expect(FITS);
+    writeln!(text, "\nMedians of {} runs, seeds {} and up.\n", options.runs, options.seed).expect(FITS);
     let (raft, services): (Vec<&Row>, Vec<&Row>) =
         rows.iter().partition(|row| row.pairs.contains_key(&Figure::Bytes));
     let letters: Vec<&String> = course.reason.keys().collect();

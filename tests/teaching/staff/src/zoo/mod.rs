@@ -1,14 +1,13 @@
-//! `lab zoo`: tests the tests. Breaks the reference in one classic way after the other, and looks which test notices.
+//! `lab zoo`: mutation tests. Breaks the reference in one classic way after the other, and looks which test detects it.
 //!
-//! | file | its question |
+//! | file | job |
 //! | --- | --- |
-//! | `patch` | what is broken, and how? |
-//! | `workspace` | how does a patch get into a copy of the reference, and out again? |
-//! | `trial` | which test notices first? |
-//! | `unit` | which unit test does? |
-//! | `results` | what came of it, now or in an earlier call? |
-//! | `search` | what is found without a test, and how small does a failure become? |
-//! | `page` | who is told? |
+//! | `patch` | reads the mutants |
+//! | `workspace` | puts a mutant into a copy of the reference, and builds it |
+//! | `trial`, `unit` | find the first test of a lab that fails, or the unit test |
+//! | `results` | results, of this call and of earlier ones |
+//! | `search` | what is found without a test, and how small a failure becomes |
+//! | `page` | lines for the terminal, and the page of the documentation |
 
 mod page;
 mod patch;
@@ -42,18 +41,18 @@ use self::{
 };
 use super::cli;
 
-/// Where the bugs live, below the workspace.
+/// Where the mutants are, below the workspace.
 const FOLDER: &str = "tests/teaching/mutants";
 /// Seeds that something harmless must pass.
 const HARMLESS_SEEDS: u64 = 20;
 /// The same for tests that live by the real clock: a minute each time.
 const HARMLESS_RUNS: u64 = 1;
-/// So often a bug is looked for by tests that live by the real clock. On it a seed promises nothing, and a bug that needs more has been let through.
+/// So often a mutant is looked for by tests that live by the real clock. On it a seed repeats nothing, and a mutant that needs more counts as undetected.
 const REAL_TIME_RUNS: u64 = 3;
 
 /// Why nothing was done, or not all.
 enum Stop {
-    /// The question was wrong, or a patch does not fit.
+    /// The command line was wrong, or a patch does not fit.
     Refused(String),
     /// The reference does not build with these patches.
     NoBuild(String),
@@ -67,46 +66,46 @@ impl From<io::Error> for Stop {
     }
 }
 
-/// Tries every bug that is meant, and tells.
-pub(super) fn visit(question: cli::Zoo) -> io::Result<u8> {
+/// Tries every mutant that is meant, and returns the exit code.
+pub(super) fn run(options: cli::Zoo) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let ended = runtime.block_on(async {
         let mut signals = Signals::new()?;
         tokio::select! {
             // Dropping the other side ends what it has started. The copy is put right by the next call.
             code = signals.next() => Ok(code),
-            code = conduct(&question) => code,
+            code = conduct(&options) => code,
         }
     });
     match ended {
         Ok(code) => Ok(code),
-        Err(Stop::Refused(reason)) => Ok(told(&reason, USAGE)),
-        Err(Stop::NoBuild(name)) => Ok(told(
-            &format!("with these patches the reference does not build, mend them: {name}"),
+        Err(Stop::Refused(reason)) => Ok(error(&reason, USAGE)),
+        Err(Stop::NoBuild(name)) => Ok(error(
+            &format!("with these patches the reference does not build, fix them: {name}"),
             BUILD_FAILED,
         )),
-        Err(Stop::Io(error)) => Err(error),
+        Err(Stop::Io(cause)) => Err(cause),
     }
 }
 
-fn told(reason: &str, code: u8) -> u8 {
+fn error(reason: &str, code: u8) -> u8 {
     note(&format!("error: {reason}"));
     code
 }
 
-async fn conduct(question: &cli::Zoo) -> Result<u8, Stop> {
+async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
     let root = handout::find().ok_or_else(|| Stop::Refused("no workspace found here or above".into()))?;
-    let zoo = patch::read_all(&root.join(FOLDER)).map_err(Stop::Refused)?;
-    let patches = patch::choose(&zoo, &question.names).map_err(Stop::Refused)?;
+    let all = patch::read_all(&root.join(FOLDER)).map_err(Stop::Refused)?;
+    let patches = patch::choose(&all, &options.names).map_err(Stop::Refused)?;
     // All of them first: a stale patch should not show after half an hour.
     for patch in &patches {
         patch.changes(&root).map_err(Stop::Refused)?;
     }
-    if let Some(class) = &question.submissions {
+    if let Some(class) = &options.submissions {
         return hand_in(&root, &patches, class);
     }
-    if question.search {
-        return search::conduct(question, &root, &patches).await.map(|()| PASSED);
+    if options.search {
+        return search::conduct(options, &root, &patches).await.map(|()| PASSED);
     }
     let target = root.join(HERE);
     let mut results = Results::open(&root)?;
@@ -114,13 +113,13 @@ async fn conduct(question: &cli::Zoo) -> Result<u8, Stop> {
     let mut unbuilt = Vec::new();
     let mut untried = Vec::new();
     for patch in patches {
-        let outcome = match results.known(patch).filter(|_| question.resume || question.known) {
+        let outcome = match results.known(patch).filter(|_| options.resume || options.known) {
             Some(known) => known,
-            None if question.known => {
+            None if options.known => {
                 untried.push(patch.name.as_str());
                 continue;
             }
-            None => match attempt(question, &root, &target, patch).await {
+            None => match attempt(options, &root, &target, patch).await {
                 Ok(outcome) => results.add(outcome)?,
                 // The others are worth knowing all the same.
                 Err(Stop::NoBuild(name)) => {
@@ -136,11 +135,11 @@ async fn conduct(question: &cli::Zoo) -> Result<u8, Stop> {
     if !untried.is_empty() {
         note(&format!("not tried since they or the reference have changed: {}", untried.join(", ")));
     }
-    let code = tell(question, (&root, &zoo), &rows, untried.len())?;
+    let code = report(options, (&root, &all), &rows, untried.len())?;
     if unbuilt.is_empty() { Ok(code) } else { Err(Stop::NoBuild(unbuilt.join(", "))) }
 }
 
-/// Writes each bug as a submission of its own.
+/// Writes each mutant as a submission of its own.
 fn hand_in(root: &Path, patches: &[&Patch], class: &Path) -> Result<u8, Stop> {
     // What another call has left there would be graded with the rest.
     fs::create_dir(class)
@@ -153,14 +152,14 @@ fn hand_in(root: &Path, patches: &[&Patch], class: &Path) -> Result<u8, Stop> {
     Ok(PASSED)
 }
 
-/// Builds the reference with this patch, and tests it until something notices.
-async fn attempt(question: &cli::Zoo, root: &Path, target: &Path, patch: &Patch) -> Result<Outcome, Stop> {
+/// Builds the reference with this patch, and tests it until a test fails.
+async fn attempt(options: &cli::Zoo, root: &Path, target: &Path, patch: &Patch) -> Result<Outcome, Stop> {
     let started = Instant::now();
     // A copy for each: going from one to the other would build nearly all of it again.
-    let copy = target.join(if patch.group == Group::Second { "workspace-second" } else { "workspace" });
+    let copy = target.join(if patch.group == Group::Alternative { "workspace-second" } else { "workspace" });
     let scratch = Scratch::new(root, copy, patch);
     let outcome = |verdicts, built_after: Duration| Outcome {
-        bug: patch.name.clone(),
+        mutant: patch.name.clone(),
         patch: patch.digest(),
         verdicts,
         build_seconds: built_after.as_secs_f64(),
@@ -177,26 +176,26 @@ async fn attempt(question: &cli::Zoo, root: &Path, target: &Path, patch: &Patch)
     let built_after = started.elapsed();
     let real_time = programs.contains(&"mapreduce-suite");
     let harmless_seeds = if real_time { HARMLESS_RUNS } else { HARMLESS_SEEDS };
-    let seeds = if real_time { question.seeds.get().min(REAL_TIME_RUNS) } else { question.seeds.get() };
+    let seeds = if real_time { options.seeds.get().min(REAL_TIME_RUNS) } else { options.seeds.get() };
     let trial = Trial {
         suites,
         folder: scratch.copy,
         patterns: patch.tests.clone(),
-        seed: question.seed,
+        seed: options.seed,
         seeds: if patch.group == Group::Harmless { seeds.min(harmless_seeds) } else { seeds },
-        jobs: question.jobs,
+        jobs: options.jobs,
         real_time,
     };
-    let mut verdicts = if scratch.second {
+    let mut verdicts = if scratch.is_alternative {
         trial.official().await?
     } else {
-        trial.verdicts(question.official_seeds.get()).await?
+        trial.verdicts(options.official_seeds.get()).await?
     };
-    if let Verdict::Caught(catch) = &mut verdicts.all
+    if let Verdict::Detected(detection) = &mut verdicts.all
         && !trial.real_time
-        && catch.kind != Kind::Threaded
+        && detection.kind != Kind::Threaded
     {
-        catch.first_bad = Some(trial.first_bad(catch, &trace_of(target, patch)?).await?);
+        detection.first_bad = Some(trial.first_bad(detection, &trace_of(target, patch)?).await?);
     }
     Ok(outcome(verdicts, built_after))
 }
@@ -208,23 +207,23 @@ fn trace_of(target: &Path, patch: &Patch) -> io::Result<PathBuf> {
     Ok(folder.join(patch.name.replace('/', "-") + ".jsonl"))
 }
 
-fn tell(
-    question: &cli::Zoo,
-    (root, zoo): (&Path, &[Patch]),
+fn report(
+    options: &cli::Zoo,
+    (root, all): (&Path, &[Patch]),
     rows: &[(&Patch, Outcome)],
     untried: usize,
 ) -> Result<u8, Stop> {
-    if let Some(file) = &question.markdown {
-        write_page(file, &page::markdown(rows, zoo, untried))?;
-        if question.names.is_empty() {
+    if let Some(file) = &options.markdown {
+        write_page(file, &page::markdown(rows, all, untried))?;
+        if options.names.is_empty() {
             results::publish(root, rows.iter().map(|(_, outcome)| outcome))?;
         }
     }
     line(&page::summary(rows))?;
     let as_it_should = |(patch, outcome): &(&Patch, Outcome)| match &outcome.verdicts.all {
-        Verdict::Caught(catch) => patch.group != Group::Harmless && patch.is_named_by(catch),
-        // Whoever lets a bug go has said why.
-        Verdict::Survived { .. } => patch.group == Group::Harmless || patch.uncaught.is_some(),
+        Verdict::Detected(detection) => patch.group != Group::Harmless && patch.is_named_by(detection),
+        // An undetected mutant says why.
+        Verdict::Undetected { .. } => patch.group == Group::Harmless || patch.uncaught.is_some(),
     };
     Ok(if rows.iter().all(as_it_should) { PASSED } else { FAILED })
 }

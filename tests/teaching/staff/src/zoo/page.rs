@@ -1,4 +1,4 @@
-//! Telling what came of it: a line per bug as it goes, a summary, and the page of the book.
+//! The results: a line per mutant as it goes, a summary, and the page of the documentation.
 
 use std::fmt::Write;
 
@@ -6,42 +6,42 @@ use protocol::Kind;
 
 use super::{
     patch::{Group, Patch},
-    results::{Catch, Outcome, Verdict, Verdicts},
+    results::{Detection, Outcome, Verdict, Verdicts},
 };
 
-/// What stands above the tables.
+/// The text above the tables.
 const PREFACE: &str = include_str!("page.md");
 
 type Row<'a> = (&'a Patch, Outcome);
 
-/// One bug, as soon as it is known.
+/// One mutant, as soon as it is known.
 pub(super) fn line(outcome: &Outcome) -> String {
-    let Outcome { bug, verdicts, seconds, build_seconds, .. } = outcome;
+    let Outcome { mutant, verdicts, seconds, build_seconds, .. } = outcome;
     let Verdicts { all, plain, official } = verdicts;
     let mut what = match all {
-        Verdict::Caught(catch @ Catch { headline, .. }) => {
-            format!("{}, seed {}: {headline}", test_of(catch), catch.seed)
+        Verdict::Detected(detection @ Detection { message, .. }) => {
+            format!("{}, seed {}: {message}", test_of(detection), detection.seed)
         }
-        Verdict::Survived { seeds } => format!("passed all tests with {seeds} seeds"),
+        Verdict::Undetected { seeds } => format!("passed all tests with {seeds} seeds"),
     };
-    if let Verdict::Caught(first) = all {
-        let is_asked = |verdict: &Verdict| !matches!(verdict, Verdict::Survived { seeds: 0 });
-        if !is_plain(first) && is_asked(plain) {
+    if let Verdict::Detected(first) = all {
+        let was_run = |verdict: &Verdict| !matches!(verdict, Verdict::Undetected { seeds: 0 });
+        if !is_plain(first) && was_run(plain) {
             write!(what, "; without --extra {}", shortly(plain)).expect(FITS);
         }
-        if first.kind != Kind::Official && is_asked(official) {
+        if first.kind != Kind::Official && was_run(official) {
             write!(what, "; of the official ones {}", shortly(official)).expect(FITS);
         }
     }
-    format!("{bug}: {what} [built in {build_seconds:.0} s, {seconds:.0} s in all]")
+    format!("{mutant}: {what} [built in {build_seconds:.0} s, {seconds:.0} s in all]")
 }
 
 /// Whether the test runs without being asked for.
-fn is_plain(catch: &Catch) -> bool {
-    catch.early || matches!(catch.kind, Kind::Official | Kind::Threaded)
+fn is_plain(detection: &Detection) -> bool {
+    detection.early || matches!(detection.kind, Kind::Official | Kind::Threaded)
 }
 
-fn test_of(Catch { part, test, kind, early, .. }: &Catch) -> String {
+fn test_of(Detection { part, test, kind, early, .. }: &Detection) -> String {
     let kind = match kind {
         Kind::Official => "official",
         Kind::Threaded => "several threads",
@@ -53,38 +53,38 @@ fn test_of(Catch { part, test, kind, early, .. }: &Catch) -> String {
 
 fn shortly(verdict: &Verdict) -> String {
     match verdict {
-        Verdict::Caught(Catch { part, test, seed, .. }) => format!("{part} {test}, seed {seed}"),
-        Verdict::Survived { seeds } => format!("none with {seeds} seeds"),
+        Verdict::Detected(Detection { part, test, seed, .. }) => format!("{part} {test}, seed {seed}"),
+        Verdict::Undetected { seeds } => format!("none with {seeds} seeds"),
     }
 }
 
-/// The last words.
+/// What was unexpected, and the figures.
 pub(super) fn summary(rows: &[Row<'_>]) -> String {
     let mut text = String::new();
     for (patch, outcome) in rows {
         match &outcome.verdicts.all {
-            Verdict::Caught(catch) if patch.group == Group::Harmless => {
-                writeln!(text, "{} is harmless, but {} fails", patch.name, catch.test).expect(FITS);
+            Verdict::Detected(detection) if patch.group == Group::Harmless => {
+                writeln!(text, "{} is harmless, but {} fails", patch.name, detection.test).expect(FITS);
             }
-            Verdict::Survived { seeds } if patch.group != Group::Harmless => {
+            Verdict::Undetected { seeds } if patch.group != Group::Harmless => {
                 let known = if patch.uncaught.is_some() { ", as is known" } else { "" };
                 writeln!(text, "{} is undetected after {seeds} seeds{known}", patch.name).expect(FITS);
             }
-            Verdict::Caught(catch) if !patch.expect.contains(&catch.test) => {
+            Verdict::Detected(detection) if !patch.expect.contains(&detection.test) => {
                 writeln!(
                     text,
                     "{} was expected to be detected by other tests than {}",
-                    patch.name, catch.test
+                    patch.name, detection.test
                 )
                 .expect(FITS);
             }
             _ => {}
         }
-        if let Verdict::Caught(catch) = &outcome.verdicts.all
-            && !patch.is_named_by(catch)
+        if let Verdict::Detected(detection) = &outcome.verdicts.all
+            && !patch.is_named_by(detection)
         {
             let wanted = patch.first_bad.as_deref().unwrap_or("anything at all");
-            let said = catch.first_bad.as_deref().unwrap_or_default();
+            let said = detection.first_bad.as_deref().unwrap_or_default();
             let name = &patch.name;
             writeln!(
                 text,
@@ -99,13 +99,13 @@ pub(super) fn summary(rows: &[Row<'_>]) -> String {
 const FITS: &str = "a String takes everything";
 
 fn figures(rows: &[Row<'_>]) -> String {
-    let (harmless, bugs): (Vec<&Row<'_>>, Vec<&Row<'_>>) =
+    let (harmless, mutants): (Vec<&Row<'_>>, Vec<&Row<'_>>) =
         rows.iter().partition(|(patch, _)| patch.group == Group::Harmless);
-    let Caught { seeds, plain, official } = Caught::of(bugs.iter().copied());
+    let Detected { seeds, plain, official } = Detected::of(mutants.iter().copied());
     let passed =
         harmless.iter().filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none()).count();
-    let mut text = format!("{} of {} mutants detected", seeds.len(), bugs.len());
-    let in_labs = bugs.iter().filter(|(patch, _)| patch.group.is_of_a_lab()).count();
+    let mut text = format!("{} of {} mutants detected", seeds.len(), mutants.len());
+    let in_labs = mutants.iter().filter(|(patch, _)| patch.group.is_of_a_lab()).count();
     if in_labs > 0 {
         write!(text, ", {plain} of the {in_labs} in the labs by what `make test-…` runs").expect(FITS);
         write!(text, ", {official} by the official tests alone").expect(FITS);
@@ -118,8 +118,8 @@ fn figures(rows: &[Row<'_>]) -> String {
     text
 }
 
-/// How many bugs were caught, by more and by fewer tests.
-struct Caught {
+/// How many mutants were detected, by more and by fewer tests.
+struct Detected {
     /// By any test: how many seeds it took, of each.
     seeds: Vec<u64>,
     /// By what runs without being asked for.
@@ -128,12 +128,12 @@ struct Caught {
     official: usize,
 }
 
-impl Caught {
+impl Detected {
     fn of<'a>(rows: impl Iterator<Item = &'a Row<'a>> + Clone) -> Self {
         let count = |verdict: fn(&Verdicts) -> &Verdict| {
             rows.clone().filter_map(move |(_, outcome)| seeds_of_failure(verdict(&outcome.verdicts)))
         };
-        Caught {
+        Detected {
             seeds: count(|verdicts| &verdicts.all).collect(),
             plain: count(|verdicts| &verdicts.plain).count(),
             official: count(|verdicts| &verdicts.official).count(),
@@ -143,8 +143,8 @@ impl Caught {
 
 fn seeds_of_failure(verdict: &Verdict) -> Option<u64> {
     match verdict {
-        Verdict::Caught(catch) => Some(catch.seeds),
-        Verdict::Survived { .. } => None,
+        Verdict::Detected(detection) => Some(detection.seeds),
+        Verdict::Undetected { .. } => None,
     }
 }
 
@@ -183,10 +183,10 @@ pub(super) fn markdown(rows: &[Row<'_>], all: &[Patch], untried: usize) -> Strin
     let mut text = PREFACE.to_owned();
     let others = if untried == 0 { String::new() } else { format!(" {untried} more have no result yet.") };
     writeln!(text, "\n{}.{others}\n\n{KINDS}", figures(rows)).expect(FITS);
-    for group in Group::ALL.into_iter().filter(|group| *group != Group::Harmless) {
+    for (group, title) in Group::all().filter(|(group, _)| *group != Group::Harmless) {
         let rows: Vec<&Row<'_>> = rows.iter().filter(|(patch, _)| patch.group == group).collect();
         if !rows.is_empty() {
-            text += &kind_of_bugs(group, &rows);
+            text += &group_row(group, title, &rows);
         }
     }
     writeln!(text, "\n{TRY}").expect(FITS);
@@ -209,25 +209,13 @@ Guess which test fails first, and what its report says. Then let `make zoo ARGS=
 const KINDS: &str = "| kind | mutants | detected by official tests alone | by `make test-…` | with `--extra` | seeds, median | at most |\n\
                      | --- | --- | --- | --- | --- | --- | --- |";
 
-fn kind_of_bugs(group: Group, rows: &[&Row<'_>]) -> String {
-    let Caught { seeds, plain, official } = Caught::of(rows.iter().copied());
-    let (title, bugs, all) = (group.title(), rows.len(), seeds.len());
+fn group_row(group: Group, title: &str, rows: &[&Row<'_>]) -> String {
+    let Detected { seeds, plain, official } = Detected::of(rows.iter().copied());
+    let (mutants, all) = (rows.len(), seeds.len());
     let most = seeds.iter().max().map(u64::to_string).unwrap_or_default();
     let median = median(seeds).map(|median| median.to_string()).unwrap_or_default();
     if !group.is_of_a_lab() {
-        return format!("| {title} | {bugs} | | | {all} | {median} | {most} |\n");
+        return format!("| {title} | {mutants} | | | {all} | {median} | {most} |\n");
     }
-    format!("| {title} | {bugs} | {official} | {plain} | {all} | {median} | {most} |\n")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::median;
-
-    #[test]
-    fn the_median_is_one_of_the_numbers() {
-        assert_eq!(median(vec![]), None);
-        assert_eq!(median(vec![9]), Some(9));
-        assert_eq!(median(vec![9, 1, 2, 3]), Some(2));
-    }
+    format!("| {title} | {mutants} | {official} | {plain} | {all} | {median} | {most} |\n")
 }

@@ -1,4 +1,4 @@
-//! A bug of the zoo: one mistake, as edits of the reference.
+//! A mutant: one error, as edits of the reference.
 
 use std::{
     collections::BTreeMap,
@@ -11,7 +11,7 @@ use std::{
 use runner::{build, select::most_alike, suites};
 use serde::{Deserialize, de::DeserializeOwned};
 
-use super::results::Catch;
+use super::results::Detection;
 
 /// One file below `tests/teaching/mutants`.
 #[derive(Debug, Deserialize)]
@@ -20,25 +20,25 @@ pub(super) struct Patch {
     /// Folder and file without its ending: `raft/figure8-rule-missing`.
     #[serde(skip)]
     pub(super) name: String,
-    #[serde(skip, default = "Group::harmless")]
+    #[serde(skip)]
     pub(super) group: Group,
     /// What is wrong, in words.
     #[serde(rename = "name")]
     pub(super) title: String,
     /// The rule that it breaks; of something harmless, why it breaks none.
     pub(super) rule: String,
-    /// Where the rule stands: a section of the paper, or of the lab.
+    /// Where the rule is stated: a section of the paper, or of the lab.
     pub(super) section: String,
     /// Which tests are relevant, as `lab test --extra` takes them. Without any, the unit tests of the crate that is changed are.
     #[serde(default)]
     pub(super) tests: Vec<String>,
-    /// The tests that should notice; the one that does first is among them.
+    /// The tests that should detect it; the one that does first is among them.
     #[serde(default)]
     pub(super) expect: Vec<String>,
-    /// Why no test notices, if none does: what a test would have to do.
+    /// Why no test detects it, if none does: what a test would have to do.
     pub(super) uncaught: Option<String>,
     /// What `lab logs --first-bad` says of the failing run's trace, in part: the first event that is wrong by itself. Without it that event
-    /// is not known, and the moment at which the test noticed is good enough.
+    /// is not known, and the moment at which the test failed is good enough.
     pub(super) first_bad: Option<String>,
     #[serde(default, rename = "edit")]
     edits: Vec<Edit>,
@@ -47,8 +47,8 @@ pub(super) struct Patch {
     unguarded: Rc<[Edit]>,
 }
 
-/// Which part of the zoo.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// A folder of mutants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub(super) enum Group {
     /// Lab 2: elections and the log.
     Raft,
@@ -66,71 +66,40 @@ pub(super) enum Group {
     Sessions,
     /// Lab 4.
     Lab4,
-    /// Lab 4B: hand-overs.
+    /// Lab 4B: shard transfers.
     Moves,
-    /// What only real servers use: storage, reads without the log, TCP, clients' door.
+    /// What only real servers use: storage, reads without the log, TCP, the clients' protocol.
     RealServers,
     /// The test framework itself.
     Framework,
-    /// All labs: mistakes in the second solutions.
-    Second,
-    /// Changes that no test may notice.
+    /// All labs: errors in the alternative implementations.
+    Alternative,
+    /// Changes that must pass all tests.
+    #[default]
     Harmless,
 }
 
+/// Each group with its folder and its title, in the order of the page.
+const GROUPS: [(Group, &str, &str); 13] = [
+    (Group::Raft, "raft", "Raft: elections and the log"),
+    (Group::Snapshots, "snapshots", "Raft: snapshots and persistence"),
+    (Group::Replies, "replies", "Raft: late, twice, in another term"),
+    (Group::Timers, "timers", "Raft: timers and liveness"),
+    (Group::MapReduce, "mapreduce", "Lab 1: MapReduce"),
+    (Group::Lab3, "lab-3", "Lab 3"),
+    (Group::Sessions, "sessions", "Services: exactly once, and reads"),
+    (Group::Lab4, "lab-4", "Lab 4"),
+    (Group::Moves, "moves", "Lab 4B: shards that move"),
+    (Group::RealServers, "real-servers", "Real servers: storage, reads, transport, clients"),
+    (Group::Framework, "framework", "Test framework: simulator, invariants, checker"),
+    (Group::Alternative, "second", "Another design, official tests alone"),
+    (Group::Harmless, "harmless", "What is harmless"),
+];
+
 impl Group {
-    pub(super) const ALL: [Group; 13] = [
-        Group::Raft,
-        Group::Snapshots,
-        Group::Replies,
-        Group::Timers,
-        Group::MapReduce,
-        Group::Lab3,
-        Group::Sessions,
-        Group::Lab4,
-        Group::Moves,
-        Group::RealServers,
-        Group::Framework,
-        Group::Second,
-        Group::Harmless,
-    ];
-
-    /// Its folder.
-    pub(super) fn folder(self) -> &'static str {
-        match self {
-            Group::Raft => "raft",
-            Group::Snapshots => "snapshots",
-            Group::Replies => "replies",
-            Group::Timers => "timers",
-            Group::MapReduce => "mapreduce",
-            Group::Lab3 => "lab-3",
-            Group::Sessions => "sessions",
-            Group::Lab4 => "lab-4",
-            Group::Moves => "moves",
-            Group::RealServers => "real-servers",
-            Group::Framework => "framework",
-            Group::Second => "second",
-            Group::Harmless => "harmless",
-        }
-    }
-
-    /// What a reader is told of it.
-    pub(super) fn title(self) -> &'static str {
-        match self {
-            Group::Raft => "Raft: elections and the log",
-            Group::Snapshots => "Raft: snapshots and persistence",
-            Group::Replies => "Raft: late, twice, in another term",
-            Group::Timers => "Raft: timers and liveness",
-            Group::MapReduce => "Lab 1: MapReduce",
-            Group::Lab3 => "Lab 3",
-            Group::Sessions => "Services: exactly once, and reads",
-            Group::Lab4 => "Lab 4",
-            Group::Moves => "Lab 4B: shards that move",
-            Group::RealServers => "Real servers: storage, reads, transport, clients",
-            Group::Framework => "Test framework: simulator, invariants, checker",
-            Group::Second => "Another design, official tests alone",
-            Group::Harmless => "What is harmless",
-        }
+    /// All groups, with their titles.
+    pub(super) fn all() -> impl Iterator<Item = (Group, &'static str)> {
+        GROUPS.into_iter().map(|(group, _, title)| (group, title))
     }
 
     /// What its folder was called in a release: people may have commands with that name.
@@ -142,14 +111,10 @@ impl Group {
     pub(super) fn is_of_a_lab(self) -> bool {
         !matches!(self, Group::RealServers | Group::Framework)
     }
-
-    fn harmless() -> Group {
-        Group::Harmless
-    }
 }
 
-/// Takes away what the reference checks of itself: a student's code has no such guards, and a test must notice without them. Comes
-/// before the edits of every file of the zoo, the harmless ones too; the second solutions have none.
+/// Takes away what the reference checks of itself: a student's code has no such guards, and a test must detect a mutant without them. Comes
+/// before the edits of every mutant, the harmless ones too; the alternative implementations have none.
 const UNGUARDED: &str = "unguarded.toml";
 
 /// The file of that name.
@@ -166,7 +131,7 @@ struct Unguarded {
 struct Edit {
     /// From the root of the workspace.
     file: PathBuf,
-    /// Stands in that file exactly once.
+    /// Is in that file exactly once.
     find: String,
     replace: String,
 }
@@ -174,21 +139,21 @@ struct Edit {
 /// Changed files by their path inside the workspace.
 pub(super) type Changes = BTreeMap<PathBuf, String>;
 
-/// Reads the whole zoo, group by group, in the order of names.
+/// Reads all mutants, group by group, in the order of names.
 pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
     let mut patches = Vec::new();
     let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(UNGUARDED))?.edits.into();
-    for group in Group::ALL {
-        let inner = folder.join(group.folder());
+    for (group, name, _) in GROUPS {
+        let inner = folder.join(name);
         let entries =
-            fs::read_dir(&inner).map_err(|error| format!("no zoo in {}: {error}", inner.display()))?;
+            fs::read_dir(&inner).map_err(|error| format!("no mutants in {}: {error}", inner.display()))?;
         let mut files: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
         files.retain(|file| file.extension().is_some_and(|extension| extension == "toml"));
         files.sort();
         for file in files {
-            let is_guarded = group == Group::Second || !group.is_of_a_lab();
+            let is_guarded = group == Group::Alternative || !group.is_of_a_lab();
             let unguarded = if is_guarded { Rc::default() } else { Rc::clone(&unguarded) };
-            patches.push(Patch { unguarded, ..read(&file, group)? });
+            patches.push(Patch { unguarded, ..read(&file, group, name)? });
         }
     }
     Ok(patches)
@@ -200,10 +165,10 @@ fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, String> {
     toml::from_str(&text).map_err(|error| cannot(&error))
 }
 
-fn read(file: &Path, group: Group) -> Result<Patch, String> {
+fn read(file: &Path, group: Group, folder: &str) -> Result<Patch, String> {
     let mut patch: Patch = parse(file)?;
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
-    patch.name = format!("{}/{stem}", group.folder());
+    patch.name = format!("{folder}/{stem}");
     patch.group = group;
     if patch.edits.is_empty() && group != Group::Harmless {
         return Err(format!("{}: a mutant without an [[edit]] changes nothing", file.display()));
@@ -211,25 +176,25 @@ fn read(file: &Path, group: Group) -> Result<Patch, String> {
     Ok(patch)
 }
 
-/// The bugs of these names, or of these folders; without a name all.
-pub(super) fn choose<'a>(zoo: &'a [Patch], names: &[String]) -> Result<Vec<&'a Patch>, String> {
+/// The mutants of these names, or of these folders; without a name all.
+pub(super) fn choose<'a>(all: &'a [Patch], names: &[String]) -> Result<Vec<&'a Patch>, String> {
     let is_meant = |patch: &Patch, name: &str| {
         let (folder, inside) = patch.name.split_once('/').unwrap_or_default();
         let in_folder =
             |known: &str| name.trim_end_matches('/') == known || name == format!("{known}/{inside}");
         inside == name || in_folder(folder) || patch.group.earlier_folder().is_some_and(in_folder)
     };
-    if let Some(unknown) = names.iter().find(|name| !zoo.iter().any(|patch| is_meant(patch, name))) {
-        let nearest = most_alike(zoo.iter().map(|patch| patch.name.as_str()), unknown);
+    if let Some(unknown) = names.iter().find(|name| !all.iter().any(|patch| is_meant(patch, name))) {
+        let nearest = most_alike(all.iter().map(|patch| patch.name.as_str()), unknown);
         let hint = nearest.map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
         return Err(format!("no mutant and no folder of mutants is called `{unknown}`{hint}"));
     }
     let wanted = |patch: &&Patch| names.is_empty() || names.iter().any(|name| is_meant(patch, name));
-    Ok(zoo.iter().filter(wanted).collect())
+    Ok(all.iter().filter(wanted).collect())
 }
 
 impl Patch {
-    /// The files as this bug has them.
+    /// The files as this mutant has them.
     ///
     /// # Errors
     /// If an edit does not fit the reference: then the patch is stale, and says so by its name and file.
@@ -249,7 +214,7 @@ impl Patch {
             };
             let count = text.matches(&edit.find).count();
             if count != 1 {
-                return Err(stale(format!("what it is to find stands there {count} times, not once")));
+                return Err(stale(format!("what it is to find is there {count} times, not once")));
             }
             changes.insert(edit.file.clone(), text.replacen(&edit.find, &edit.replace, 1));
         }
@@ -257,9 +222,9 @@ impl Patch {
     }
 
     /// Whether `lab logs --first-bad` has found what there is to find in the trace of this failure.
-    pub(super) fn is_named_by(&self, catch: &Catch) -> bool {
+    pub(super) fn is_named_by(&self, detection: &Detection) -> bool {
         let wanted = self.first_bad.as_deref().unwrap_or_default();
-        catch.first_bad.as_ref().is_none_or(|said| !said.is_empty() && said.contains(wanted))
+        detection.first_bad.as_ref().is_none_or(|said| !said.is_empty() && said.contains(wanted))
     }
 
     /// The crate whose unit tests are relevant, if no test of a lab is.

@@ -1,27 +1,28 @@
-//! What came of each bug, kept in a file: a long visit may be interrupted, and gone on with. What is published stands beside the bugs, so it can be gone on
-//! with on another machine.
+//! The result of each mutant, kept in a file, so that an interrupted call can be resumed. Published results are next to the mutants, for other machines.
 
 use std::{
-    fs::{self, File, OpenOptions, TryLockError},
+    fs::{self, File, OpenOptions},
     io::{self, Write},
     path::Path,
 };
 
+use grading::Lock;
 use protocol::Kind;
 use serde::{Deserialize, Serialize};
 
 use super::{Stop, patch::Patch};
 
-/// Where everything about a visit is kept.
+/// Where the copies, traces and results are kept.
 pub(super) const HERE: &str = "target/zoo";
-/// What earlier visits have found, wherever they were: one result per line.
+/// What earlier calls have found, wherever they were: one result per line.
 const PUBLISHED: &str = "tests/teaching/mutants/results.jsonl";
 
 /// What came of one patch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Outcome {
     /// Its name.
-    pub(super) bug: String,
+    #[serde(rename = "bug")]
+    pub(super) mutant: String,
     /// Its digest: the result of another patch is no result of this one.
     pub(super) patch: String,
     #[serde(flatten)]
@@ -31,7 +32,7 @@ pub(super) struct Outcome {
     pub(super) seconds: f64,
 }
 
-/// Who noticed, of more and of fewer tests.
+/// The verdicts of more and of fewer tests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Verdicts {
     /// Of all relevant tests.
@@ -42,12 +43,13 @@ pub(super) struct Verdicts {
     pub(super) official: Verdict,
 }
 
-/// Who noticed.
+/// Whether a test has detected it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
 pub(super) enum Verdict {
-    Caught(Catch),
-    Survived {
+    #[serde(rename = "caught")]
+    Detected(Detection),
+    #[serde(rename = "survived")]
+    Undetected {
         /// So many of every relevant test.
         seeds: u64,
     },
@@ -55,7 +57,7 @@ pub(super) enum Verdict {
 
 /// The first failure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Catch {
+pub(super) struct Detection {
     pub(super) test: String,
     pub(super) part: String,
     /// The course's, or else one of ours.
@@ -66,44 +68,46 @@ pub(super) struct Catch {
     /// How many seeds it took.
     pub(super) seeds: u64,
     /// The first line of its message.
-    pub(super) headline: String,
+    #[serde(rename = "headline")]
+    pub(super) message: String,
     /// What `lab logs --first-bad` says of its trace; nothing of a run on the real clock, which is not recorded.
     pub(super) first_bad: Option<String>,
 }
 
-/// The file with all of them, one per line; of one bug, the last counts.
+/// The file with all of them, one per line; of one mutant, the last counts.
 pub(super) struct Results {
     file: File,
     all: Vec<Outcome>,
+    _lock: Lock,
 }
 
 impl Results {
-    /// What is known in the workspace at `root`: published with the page, or found here since. Nobody else may visit meanwhile: two would put their
-    /// bugs into one copy, and each find the other's.
+    /// What is known in the workspace at `root`: published with the page, or found here since. No other call may run meanwhile: two would put their
+    /// mutants into one copy, and each find the other's.
     pub(super) fn open(root: &Path) -> Result<Self, Stop> {
         let folder = root.join(HERE);
         fs::create_dir_all(&folder)?;
         let path = folder.join("results.jsonl");
         let mut file = OpenOptions::new().create(true).append(true).open(&path)?;
-        if let Err(TryLockError::WouldBlock) = file.try_lock() {
+        let Some(lock) = Lock::take(&path)? else {
             return Err(Stop::Refused(format!(
                 "another `lab zoo` is at work in {}: wait until it has ended",
                 folder.display()
             )));
-        }
+        };
         let text = fs::read_to_string(&path).unwrap_or_default();
         let mut all = outcomes(&fs::read_to_string(root.join(PUBLISHED)).unwrap_or_default());
         all.extend(outcomes(&text));
         if !text.is_empty() && !text.ends_with('\n') {
             file.write_all(b"\n")?;
         }
-        Ok(Results { file, all })
+        Ok(Results { file, all, _lock: lock })
     }
 
     /// The result of this very patch, if there is one.
     pub(super) fn known(&self, patch: &Patch) -> Option<Outcome> {
         let digest = patch.digest();
-        self.all.iter().rfind(|known| known.bug == patch.name && known.patch == digest).cloned()
+        self.all.iter().rfind(|known| known.mutant == patch.name && known.patch == digest).cloned()
     }
 
     /// Writes a result down.
@@ -121,7 +125,7 @@ fn outcomes(text: &str) -> Vec<Outcome> {
     text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
 }
 
-/// Writes what has been found, for later visits.
+/// Writes what has been found, for later calls.
 pub(super) fn publish<'a>(root: &Path, outcomes: impl Iterator<Item = &'a Outcome>) -> io::Result<()> {
     let mut text = String::new();
     for outcome in outcomes {

@@ -16,31 +16,32 @@ use tokio::process::Command;
 use super::{
     Stop, attempt,
     patch::{Group, Patch},
-    results::{Catch, HERE, Results, Verdict, Verdicts},
+    results::{Detection, HERE, Results, Verdict, Verdicts},
     workspace::Scratch,
 };
 use crate::cli;
 
 /// What has no fault to be found, or is found by the official tests alone.
-const NOT_SEARCHED: [Group; 4] = [Group::Harmless, Group::Second, Group::RealServers, Group::Framework];
+const NOT_SEARCHED: [Group; 4] = [Group::Harmless, Group::Alternative, Group::RealServers, Group::Framework];
 
-/// As the book promises: so many faults at most, in so many seconds.
+/// As the documentation says: so many faults at most, in so many seconds.
 const FAULTS: &str = "3";
 const SECONDS: &str = "60";
 /// For shrinking.
 const SHRINK_SECONDS: &str = "30";
 
-/// What came of one bug.
+/// What came of one mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Outcome {
-    bug: String,
+    #[serde(rename = "bug")]
+    mutant: String,
     patch: String,
     explored: Said,
     /// Nothing if no test is known that fails.
     shrunk: Option<Said>,
-    /// Whether it was the same headline.
+    /// Whether it was the same failure message.
     same: bool,
-    /// The official tests have noticed nothing, whatever the seed.
+    /// The official tests have detected nothing, whatever the seed.
     missed: bool,
 }
 
@@ -48,9 +49,10 @@ struct Outcome {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Said {
     /// The first line of the failure; nothing if there was none.
-    headline: Option<String>,
+    #[serde(rename = "headline")]
+    message: Option<String>,
     decisions: usize,
-    /// Lines of the story.
+    /// Lines of the event summary.
     events: usize,
     runs: u64,
     seconds: f64,
@@ -61,7 +63,7 @@ impl Said {
         let found = &answer["found"];
         let length = |field: &str| found[field].as_array().map_or(0, Vec::len);
         Some(Said {
-            headline: found["headline"].as_str().map(str::to_owned),
+            message: found["headline"].as_str().map(str::to_owned),
             decisions: length("decisions"),
             events: length("story"),
             runs: answer["runs"].as_u64()?,
@@ -70,8 +72,8 @@ impl Said {
     }
 }
 
-/// Builds one bug after the other, searches, and tells.
-pub(super) async fn conduct(question: &cli::Zoo, root: &Path, patches: &[&Patch]) -> Result<(), Stop> {
+/// Builds one mutant after the other, searches, and prints the results.
+pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> Result<(), Stop> {
     let target = root.join(HERE);
     let mut tested = Results::open(root)?;
     let file = target.join("searched.jsonl");
@@ -80,15 +82,15 @@ pub(super) async fn conduct(question: &cli::Zoo, root: &Path, patches: &[&Patch]
     let mut all = Vec::new();
     let searched = patches.iter().filter(|patch| !NOT_SEARCHED.contains(&patch.group));
     let searched = searched.filter_map(|patch| Some((*patch, parts(patch)?)));
-    for (patch, parts) in searched.step_by(question.every.get()) {
-        let known = earlier.iter().rfind(|known| known.bug == patch.name && known.patch == patch.digest());
-        if let Some(known) = known.filter(|_| question.resume) {
+    for (patch, parts) in searched.step_by(options.every.get()) {
+        let known = earlier.iter().rfind(|known| known.mutant == patch.name && known.patch == patch.digest());
+        if let Some(known) = known.filter(|_| options.resume) {
             all.push(known.clone());
             continue;
         }
         let verdicts = match tested.known(patch) {
             Some(outcome) => outcome.verdicts,
-            None => match attempt(question, root, &target, patch).await {
+            None => match attempt(options, root, &target, patch).await {
                 Ok(outcome) => tested.add(outcome)?.verdicts,
                 Err(Stop::NoBuild(name)) => {
                     line(&format!("{name}: does not build"))?;
@@ -97,19 +99,20 @@ pub(super) async fn conduct(question: &cli::Zoo, root: &Path, patches: &[&Patch]
                 Err(stop) => return Err(stop),
             },
         };
-        let scratch = Scratch { reference: root.to_owned(), copy: target.join("workspace"), second: false };
+        let scratch =
+            Scratch { reference: root.to_owned(), copy: target.join("workspace"), is_alternative: false };
         let suites = scratch.build(patch, &patch.programs()).await?;
         let outcome = search(patch, &suites, &scratch.copy, &parts, &verdicts).await?;
         let mut text = serde_json::to_vec(&outcome).map_err(io::Error::from)?;
         text.push(b'\n');
         OpenOptions::new().create(true).append(true).open(&file)?.write_all(&text)?;
-        line(&told(&outcome))?;
+        line(&lines(&outcome))?;
         all.push(outcome);
     }
     line(&summary(&all)).map_err(Stop::Io)
 }
 
-/// The parts whose worlds may show the bug; none for Lab 1, whose processes nobody can direct, nor for what only several threads show.
+/// The parts whose bounded scenarios may show the mutant; none for Lab 1, whose processes nobody can direct, nor for what only several threads show.
 fn parts(patch: &Patch) -> Option<Vec<String>> {
     let parts: Vec<String> = patch.tests.iter().filter(|test| test.len() <= 2).cloned().collect();
     (!parts.is_empty() && !parts.iter().any(|part| part == "1")).then_some(parts)
@@ -122,37 +125,37 @@ async fn search(
     parts: &[String],
     verdicts: &Verdicts,
 ) -> io::Result<Outcome> {
-    let catch = match &verdicts.all {
-        Verdict::Caught(catch) if catch.kind != Kind::Threaded => Some(catch),
+    let detection = match &verdicts.all {
+        Verdict::Detected(detection) if detection.kind != Kind::Threaded => Some(detection),
         _ => None,
     };
-    let missed = matches!(verdicts.official, Verdict::Survived { .. });
-    let explore = [&["explore", "--faults", FAULTS, "--seconds", SECONDS, "--json", "--"][..]].concat();
+    let missed = matches!(verdicts.official, Verdict::Undetected { .. });
+    let explore = vec!["explore", "--faults", FAULTS, "--seconds", SECONDS, "--json", "--"];
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
     let explored = ask(suites, folder, &[explore, parts].concat()).await?;
     let explored =
         explored.ok_or_else(|| io::Error::other(format!("{}: `lab explore` gave no answer", patch.name)))?;
-    let shrunk = match catch {
-        Some(Catch { part, test, seed, .. }) => {
+    let shrunk = match detection {
+        Some(Detection { part, test, seed, .. }) => {
             let (test, seed) = (format!("{part}/{test}"), seed.to_string());
             let shrink = ["shrink", "--seconds", SHRINK_SECONDS, "--json", "--seed", &seed, "--", &test];
             ask(suites, folder, &shrink).await?
         }
         None => None,
     };
-    let same = match (&shrunk, catch) {
-        (Some(Said { headline: Some(shrunk), .. }), Some(catch)) => {
-            promise(shrunk) == promise(&catch.headline)
+    let same = match (&shrunk, detection) {
+        (Some(Said { message: Some(shrunk), .. }), Some(detection)) => {
+            invariant(shrunk) == invariant(&detection.message)
         }
         _ => false,
     };
-    Ok(Outcome { bug: patch.name.clone(), patch: patch.digest(), explored, shrunk, same, missed })
+    Ok(Outcome { mutant: patch.name.clone(), patch: patch.digest(), explored, shrunk, same, missed })
 }
 
-/// The name of a broken promise, or the words without numbers.
-fn promise(headline: &str) -> String {
+/// The name of a broken invariant, or the words without numbers.
+fn invariant(message: &str) -> String {
     let name =
-        headline.split_once("): ").filter(|(name, _)| name.contains('§')).map_or(headline, |(name, _)| name);
+        message.split_once("): ").filter(|(name, _)| name.contains('§')).map_or(message, |(name, _)| name);
     name.split(|c: char| c.is_ascii_digit()).collect()
 }
 
@@ -164,14 +167,14 @@ async fn ask(suites: &Path, folder: &Path, arguments: &[&str]) -> io::Result<Opt
     Ok(last.and_then(|line| Said::read(&serde_json::from_slice(line).ok()?)))
 }
 
-fn told(outcome: &Outcome) -> String {
-    let shortly = |said: &Said| match &said.headline {
-        Some(headline) => {
-            format!("{} decisions, {} runs, {:.1} s: {headline}", said.decisions, said.runs, said.seconds)
+fn lines(outcome: &Outcome) -> String {
+    let shortly = |said: &Said| match &said.message {
+        Some(message) => {
+            format!("{} decisions, {} runs, {:.1} s: {message}", said.decisions, said.runs, said.seconds)
         }
         None => format!("nothing in {} runs, {:.1} s", said.runs, said.seconds),
     };
-    let mut text = format!("{}: explored: {}", outcome.bug, shortly(&outcome.explored));
+    let mut text = format!("{}: explored: {}", outcome.mutant, shortly(&outcome.explored));
     if let Some(shrunk) = &outcome.shrunk {
         let same = if outcome.same { "" } else { " (another failure message)" };
         text += &format!("\n    shrunk: {}{same}", shortly(shrunk));
@@ -180,11 +183,11 @@ fn told(outcome: &Outcome) -> String {
 }
 
 fn summary(all: &[Outcome]) -> String {
-    let is_found = |outcome: &&Outcome| outcome.explored.headline.is_some();
+    let is_found = |outcome: &&Outcome| outcome.explored.message.is_some();
     let found: Vec<&Said> = all.iter().filter(is_found).map(|outcome| &outcome.explored).collect();
     let missed: Vec<&Outcome> = all.iter().filter(|outcome| outcome.missed).collect();
     let not_found: Vec<&str> =
-        all.iter().filter(|outcome| !is_found(outcome)).map(|outcome| outcome.bug.as_str()).collect();
+        all.iter().filter(|outcome| !is_found(outcome)).map(|outcome| outcome.mutant.as_str()).collect();
     let exploring = format!(
         "{} of {} mutants found by exploration alone, by {} decisions in the median; \
          of {} that the official tests miss, {}\nnot found by exploration: {}",

@@ -1,4 +1,4 @@
-//! The zoo does not rot: every patch fits the reference as it is, and speaks of tests that exist. Whether the bugs are caught is what
+//! Mutants do not rot: every patch fits the reference as it is, and speaks of tests that exist. Whether the mutants are detected is what
 //! `make zoo` finds out, in half an hour.
 
 use std::{
@@ -13,27 +13,27 @@ use super::{
     FOLDER, Stop,
     page::EXERCISES,
     patch::{self, Group, Patch},
-    results::{self, Catch, Outcome, Results, Verdict, Verdicts},
+    results::{self, Detection, Outcome, Results, Verdict, Verdicts},
 };
 
 fn root() -> PathBuf {
     handout::find().expect("the tests run in the workspace")
 }
 
-fn zoo() -> Vec<Patch> {
-    patch::read_all(&root().join(FOLDER)).expect("every file of the zoo can be read")
+fn mutants() -> Vec<Patch> {
+    patch::read_all(&root().join(FOLDER)).expect("every mutant can be read")
 }
 
 #[test]
 fn every_patch_fits_the_reference() {
-    let stale: Vec<String> = zoo().iter().filter_map(|patch| patch.changes(&root()).err()).collect();
+    let stale: Vec<String> = mutants().iter().filter_map(|patch| patch.changes(&root()).err()).collect();
     assert!(stale.is_empty(), "{}", stale.join("\n"));
 }
 
 #[test]
 fn every_exercise_is_a_mutant() {
-    let zoo = zoo();
-    let is_there = |name: &&str| zoo.iter().any(|patch| patch.name == *name);
+    let mutants = mutants();
+    let is_there = |name: &&str| mutants.iter().any(|patch| patch.name == *name);
     let missing: Vec<_> = EXERCISES.iter().filter(|name| !is_there(name)).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
@@ -41,7 +41,7 @@ fn every_exercise_is_a_mutant() {
 #[test]
 fn every_test_that_is_named_exists() {
     let all = rig::cases();
-    for patch in zoo() {
+    for patch in mutants() {
         if let Some(krate) = patch.unit_tested() {
             patch
                 .expect
@@ -56,7 +56,7 @@ fn every_test_that_is_named_exists() {
             let is_there = relevant.iter().any(|case| case.name == name);
             assert!(is_there, "{}: {name} is not among its relevant tests", patch.name);
         }
-        // Whoever lets a bug go says why.
+        // An undetected mutant says why.
         let must_be_empty = patch.group == Group::Harmless || patch.uncaught.is_some();
         assert_eq!(patch.expect.is_empty(), must_be_empty, "{}", patch.name);
     }
@@ -76,34 +76,34 @@ fn has_unit_test(krate: &Path, test: &str) -> bool {
 
 #[test]
 fn names_are_found_and_others_refused() {
-    let zoo = zoo();
-    let chosen = |name: &str| patch::choose(&zoo, &[name.to_owned()]).map(|patches| patches.len());
+    let mutants = mutants();
+    let chosen = |name: &str| patch::choose(&mutants, &[name.to_owned()]).map(|patches| patches.len());
     assert_eq!(chosen("raft/figure8-rule-missing"), Ok(1));
     assert_eq!(chosen("figure8-rule-missing"), Ok(1));
     assert!(chosen("raft").is_ok_and(|count| count > 1));
     assert!(chosen("labs-1-3/").is_ok_and(|count| count > 1));
     assert_eq!(chosen("labs-1-3/clients-share-an-identity"), Ok(1));
-    let refusal = chosen("figure8-rule-mising").expect_err("no such bug");
+    let refusal = chosen("figure8-rule-mising").expect_err("no such mutant");
     assert!(refusal.contains("did you mean raft/figure8-rule-missing?"), "{refusal}");
 }
 
 #[test]
-fn a_trace_in_which_nothing_is_found_is_told() {
-    let zoo = zoo();
+fn a_trace_in_which_nothing_is_found_is_reported() {
+    let mutants = mutants();
     let known =
-        zoo.iter().find(|patch| patch.first_bad.is_some()).expect("some first wrong events are known");
-    let unknown = zoo.iter().find(|patch| patch.first_bad.is_none()).expect("and some are not");
+        mutants.iter().find(|patch| patch.first_bad.is_some()).expect("some first wrong events are known");
+    let unknown = mutants.iter().find(|patch| patch.first_bad.is_none()).expect("and some are not");
     let says = |patch: &Patch, said: Option<&str>| {
-        let (test, part, headline) = (String::new(), String::new(), String::new());
+        let (test, part, message) = (String::new(), String::new(), String::new());
         let first_bad = said.map(str::to_owned);
-        patch.is_named_by(&Catch {
+        patch.is_named_by(&Detection {
             test,
             part,
             kind: Kind::Official,
             early: false,
             seed: 1,
             seeds: 1,
-            headline,
+            message,
             first_bad,
         })
     };
@@ -115,21 +115,32 @@ fn a_trace_in_which_nothing_is_found_is_told() {
     assert!(says(unknown, None), "a run on the real clock has no trace");
 }
 
-/// Goal: what was found out once need not be again, and two visits do not spoil each other. Method: publish a result, and ask for it anew; then ask while
+/// Goal: what was found out once need not be again, and two calls do not spoil each other. Method: publish a result, and ask for it again; then ask while
 /// somebody is at work.
 #[test]
-fn results_are_known_to_the_next_visit_and_only_one_is_at_work() {
-    let (root, zoo) = (tempfile::tempdir().expect("a folder"), zoo());
+fn results_are_known_to_the_next_call_and_only_one_is_at_work() {
+    let (root, mutants) = (tempfile::tempdir().expect("a folder"), mutants());
     fs::create_dir_all(root.path().join(FOLDER)).expect("a folder");
-    let survived = Verdict::Survived { seeds: 7 };
-    let verdicts = Verdicts { all: survived.clone(), plain: survived.clone(), official: survived };
-    let (bug, patch) = (zoo[0].name.clone(), zoo[0].digest());
-    let outcome = Outcome { bug, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
+    let undetected = Verdict::Undetected { seeds: 7 };
+    let verdicts = Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
+    let (mutant, patch) = (mutants[0].name.clone(), mutants[0].digest());
+    let outcome = Outcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
     results::publish(root.path(), [&outcome].into_iter()).expect("written");
     let Ok(results) = Results::open(root.path()) else { panic!("nobody is at work") };
-    assert!(results.known(&zoo[0]).is_some() && results.known(&zoo[1]).is_none());
+    assert!(results.known(&mutants[0]).is_some() && results.known(&mutants[1]).is_none());
     let Err(Stop::Refused(reason)) = Results::open(root.path()) else { panic!("somebody is at work") };
     assert!(reason.contains("another `lab zoo`"), "{reason}");
     drop(results);
     assert!(Results::open(root.path()).is_ok(), "nobody is at work any more");
+}
+
+/// Goal: published results stay readable, whatever the types are called. Method: each line is read, and written with the same keys.
+#[test]
+fn published_results_keep_their_keys() {
+    let text = fs::read_to_string(root().join(FOLDER).join("results.jsonl")).expect("it is there");
+    for line in text.lines() {
+        let outcome: Outcome = serde_json::from_str(line).expect(line);
+        let published: serde_json::Value = serde_json::from_str(line).expect(line);
+        assert_eq!(serde_json::to_value(outcome).expect(line), published);
+    }
 }

@@ -20,36 +20,36 @@ use tokio::{
     process::{Child, Command},
 };
 
-use super::results::{Catch, Verdict, Verdicts};
+use super::results::{Detection, Verdict, Verdicts};
 
 /// Seconds of wall time for one run on the virtual clock: a hundred times what the slowest takes, and less patience than a student
-/// is offered, because a bug that hangs shows in every run.
+/// is offered, because a mutant that hangs shows in every run.
 const RUN_SECONDS_MAX: &str = "30";
 
-/// How often a test with several threads is run if no other notices: each takes a second of real time.
+/// How often a test with several threads is run if no other fails: each takes a second of real time.
 const THREADED_SEEDS: u64 = 5;
 
-/// Who is asked.
+/// Which tests are run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Asked {
-    /// All relevant tests, strict ones too.
+enum Selection {
+    /// All relevant tests, extra ones too.
     All,
-    /// What `make test-…` runs by itself: the official ones, and after them the strict ones that take next to no time.
+    /// What `make test-…` runs by itself: the official ones, and after them the extra ones that take next to no time.
     Plainly,
     /// The course's tests alone.
     Official,
-    /// Those with several threads. They are asked by themselves, where no other test notices.
+    /// Those with several threads. They run by themselves, where no other test fails.
     Threaded,
 }
 
-impl Asked {
+impl Selection {
     /// Whether this test is among them.
     fn means(self, test: &Listed) -> bool {
         match self {
-            Asked::All => test.kind != Kind::Threaded,
-            Asked::Plainly => test.kind == Kind::Official || test.early,
-            Asked::Official => test.kind == Kind::Official,
-            Asked::Threaded => test.kind == Kind::Threaded,
+            Selection::All => test.kind != Kind::Threaded,
+            Selection::Plainly => test.kind == Kind::Official || test.early,
+            Selection::Official => test.kind == Kind::Official,
+            Selection::Threaded => test.kind == Kind::Threaded,
         }
     }
 }
@@ -73,23 +73,23 @@ impl Trial {
     /// more than `plain_seeds` seeds.
     pub(super) async fn verdicts(&self, plain_seeds: u64) -> io::Result<Verdicts> {
         let listed = self.listed().await?;
-        let mut all = self.until_first_failure(listed.clone(), Asked::All).await?;
-        let mut plain = self.among(&all, &listed, Asked::Plainly, plain_seeds).await?;
-        let official = self.among(&plain, &listed, Asked::Official, plain_seeds).await?;
-        if let Verdict::Survived { .. } = plain
-            && let Some(catch) = self.threaded(&listed).await?
+        let mut all = self.until_first_failure(listed.clone(), Selection::All).await?;
+        let mut plain = self.among(&all, &listed, Selection::Plainly, plain_seeds).await?;
+        let official = self.among(&plain, &listed, Selection::Official, plain_seeds).await?;
+        if let Verdict::Undetected { .. } = plain
+            && let Some(detection) = self.threaded(&listed).await?
         {
-            plain = Verdict::Caught(catch);
-            if let Verdict::Survived { .. } = all {
+            plain = Verdict::Detected(detection);
+            if let Verdict::Undetected { .. } = all {
                 all = plain.clone();
             }
         }
         Ok(Verdicts { all, plain, official })
     }
 
-    /// What the official tests say, and nobody else: strict ones may ask for more than a second solution has.
+    /// What the official tests say, and no others: extra ones may ask for more than an alternative implementation has.
     pub(super) async fn official(&self) -> io::Result<Verdicts> {
-        let official = self.until_first_failure(self.listed().await?, Asked::Official).await?;
+        let official = self.until_first_failure(self.listed().await?, Selection::Official).await?;
         Ok(Verdicts { all: official.clone(), plain: official.clone(), official })
     }
 
@@ -98,51 +98,56 @@ impl Trial {
         &self,
         larger: &Verdict,
         listed: &[Listed],
-        asked: Asked,
+        selection: Selection,
         seeds_max: u64,
     ) -> io::Result<Verdict> {
         let seeds = self.seeds.min(seeds_max);
         let (first, passed) = match larger {
-            // What stands first of all is first of some.
-            Verdict::Caught(catch) if asked.means(&listed_as(catch)) => return Ok(larger.clone()),
-            Verdict::Caught(catch) => (catch.seed, catch.seeds - 1),
-            Verdict::Survived { seeds } => (self.seed, *seeds),
+            // The first failure of all is the first of some.
+            Verdict::Detected(detection) if selection.means(&listed_as(detection)) => {
+                return Ok(larger.clone());
+            }
+            Verdict::Detected(detection) => (detection.seed, detection.seeds - 1),
+            Verdict::Undetected { seeds } => (self.seed, *seeds),
         };
         let left = seeds.saturating_sub(passed);
-        if !listed.iter().any(|test| asked.means(test)) {
-            return Ok(Verdict::Survived { seeds: 0 });
+        if !listed.iter().any(|test| selection.means(test)) {
+            return Ok(Verdict::Undetected { seeds: 0 });
         }
         if left == 0 {
-            return Ok(Verdict::Survived { seeds: passed });
+            return Ok(Verdict::Undetected { seeds: passed });
         }
         let rest = Trial { seed: first, seeds: left, ..self.clone() };
-        Ok(match rest.until_first_failure(listed.to_vec(), asked).await? {
-            Verdict::Caught(catch) => Verdict::Caught(Catch { seeds: passed + catch.seeds, ..catch }),
-            Verdict::Survived { seeds } => Verdict::Survived { seeds: passed + seeds },
+        Ok(match rest.until_first_failure(listed.to_vec(), selection).await? {
+            Verdict::Detected(detection) => {
+                Verdict::Detected(Detection { seeds: passed + detection.seeds, ..detection })
+            }
+            Verdict::Undetected { seeds } => Verdict::Undetected { seeds: passed + seeds },
         })
     }
 
-    /// The tests with several threads, one run after the other: on the real clock a seed promises nothing.
-    async fn threaded(&self, listed: &[Listed]) -> io::Result<Option<Catch>> {
-        if !listed.iter().any(|test| Asked::Threaded.means(test)) {
+    /// The tests with several threads, one run after the other: on the real clock a seed repeats nothing.
+    async fn threaded(&self, listed: &[Listed]) -> io::Result<Option<Detection>> {
+        if !listed.iter().any(|test| Selection::Threaded.means(test)) {
             return Ok(None);
         }
         for passed in 0..THREADED_SEEDS {
             let once = Trial { seed: self.seed + passed, seeds: 1, ..self.clone() };
-            if let Verdict::Caught(catch) = once.until_first_failure(listed.to_vec(), Asked::Threaded).await?
+            if let Verdict::Detected(detection) =
+                once.until_first_failure(listed.to_vec(), Selection::Threaded).await?
             {
-                return Ok(Some(Catch { seeds: passed + 1, ..catch }));
+                return Ok(Some(Detection { seeds: passed + 1, ..detection }));
             }
         }
         Ok(None)
     }
 
     /// The first failure in the order of seeds, and for one seed in the order of the catalogue, however many go on at the same time.
-    async fn until_first_failure(&self, mut tests: Vec<Listed>, asked: Asked) -> io::Result<Verdict> {
-        tests.retain(|test| asked.means(test));
+    async fn until_first_failure(&self, mut tests: Vec<Listed>, selection: Selection) -> io::Result<Verdict> {
+        tests.retain(|test| selection.means(test));
         if tests.is_empty() {
             // Without a name `lab test` would run all there are.
-            return Ok(Verdict::Survived { seeds: 0 });
+            return Ok(Verdict::Undetected { seeds: 0 });
         }
         let mut running = Running(self.command(&tests)?.spawn()?);
         let mut earliest = Earliest::new(self.seed, tests);
@@ -152,16 +157,16 @@ impl Trial {
             if let Ok(result) = serde_json::from_str::<Value>(&line) {
                 earliest.take(&result);
             }
-            if let Some(catch) = earliest.is_certain() {
+            if let Some(detection) = earliest.is_certain() {
                 running.end().await?;
-                return Ok(Verdict::Caught(catch));
+                return Ok(Verdict::Detected(detection));
             }
         }
         let status = running.0.wait().await?;
         // What came last may have been all that was still open.
         match earliest.found {
-            Some((_, catch)) => Ok(Verdict::Caught(catch)),
-            None if status.success() => Ok(Verdict::Survived { seeds: self.seeds }),
+            Some((_, detection)) => Ok(Verdict::Detected(detection)),
+            None if status.success() => Ok(Verdict::Undetected { seeds: self.seeds }),
             None => {
                 Err(io::Error::other(format!("`lab test {}` ended with {status}", self.patterns.join(" "))))
             }
@@ -170,11 +175,11 @@ impl Trial {
 
     /// Does the failing run again, into this trace, and asks `lab logs --first-bad` about it, as a student would. What it says: "" if it finds
     /// nothing.
-    pub(super) async fn first_bad(&self, catch: &Catch, trace: &Path) -> io::Result<String> {
+    pub(super) async fn first_bad(&self, detection: &Detection, trace: &Path) -> io::Result<String> {
         let mut test = self.lab()?;
         test.args(["test", "--extra", "--clock", "virtual", "--timeout", RUN_SECONDS_MAX]);
-        test.args(["--seed", &catch.seed.to_string(), "--trace"]).arg(trace);
-        test.args(["--", &full_name(&catch.part, &catch.test)]).current_dir(&self.folder);
+        test.args(["--seed", &detection.seed.to_string(), "--trace"]).arg(trace);
+        test.args(["--", &full_name(&detection.part, &detection.test)]).current_dir(&self.folder);
         test.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
         test.status().await?;
         let mut logs = self.lab()?;
@@ -197,7 +202,7 @@ impl Trial {
         Ok(lines.filter_map(|line| Listed::read(&serde_json::from_slice(line).ok()?)).collect())
     }
 
-    /// The `lab` beside this program, with the patched suites.
+    /// The `lab` next to this program, with the patched suites.
     fn lab(&self) -> io::Result<Command> {
         let program = std::env::current_exe()?.with_file_name("lab");
         if !program.is_file() {
@@ -228,7 +233,7 @@ impl Trial {
     }
 }
 
-/// One test, as `lab list` tells of it.
+/// One test, as `lab list` prints it.
 #[derive(Clone, Debug)]
 struct Listed {
     part: String,
@@ -249,9 +254,14 @@ impl Listed {
     }
 }
 
-/// The test that has noticed, as it is listed.
-fn listed_as(catch: &Catch) -> Listed {
-    Listed { part: catch.part.clone(), name: catch.test.clone(), kind: catch.kind, early: catch.early }
+/// The test that has failed, as it is listed.
+fn listed_as(detection: &Detection) -> Listed {
+    Listed {
+        part: detection.part.clone(),
+        name: detection.test.clone(),
+        kind: detection.kind,
+        early: detection.early,
+    }
 }
 
 fn full_name(part: &str, test: &str) -> String {
@@ -282,13 +292,13 @@ impl Drop for Running {
     }
 }
 
-/// Of results that come in any order, the failure that stands first in the plan.
+/// Of results that come in any order, the failure that comes first in the plan.
 struct Earliest {
     seed: u64,
     tests: Vec<Listed>,
     /// Places in the plan whose results are there.
     seen: Vec<u64>,
-    found: Option<(u64, Catch)>,
+    found: Option<(u64, Detection)>,
 }
 
 impl Earliest {
@@ -297,39 +307,39 @@ impl Earliest {
     }
 
     fn take(&mut self, result: &Value) {
-        let Some((place, catch)) = self.read(result) else { return };
+        let Some((place, detection)) = self.read(result) else { return };
         self.seen.push(place);
         let failed = result["status"] == "failed";
         if failed && self.found.as_ref().is_none_or(|(first, _)| place < *first) {
-            self.found = Some((place, catch));
+            self.found = Some((place, detection));
         }
     }
 
-    fn read(&self, result: &Value) -> Option<(u64, Catch)> {
+    fn read(&self, result: &Value) -> Option<(u64, Detection)> {
         let (part, test) = (result["part"].as_str()?, result["test"].as_str()?);
         let seed = result["seed"].as_u64()?;
         let rank = self.tests.iter().position(|known| known.part == part && known.name == test)?;
         let seeds = seed.wrapping_sub(self.seed);
         let place = seeds * self.tests.len() as u64 + rank as u64;
         let message = result["failure"]["message"].as_str().unwrap_or_default();
-        let catch = Catch {
+        let detection = Detection {
             test: test.to_owned(),
             part: part.to_owned(),
             kind: self.tests[rank].kind,
             early: self.tests[rank].early,
             seed,
             seeds: seeds + 1,
-            headline: message.lines().next().unwrap_or_default().to_owned(),
+            message: message.lines().next().unwrap_or_default().to_owned(),
             first_bad: None,
         };
-        Some((place, catch))
+        Some((place, detection))
     }
 
     /// The first failure, if no result before it is missing.
-    fn is_certain(&self) -> Option<Catch> {
-        let (place, catch) = self.found.as_ref()?;
+    fn is_certain(&self) -> Option<Detection> {
+        let (place, detection) = self.found.as_ref()?;
         let before = self.seen.iter().filter(|seen| *seen < place).count() as u64;
-        (before == *place).then(|| catch.clone())
+        (before == *place).then(|| detection.clone())
     }
 }
 
@@ -356,27 +366,27 @@ mod tests {
         assert!(earliest.is_certain().is_none(), "A of the same seed may fail too");
         earliest.take(&result("A", 8, "failed"));
         earliest.take(&result("A", 7, "passed"));
-        let catch = earliest.is_certain().expect("nothing before it is missing");
-        assert_eq!((catch.test.as_str(), catch.seed, catch.seeds), ("B", 7, 1));
-        assert_eq!(catch.headline, "two leaders");
-        assert!(catch.kind == Kind::Extra && catch.early);
+        let detection = earliest.is_certain().expect("nothing before it is missing");
+        assert_eq!((detection.test.as_str(), detection.seed, detection.seeds), ("B", 7, 1));
+        assert_eq!(detection.message, "two leaders");
+        assert!(detection.kind == Kind::Extra && detection.early);
     }
 
     #[test]
-    fn what_passes_is_no_catch() {
+    fn what_passes_is_no_detection() {
         let mut earliest = Earliest::new(1, vec![listed("A", Kind::Official, false)]);
         earliest.take(&result("A", 1, "passed"));
         assert!(earliest.is_certain().is_none());
         earliest.take(&result("A", 3, "failed"));
         assert!(earliest.is_certain().is_none(), "seed 2 is missing");
         earliest.take(&result("A", 2, "passed"));
-        assert_eq!(earliest.is_certain().map(|catch| catch.seeds), Some(3));
+        assert_eq!(earliest.is_certain().map(|detection| detection.seeds), Some(3));
     }
 
     #[test]
-    fn who_is_asked() {
-        let asked = [Asked::All, Asked::Plainly, Asked::Official, Asked::Threaded];
-        let means = |kind, early| asked.map(|asked| asked.means(&listed("A", kind, early)));
+    fn each_selection_has_its_kinds_of_tests() {
+        let selection = [Selection::All, Selection::Plainly, Selection::Official, Selection::Threaded];
+        let means = |kind, early| selection.map(|selection| selection.means(&listed("A", kind, early)));
         assert_eq!(means(Kind::Official, false), [true, true, true, false]);
         assert_eq!(means(Kind::Extra, true), [true, true, false, false]);
         assert_eq!(means(Kind::Extra, false), [true, false, false, false]);

@@ -1,4 +1,4 @@
-//! Asks the unit tests of a crate: what no student writes, and no lab's test runs, is tested there.
+//! Runs the unit tests of a crate: what no student writes, and no lab's test runs, is tested there.
 
 use std::{io, path::Path, process::Stdio};
 
@@ -8,13 +8,13 @@ use tokio::{
     process::Command,
 };
 
-use super::results::{Catch, Verdict, Verdicts};
+use super::results::{Detection, Verdict, Verdicts};
 
 /// The end of what the tests' program says of a test after a minute. All of a crate take some seconds.
-const STANDS_STILL: &str = " has been running for over 60 seconds";
+const HANGS: &str = " has been running for over 60 seconds";
 
 /// Some messages show whole values.
-const HEADLINE_CHARACTERS: usize = 200;
+const MESSAGE_CHARACTERS: usize = 200;
 
 /// Runs `program`, which has the tests of `krate`. Of several that fail, one of the `expected` counts, or else any.
 pub(super) async fn verdicts(
@@ -30,8 +30,8 @@ pub(super) async fn verdicts(
     let (mut lines, mut said) = (BufReader::new(stdout).lines(), String::new());
     let mut failure = None;
     while let Some(line) = lines.next_line().await? {
-        if let Some(test) = line.strip_suffix(STANDS_STILL) {
-            failure = Some((test.trim_start_matches("test ").to_owned(), STANDS_STILL.trim().to_owned()));
+        if let Some(test) = line.strip_suffix(HANGS) {
+            failure = Some((test.trim_start_matches("test ").to_owned(), HANGS.trim().to_owned()));
             running.kill().await?;
             break;
         }
@@ -40,31 +40,31 @@ pub(super) async fn verdicts(
     }
     let passed = running.wait().await?.success();
     let all = match failure.or_else(|| failed(&said, expected)) {
-        Some((test, headline)) => Verdict::Caught(Catch {
+        Some((test, message)) => Verdict::Detected(Detection {
             test,
             part: krate.display().to_string(),
             kind: Kind::Extra,
             early: false,
             seed: 1,
             seeds: 1,
-            headline,
+            message,
             first_bad: None,
         }),
-        None if passed => Verdict::Survived { seeds: 1 },
+        None if passed => Verdict::Undetected { seeds: 1 },
         None => return Err(io::Error::other(format!("the unit tests of {} have crashed", krate.display()))),
     };
-    // Those of the labs are not asked.
-    let none = Verdict::Survived { seeds: 0 };
+    // Those of the labs are not run.
+    let none = Verdict::Undetected { seeds: 0 };
     Ok(Verdicts { all, plain: none.clone(), official: none })
 }
 
-/// The test that failed, and the first line of its message. They stand there as they have ended: of several, the first by name counts.
+/// The test that failed, and the first line of its message. They are listed as they have ended: of several, the first by name counts.
 fn failed(said: &str, expected: &[String]) -> Option<(String, String)> {
     let failures = said.split("\n---- ").skip(1).filter_map(|text| {
         let (test, text) = text.split_once(" stdout ----")?;
         let mut lines = text.lines().skip_while(|line| !line.contains(" panicked at ")).skip(1);
-        let headline = lines.next().unwrap_or_default().chars().take(HEADLINE_CHARACTERS).collect();
-        Some((test.to_owned(), headline))
+        let message = lines.next().unwrap_or_default().chars().take(MESSAGE_CHARACTERS).collect();
+        Some((test.to_owned(), message))
     });
     failures.min_by_key(|(test, _)| (!expected.contains(test), test.clone()))
 }

@@ -1,4 +1,4 @@
-//! The copy of the workspace that bugs are put into.
+//! The copy of the workspace that mutants are put into.
 //!
 //! A file is written only if its content is another one: cargo goes by the times of files. And each call begins by comparing all of
 //! them, so what an interrupted one has left is put right.
@@ -18,7 +18,7 @@ use super::{
 };
 use handout::inside;
 
-/// What a build needs, besides the crates' folders.
+/// What a build needs, apart from the crates' folders.
 const FILES: [&str; 3] = ["Cargo.toml", "Cargo.lock", "rust-toolchain.toml"];
 const FOLDERS: [&str; 8] =
     ["labgob", "labrpc", "mapreduce", "raft", "kvraft", "shardctrler", "shardkv", "tests"];
@@ -27,8 +27,8 @@ const LABS: [&str; 5] = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv"
 /// Not compiled, and large.
 const LEFT_OUT: [&str; 2] = ["tests/solutions", "tests/teaching/mutants"];
 
-/// Crates that there are twice, and where the second ones stand.
-const SECOND: [(&str, &str); 4] = [
+/// Crates that there are twice, and where the alternative implementations are.
+const ALTERNATIVES: [(&str, &str); 4] = [
     ("raft", "tests/solutions/classic-raft"),
     ("kvraft", "tests/solutions/classic-kvraft"),
     ("shardctrler", "tests/solutions/classic-shardctrler"),
@@ -39,20 +39,20 @@ const SECOND: [(&str, &str); 4] = [
 pub(super) struct Scratch {
     pub(super) reference: PathBuf,
     pub(super) copy: PathBuf,
-    /// Whether the copy has the second solutions in the place of the first ones.
-    pub(super) second: bool,
+    /// Whether the copy has the alternative implementations in the place of the reference.
+    pub(super) is_alternative: bool,
 }
 
 /// Files of the copy, and where they come from.
 type Files = BTreeMap<PathBuf, PathBuf>;
 
 impl Scratch {
-    /// For this bug: each is in one of the two solutions.
+    /// For this mutant: each is in one of the two solutions.
     pub(super) fn new(reference: &Path, copy: PathBuf, patch: &Patch) -> Self {
-        Self { reference: reference.to_owned(), copy, second: patch.group == Group::Second }
+        Self { reference: reference.to_owned(), copy, is_alternative: patch.group == Group::Alternative }
     }
 
-    /// Builds programs of the reference with this patch; returns the folder where they stand. Crates from outside are the reference's own.
+    /// Builds programs of the reference with this patch; returns the folder where they are. Third-party crates are the reference's own.
     pub(super) async fn build(&self, patch: &Patch, programs: &[&str]) -> Result<PathBuf, Stop> {
         self.put(&patch.changes(&self.reference).map_err(Stop::Refused)?)?;
         let (shared, own) = (build::target(&self.reference), self.reference.join(HERE).join("target"));
@@ -73,7 +73,7 @@ impl Scratch {
         let files = self.files()?;
         for (file, from) in &files {
             let content = self.read(from, changes)?;
-            let content = if self.knows_the_first(file) {
+            let content = if self.knows_the_reference(file) {
                 inside::left_out(&String::from_utf8_lossy(&content)).into_bytes()
             } else if file == Path::new("Cargo.toml") {
                 self.named(&String::from_utf8_lossy(&content)).into_bytes()
@@ -92,7 +92,7 @@ impl Scratch {
             .try_for_each(|gone| fs::remove_file(self.copy.join(gone)))
     }
 
-    /// Makes the copy what a student would hand in who had made this mistake.
+    /// Makes the copy the submission of a student with this error.
     pub(super) fn hand_in(&self, patch: &Patch) -> Result<(), Stop> {
         let changes = patch.changes(&self.reference).map_err(Stop::Refused)?;
         for (file, from) in self.files()? {
@@ -126,17 +126,18 @@ impl Scratch {
     fn files(&self) -> io::Result<Files> {
         let mut files: Files = FILES.iter().map(|file| (file.into(), file.into())).collect();
         for folder in FOLDERS.map(Path::new) {
-            let second = SECOND.iter().find(|(first, _)| self.second && folder == Path::new(first));
+            let second =
+                ALTERNATIVES.iter().find(|(first, _)| self.is_alternative && folder == Path::new(first));
             let from = second.map_or(folder, |(_, second)| Path::new(second));
             list(&self.reference, from, folder, &mut files)?;
         }
         Ok(files)
     }
 
-    /// Whether this is the manifest of tests that know how the first solutions are built.
-    fn knows_the_first(&self, file: &Path) -> bool {
-        let mut manifests = SECOND.iter().flat_map(|(first, _)| inside::manifests(first));
-        self.second && manifests.any(|manifest| file == manifest)
+    /// Whether this is the manifest of tests that know how the reference is built.
+    fn knows_the_reference(&self, file: &Path) -> bool {
+        let mut manifests = ALTERNATIVES.iter().flat_map(|(first, _)| inside::manifests(first));
+        self.is_alternative && manifests.any(|manifest| file == manifest)
     }
 }
 
