@@ -9,7 +9,7 @@ use super::{
 };
 use crate::inside;
 
-/// Where empty implementations stand, a folder for each lab. In a handout they stand at its root.
+/// Where empty implementations are, a folder for each lab. In a handout they are at its root.
 pub(super) const PAGES: &str = "tests/teaching/handout/blank-solutions";
 
 /// A test that `cargo test` runs: its name says how the lab's tests are run.
@@ -40,7 +40,7 @@ pub(super) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Res
     if lab == Lab::FourB { Ok(()) } else { leave_out_inside(files, Path::new(lab.course().suite_folder)) }
 }
 
-/// Puts what stands in `from` into the place of a lab's solution. The lab's page stays, and what is `given`.
+/// Puts what is in `from` into the place of a lab's solution. The lab's page stays, and what is `given`.
 pub(super) fn put(files: &mut Files, lab: Lab, from: &Path, given: &[&str]) -> Result<(), Refusal> {
     let folder = Path::new(lab.folder());
     let stays = |path: &Path| {

@@ -10,7 +10,7 @@ use super::{
     workspace::Files,
 };
 
-/// Where that service stands.
+/// Where that service is.
 const SERVICE: &str = "tests/solutions/classic-kvraft";
 
 /// In Lab 4B, our controller goes on with the layers that it is built on: their folder, and what the crate is called there.

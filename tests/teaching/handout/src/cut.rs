@@ -35,7 +35,7 @@ pub struct Stub {
 pub(super) struct CutFile {
     pub(super) text: String,
     pub(super) stubs: Vec<Stub>,
-    /// What was taken out of it, as it stood there.
+    /// What was taken out of it, as it was there.
     pub(super) removed: Vec<String>,
     /// Modules declared here that have gone with their declarations.
     pub(super) modules: Vec<Module>,

@@ -30,7 +30,7 @@ pub(super) fn is_cfg(attribute: &Attribute, words: &[&str]) -> bool {
 pub(super) struct Gated<'a> {
     is_gone: &'a dyn Fn(&Attribute) -> bool,
     pub(super) items: Vec<Range<usize>>,
-    /// Modules among them whose text stands in another file.
+    /// Modules among them whose text is in another file.
     pub(super) modules: Vec<Module>,
 }
 
@@ -60,7 +60,7 @@ impl<'ast> Visit<'ast> for Gated<'_> {
     }
 }
 
-/// The module that is declared here, if its text stands in another file.
+/// The module that is declared here, if its text is in another file.
 pub(super) fn module_of(item: &Item) -> Option<Module> {
     let Item::Mod(module) = item else { return None };
     let path = module.attrs.iter().find_map(path_of);

@@ -1,4 +1,4 @@
-//! Tests that know how the reference is built. They stand behind the feature `inside` of their suites, which is off where another solution is tested.
+//! Tests that know how the reference is built. They are behind the feature `inside` of their suites, which is off where another solution is tested.
 
 use std::path::{Path, PathBuf};
 

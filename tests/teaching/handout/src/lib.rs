@@ -13,12 +13,12 @@
 //! | `marker`, `cut`, `gated`, `source` | whose work is a function, and how does its body go without a trace? |
 //! | [`inside`] | which tests know how the reference is built? |
 //! | `blank`, `course` | what is there when the design is the student's? What if Lab 3 is to be of no use to Lab 4? |
-//! | `book`, `own` | which chapters are there to read, and which examples of tests? |
+//! | `chapters`, `own` | which chapters are there to read, and which examples of tests? |
 //! | `rules`, `given` | what has the course decided, and how does a student grade as the course will? |
 //! | `manifest`, `pages`, `links` | how do Cargo's files and the pages learn of it? |
 
 mod blank;
-mod book;
+mod chapters;
 pub mod command;
 mod configured;
 mod course;
@@ -157,7 +157,7 @@ impl Handout {
         Self::without_solution(workspace, scope, |path| path.starts_with(scope.lab().folder()))
     }
 
-    /// The files that `are_wanted`, as they stand in the reference, but for what students write.
+    /// The files that `are_wanted`, as they are in the reference, but for what students write.
     fn without_solution(
         workspace: &Path,
         scope: &Scope,
@@ -282,7 +282,7 @@ impl Handout {
             let text = links::without_absent(&text, &path, &absent);
             self.files.insert(path, text.into());
         }
-        book::leave_out_images(&mut self.files);
+        chapters::leave_out_images(&mut self.files);
         Ok(())
     }
 
@@ -345,7 +345,7 @@ fn may_be_written(dir: &Path) -> Result<(), Refusal> {
     }
 }
 
-/// Makes and writes a handout, with the rules of a course if there are any. Says what stands where.
+/// Makes and writes a handout, with the rules of a course if there are any. Says what is where.
 ///
 /// # Errors
 /// If something is in the way; nothing has been written then, unless writing itself has failed.

@@ -30,7 +30,7 @@ pub(super) struct Absent<'a> {
 }
 
 /// Takes out of a page whatever names something absent: rows of tables, commands, else whole paragraphs, and with them what only led to them.
-/// `page` is where it stands.
+/// `page` is where it is.
 pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> String {
     let names_absent = |text: &str| {
         paths(text, page).iter().any(|path| (absent.file)(path))

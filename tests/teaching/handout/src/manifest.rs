@@ -32,7 +32,7 @@ pub(super) fn workspace(text: &str, scope: &Scope) -> Result<String> {
     quiet.insert("priority", Value::from(-1));
     let lints = &mut workspace["lints"]["rust"];
     lints["unused"] = Item::Value(Value::InlineTable(quiet));
-    // Nor need anybody who designs a crate for the first time think of who sees what.
+    // Nor need students who design their first crate think of visibility.
     lints["unreachable_pub"] = value("allow");
     Ok(document.to_string())
 }

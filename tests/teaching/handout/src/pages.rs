@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{
-    blank, book,
+    blank, chapters,
     cut::Stub,
     scope::{Scope, Service, Style},
 };
@@ -53,7 +53,7 @@ pub(super) fn readme(scope: &Scope) -> String {
     )
 }
 
-/// A page without what only concerns whoever fills in the reference's functions: that stands between two comments. For whoever does not, its links lead to
+/// A page without what only concerns students who fill in the reference's functions: that is between two comments. For the others, its links lead to
 /// the empty implementations that are there.
 pub(super) fn of_style(text: &str, style: Style) -> String {
     const BORDERS: [&str; 2] = ["<!-- guided -->", "<!-- /guided -->"];
@@ -83,7 +83,7 @@ pub(super) fn handout(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
     let words =
         if scope.service() == Service::Course { words.to_owned() + ON_COURSE } else { words.to_owned() };
     let words =
-        format!("{}\n\n{}\n\n{}{}", words.trim(), COMMON.trim(), TO_READ.trim_start(), book::list(scope));
+        format!("{}\n\n{}\n\n{}{}", words.trim(), COMMON.trim(), TO_READ.trim_start(), chapters::list(scope));
     let mut page = format!("# Lab {}: to be written\n\n{words}\n\n", scope.lab().pattern());
     page = page.replace("FOLDER", folder).replace("SUITE", scope.lab().course().suite_folder);
     page = page.replace("PART  ", &format!("{first:<4}")).replace("PART", first);

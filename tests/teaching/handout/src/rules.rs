@@ -6,9 +6,9 @@ use super::workspace::Files;
 
 /// Where a handout has the policy.
 pub const POLICY: &str = "policy.toml";
-/// The page that tells it in words.
+/// The page that has it in words.
 const PAGE: &str = "docs/src/hand-in.md";
-/// There it stands between these lines; before, what holds without it.
+/// There it is between these lines; before, what holds without it.
 const BORDERS: [&str; 2] = ["<!-- policy -->\n", "<!-- /policy -->\n"];
 
 /// What students may know of a policy.

@@ -173,7 +173,7 @@ impl Scope {
         Lab::ALL.into_iter().filter(move |&other| other > lab)
     }
 
-    /// The folders of the crates that are handed out: the labs up to this one with their tests, and what those stand on.
+    /// The folders of the crates that are handed out: the labs up to this one with their tests, and what those depend on.
     pub fn folders(&self) -> Vec<String> {
         let labs = || Lab::ALL.into_iter().filter(|&lab| lab <= self.lab);
         let own = labs().map(|lab| lab.folder().to_owned());
@@ -189,7 +189,7 @@ impl Scope {
     }
 
     /// Whether there is a Raft below the lab, and so something in its place to study the lab without it.
-    pub fn has_stand_in(&self) -> bool {
+    pub fn has_in_memory_log(&self) -> bool {
         self.lab > Lab::Two
     }
 
@@ -219,7 +219,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_part_stands_for_itself_and_the_later_ones() {
+    fn a_part_means_itself_and_the_later_ones() {
         let parts = |lab, part| Scope::new(lab, part).map(|scope| scope.parts());
         assert_eq!(parts(Lab::Two, Some("2c")), Some(&["2C", "2D"][..]));
         assert_eq!(parts(Lab::Two, None), Some(Lab::Two.parts()));

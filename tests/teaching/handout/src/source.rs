@@ -5,7 +5,7 @@ use std::ops::Range;
 /// Changes to one text. Positions are those of the text as it was.
 pub(super) struct Edits<'a> {
     text: &'a str,
-    /// What stands there from now on; `None`: whole lines have gone.
+    /// What is there from now on; `None`: whole lines have gone.
     edits: Vec<(Range<usize>, Option<String>)>,
 }
 

@@ -9,7 +9,7 @@ use std::{
 use runner::workspace::sources;
 
 use super::{
-    book,
+    chapters,
     gated::Module,
     scope::{Lab, Scope},
 };
@@ -36,18 +36,18 @@ const FILES: &[&str] = &[
     "tests/teaching/hand-in.mk",
 ];
 
-/// What is handed out of a crate. Whatever else there is beside it, today or later, is about the reference: other solutions, tests of
-/// the bench, tools for its makers.
+/// What is handed out of a crate. Whatever else there is in its folder, today or later, is about the reference: other solutions, tests of
+/// the test framework, tools for its makers.
 const OF_A_CRATE: [&str; 10] =
     ["Cargo.toml", "README.md", "benches", "examples", "given", "programs", "server", "src", "wc.mk", "wire"];
 
-/// A perfect log in the place of a Raft: `make test-3A RAFT=stand-in`.
-const STAND_IN: &str = "tests/solutions/stand-in-raft";
+/// An in-memory log in the place of a Raft: `make test-3A RAFT=stand-in`.
+const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
 
 /// What the labs are to tests whose servers have processes of their own: `make test-2A ISOLATE=1`.
 const ISOLATED: &str = "tests/isolation/stand-ins";
 
-/// Its own tests, of each crate but those whose tests are about the bench, or about the whole book.
+/// Its own tests, of each crate but those whose tests are about the test framework, or about the whole documentation.
 const OWN_TESTS: &str = "tests";
 /// These crates.
 pub(super) const WITHOUT_TESTS: [&str; 8] = [
@@ -87,7 +87,7 @@ fn is_workspace(folder: &Path) -> bool {
     ["Cargo.toml", "labgob/Cargo.toml", "labrpc/Cargo.toml"].iter().all(|file| folder.join(file).is_file())
 }
 
-/// Reads what is handed out, as it stands in the reference. Neither git nor what it has to say is needed.
+/// Reads what is handed out, as it is in the reference. Neither git nor what it has to say is needed.
 pub(super) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
     let mut files = Files::new();
     for name in FILES {
@@ -102,11 +102,11 @@ pub(super) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
         }
     }
     read_all(workspace, POLICIES.into(), &mut files)?;
-    for page in book::pages(scope) {
+    for page in chapters::pages(scope) {
         read_all(workspace, page, &mut files)?;
     }
-    if scope.has_stand_in() {
-        read_all(workspace, STAND_IN.into(), &mut files)?;
+    if scope.has_in_memory_log() {
+        read_all(workspace, IN_MEMORY_LOG.into(), &mut files)?;
     }
     for lab in Lab::ALL.into_iter().filter(|lab| scope.can_isolate() && *lab <= scope.lab()) {
         read_all(workspace, Path::new(ISOLATED).join(lab.folder()), &mut files)?;
@@ -147,13 +147,13 @@ pub(super) fn module_text(files: &Files, file: &Path, module: &Module) -> String
     own.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect()
 }
 
-/// Where a module may stand: a file, and a folder.
+/// Where a module may be: a file, and a folder.
 fn places(file: &Path, module: &Module) -> [PathBuf; 2] {
-    let beside = file.parent().unwrap_or(Path::new(""));
+    let folder_of_file = file.parent().unwrap_or(Path::new(""));
     let is_root = matches!(file.file_stem().and_then(|stem| stem.to_str()), Some("lib" | "main" | "mod"));
-    let inside = if is_root { beside.to_path_buf() } else { file.with_extension("") };
+    let inside = if is_root { folder_of_file.to_path_buf() } else { file.with_extension("") };
     let own = match &module.path {
-        Some(path) => beside.join(path),
+        Some(path) => folder_of_file.join(path),
         None => inside.join(format!("{}.rs", module.name)),
     };
     [own, inside.join(&module.name)]

@@ -52,7 +52,7 @@ pub(super) fn examine(place: &Place, scope: &Scope, red: &Value) {
     typed(0, &["view", &trace, "OUT=page.html"]);
     let page = fs::read_to_string(place.workspace.join("page.html")).expect("it is drawn");
     assert!(page.starts_with("<!DOCTYPE html>"), "{test}");
-    if scope.has_stand_in() {
+    if scope.has_in_memory_log() {
         let report = typed(2, &[&format!("test-{part}"), &one, &seed, "RAFT=stand-in"]);
         match scope.lab() {
             // Several groups are more than it can do, and it says so.

@@ -1,4 +1,4 @@
-//! Chapters of the book: those on the lab, and on the ground that all labs share.
+//! Chapters of the documentation: those on the lab, and on what all labs share.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,7 @@ const FOLDER: &str = "docs/src";
 const IMAGES: &str = "docs/src/img";
 
 /// Chapters that every handout has, and what they are good for.
-const GROUND: [(&str, &str); 7] = [
+const COMMON: [(&str, &str); 7] = [
     ("from-go", "the course's Go idioms in Rust, and where `println!` goes"),
     ("hand-in", "what to hand in, by which rules it is graded, and how to see its points before"),
     ("debugging", "how to get from a failed run to its cause"),
@@ -32,7 +32,7 @@ const SCHEDULES: [(Lab, &str); 3] = [
 ];
 
 fn ground(scope: &Scope) -> impl Iterator<Item = (&'static str, &'static str)> {
-    GROUND.into_iter().chain(OF_SERVERS.into_iter().filter(move |_| scope.lab() != Lab::One))
+    COMMON.into_iter().chain(OF_SERVERS.into_iter().filter(move |_| scope.lab() != Lab::One))
 }
 
 /// The files to be handed out: chapters, all pictures, and schedules.
