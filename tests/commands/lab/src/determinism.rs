@@ -77,16 +77,8 @@ fn fate(record: &RunRecord) -> String {
 }
 
 fn fault(difference: &str, place: &str, record: &RunRecord) -> Failure {
-    Failure {
-        kind: FailureKind::Harness,
-        message: format!("not deterministic: same seed, two different runs: {difference}\n{place}"),
-        file: String::new(),
-        line: 0,
-        step: String::new(),
-        seconds: record.seconds,
-        servers: Vec::new(),
-        places: Vec::new(),
-    }
+    let message = format!("not deterministic: same seed, two different runs: {difference}\n{place}");
+    Failure::new(FailureKind::Harness, message, record.seconds)
 }
 
 fn first_difference(first: &Path, second: &Path) -> String {
@@ -117,11 +109,7 @@ fn differing_line(first: impl BufRead, second: impl BufRead) -> io::Result<Optio
 
 fn shown(line: Option<Vec<u8>>) -> String {
     let Some(line) = line else { return "(no more events)".to_owned() };
-    let text = String::from_utf8_lossy(&line);
-    match text.char_indices().nth(EVENT_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.into_owned(),
-    }
+    trace::cut(&String::from_utf8_lossy(&line), EVENT_CHARS_MAX)
 }
 
 #[cfg(test)]

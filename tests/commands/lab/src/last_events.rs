@@ -4,7 +4,7 @@ use std::{ops::RangeInclusive, path::Path};
 
 use protocol::shell;
 use runner::output::indented;
-use trace::{Event, Name, Trace, history::Line, invariants::suspect, words};
+use trace::{Event, Trace, history::Line, invariants::suspect};
 
 /// How the tests of Lab 2 say that nobody leads.
 const NO_LEADER: &str = "expected one leader, got none";
@@ -78,8 +78,7 @@ fn wrong(trace: &Trace, file: &Path, report: &str) -> String {
 }
 
 fn last(trace: &Trace, server: &str, count: usize) -> String {
-    let of_server =
-        |event: &&Event| event.text(Name::Server) == Some(server) && !event.fields.contains_key("call");
+    let of_server = |event: &&Event| event.server() == server && !event.is_of_message();
     let mut events: Vec<&Event> = trace.events.iter().rev().filter(of_server).take(count).collect();
     // That it was started, and no more, is said by its state.
     if events.first().is_none_or(|last| last.micros() == 0) {
@@ -91,7 +90,7 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
 }
 
 fn line(event: &Event) -> String {
-    let text = format!("      {:>10.6} {}", event.micros() as f64 / 1e6, words::text(event));
+    let text = format!("      {:>10.6} {}", event.micros() as f64 / 1e6, event.log_line());
     text.chars().take(WIDTH).chain(['\n']).collect()
 }
 

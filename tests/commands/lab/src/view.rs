@@ -11,7 +11,7 @@ use runner::{
     output,
     replace::{VIEW_PAGE, may_replace},
 };
-use trace::{Trace, history_page, view_page};
+use trace::{Trace, What, history_page, view_page};
 
 use super::cli;
 
@@ -76,7 +76,8 @@ fn smallest(question: &cli::View) -> PathBuf {
 /// The page about the clients' history that belongs to this trace: one that an earlier run has left there is of something else.
 fn history_of(file: &Path, trace: &Trace) -> Option<PathBuf> {
     let page = history_page(file);
-    (trace::diagram::not_linearizable(trace).is_some() && page.exists()).then_some(page)
+    let is_its_own = trace.events.iter().any(|event| matches!(event.what(), What::NotLinearizable { .. }));
+    (is_its_own && page.exists()).then_some(page)
 }
 
 /// A path that a link on `page` can have.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use trace::{Event, Name, Trace};
+use trace::{Event, Message, Messages, Name, Trace, What};
 
 /// What only repeats is offered again after so many milliseconds.
 const AGAIN_AFTER: u64 = 1000;
@@ -23,9 +23,15 @@ pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
     order.sort_by_key(|event| event.micros());
     let command = trace.header.part.starts_with('2').then_some(command);
     let mut faults = Faults { command, ..Faults::default() };
+    let messages = Messages::new(order.iter().copied());
     // What happens in one millisecond has happened before anything can be done.
     for tick in order.chunk_by(|one, other| millisecond(one) == millisecond(other)) {
-        tick.iter().for_each(|event| faults.follow(event));
+        for event in tick {
+            match messages.of(event) {
+                Some(message) => faults.offer_message(event, message, millisecond(order[message.sent])),
+                None => faults.follow(event),
+            }
+        }
         faults.offer_servers(millisecond(tick[0]));
     }
     let mut all = [thinned(faults.messages), thinned(faults.acts)].concat();
@@ -61,13 +67,6 @@ struct Server {
     leads: bool,
 }
 
-/// A request on its way.
-struct Message {
-    kind: String,
-    name: String,
-    sent_ms: u64,
-}
-
 #[derive(Default)]
 struct Faults<'a> {
     /// What can happen to messages, each with its kind; and to servers.
@@ -75,50 +74,33 @@ struct Faults<'a> {
     acts: Vec<(String, Fault)>,
     command: Option<char>,
     servers: BTreeMap<&'a str, Server>,
-    /// How many messages of each kind there were.
-    numbers: HashMap<String, u64>,
-    /// By their numbers in the trace.
-    sent: HashMap<u64, Message>,
     /// What has been offered since a server has changed, each with its part of the run.
     offered: HashSet<(String, u64)>,
 }
 
 impl<'a> Faults<'a> {
     fn follow(&mut self, event: &'a Event) {
-        if let Some(call) = event.number(Name::Call).filter(|_| event.topic() == "NET") {
-            return self.message(call, event);
-        }
         let Some(server) = event.text(Name::Server) else { return };
         let known = self.servers.entry(server).or_default();
-        match event.name() {
-            "crash" => *known = Server { is_down: true, ..Server::default() },
-            "start" => known.is_down = false,
-            "disconnect" => known.is_cut = true,
-            "connect" => known.is_cut = false,
+        match event.what() {
+            What::Crashes => *known = Server { is_down: true, ..Server::default() },
+            What::Starts => known.is_down = false,
+            What::Disconnects => known.is_cut = true,
+            What::Connects => known.is_cut = false,
             _ => known.leads = event.text(Name::Role).map_or(known.leads, |role| role == "leader"),
         }
         // The same may have other consequences now.
         self.offered.clear();
     }
 
-    fn message(&mut self, call: u64, event: &Event) {
-        let now = millisecond(event);
-        if event.name() == "send" {
-            let end = |name| event.text(name).unwrap_or_default();
-            let method = end(Name::Method).rsplit('.').next().unwrap_or_default();
-            let way = format!("from {} to {}", end(Name::From), end(Name::To));
-            let kind = format!("{method} {way}");
-            let number = self.numbers.entry(kind.clone()).or_default();
-            *number += 1;
-            let name = format!("{method} {number} {way}");
-            self.sent.insert(call, Message { kind, name, sent_ms: now });
-        }
-        let Some(Message { kind, name, sent_ms }) = self.sent.get(&call) else { return };
+    fn offer_message(&mut self, event: &Event, message: &Message<'_>, sent_ms: u64) {
+        let (name, kind) =
+            (message.name(), format!("{} from {} to {}", message.method, message.from, message.to));
         // What is never delivered cannot be lost. Copies matter where somebody counts.
-        let acts = if kind.contains(" from client ") { 3 } else { 2 };
+        let acts = if message.from.starts_with("client ") { 3 } else { 2 };
         let (about, kind, at_ms, acts) = match event.name() {
-            "deliver" => (name.clone(), kind.clone(), *sent_ms, acts),
-            "reply" => (format!("reply to {name}"), format!("reply to {kind}"), now, 2),
+            "deliver" => (name, kind, sent_ms, acts),
+            "reply" => (format!("reply to {name}"), format!("reply to {kind}"), millisecond(event), 2),
             _ => return,
         };
         if self.offered.insert((kind.clone(), at_ms / AGAIN_AFTER)) {

@@ -98,16 +98,9 @@ impl Talk {
         // Not `sum`, which makes -0 of nothing.
         let seconds = self.sections.iter().fold(0.0, |sum, section| sum + section.seconds);
         let running = self.begun.filter(|title| self.sections.last().is_none_or(|last| last.title != *title));
-        let failure = Failure {
-            kind,
-            message: if self.forged { message + "; it sent a forged result" } else { message },
-            file: String::new(),
-            line: 0,
-            step: running.map(|title| format!("{title} ...")).unwrap_or_default(),
-            seconds,
-            servers: Vec::new(),
-            places: Vec::new(),
-        };
+        let message = if self.forged { message + "; it sent a forged result" } else { message };
+        let step = running.map(|title| format!("{title} ...")).unwrap_or_default();
+        let failure = Failure { step, ..Failure::new(kind, message, seconds) };
         RunRecord { failure: Some(failure), sections: self.sections, seconds, ..blank(spec, wall) }
     }
 }

@@ -19,7 +19,7 @@ use search::{Found, Limits};
 use serde::Serialize;
 use trace::Trace;
 
-use crate::{headline::shape, story::story};
+use crate::{shape::shape, summary::summary};
 
 /// All there is to tell of it.
 #[derive(Debug, Serialize)]
@@ -87,7 +87,7 @@ pub(crate) async fn play(
         delays,
         is_unfinished: false,
         without_accidents: listed.only_listed_accidents(),
-        story: trace.as_ref().map(story).unwrap_or_default(),
+        story: trace.as_ref().map(summary).unwrap_or_default(),
         cause: cause.lines().map(str::to_owned).collect(),
         events,
         schedule,
@@ -204,11 +204,7 @@ fn shortened(message: &str) -> String {
             None => lines.push(line.to_owned()),
         }
     }
-    let cut = |line: &String| match line.char_indices().nth(width) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None => line.clone(),
-    };
-    lines.iter().take(lines_max).map(cut).collect::<Vec<_>>().join("\n")
+    lines.iter().take(lines_max).map(|line| trace::cut(line, width)).collect::<Vec<_>>().join("\n")
 }
 
 fn replay_line(case: &TestCase, seed: u64, schedule: &Path) -> String {

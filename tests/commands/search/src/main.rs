@@ -6,9 +6,9 @@
 //! | `cli` | what was asked for? |
 //! | `explore` | which worlds are meant, and was anything found? |
 //! | `shrink` | which decisions can go, so that the failure stays? |
-//! | `headline` | is that the same failure? |
+//! | `shape` | is that the same failure? |
 //! | `found` | what is left of a schedule that breaks something? |
-//! | `story` | what happened, in the paper's words? |
+//! | `summary` | what happened, in the paper's words? |
 //! | `answer` | who is told: people, or a program? |
 //!
 //! A program of its own, beside `lab`. Which schedules are tried, the library of this crate knows; how a search is done inside a run, the crate
@@ -18,9 +18,9 @@ mod answer;
 mod cli;
 mod explore;
 mod found;
-mod headline;
+mod shape;
 mod shrink;
-mod story;
+mod summary;
 
 use std::{io, process::ExitCode};
 

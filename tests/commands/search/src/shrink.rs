@@ -23,7 +23,7 @@ use crate::{
     answer::Answer,
     cli,
     found::{keep, play, run},
-    headline::shape,
+    shape::shape,
 };
 
 /// Shrinks, tells, and returns the exit code.

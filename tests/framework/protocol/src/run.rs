@@ -252,6 +252,14 @@ pub struct Failure {
     pub places: Vec<String>,
 }
 
+impl Failure {
+    /// A failure of which no place is known.
+    pub fn new(kind: FailureKind, message: String, seconds: f64) -> Failure {
+        let (file, step, servers, places) = Default::default();
+        Failure { kind, message, file, line: 0, step, seconds, servers, places }
+    }
+}
+
 /// What a run has shown of one sentence of the paper's figures.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Sentence {

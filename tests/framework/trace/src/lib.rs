@@ -1,41 +1,31 @@
-//! What stands in a trace: one JSON object per line.
+//! The events of a run: their fields and words, the invariants that they must keep, and their diagram.
 //!
-//! The first line is a [`Header`]. Each further line is one event:
+//! A trace has one JSON object per line: a [`Header`], then the events. `docs/src/trace.md` describes the format.
 //!
-//! | field | meaning |
+//! | module | its question |
 //! | --- | --- |
-//! | `t` | microseconds since the start of the run, on its own clock |
-//! | `target` | the crate that says so: `labrpc`, `raft`, `shardkv`, `tests` |
-//! | `topic` | one of [`TOPICS`] |
-//! | `event` | what happened, in words |
-//! | `server` | the name of the server it happened on: `0`, `1`, …; in Lab 4 `ctrler0`, …, `server-100-0`, … |
+//! | `table` | which events are there, with which fields, lanes and words? |
+//! | `row`, `words` | which columns has that table, and how does an event fill them? |
+//! | `names`, `named`, `read` | how are fields found, and how is a file read? |
+//! | `messages` | which events belong to one message? |
+//! | [`invariants`] | which event breaks a rule of the paper? |
+//! | [`history`] | what has happened to one key, shard or client, and what is wrong there? |
+//! | [`fold`] | what only repeats? |
+//! | [`diagram`] | how does it look on a page? |
 //!
-//! Events of `raft` also have the state after the event: `life` (a number that no other life of any server has), `term`, `role`, `voted_for` (absent: no vote), `commit`, and `log`, the
-//! last entries as `index:term`. What else belongs to an event stands in fields of its own, such as `index` and `entry_term`
-//! (COMMIT, LOG, APPLY, SNAP), `candidate`, `candidate_term`, `candidate_last_index`, `candidate_last_term`, `last_index`,
-//! `last_term`, `vote_granted`, and of a refused vote `why` (VOTE).
-//!
-//! A message is followed by its number, `call`: `send` (with `from`, `to`, `method`, `bytes`), `deliver`, `reply` (it leaves the
-//! server), `return` (it reaches the caller); or `drop`, with the reason in `why`, at whatever point that was. `from` is empty where
-//! the harness has not said whose the end is.
-//!
-//! Where the test failed (`TEST`, `failure`), `why` says so, with `file` and `line`. A history that is not linearizable is told before
-//! that (`TEST`, `not linearizable`): the first operation that fits into no order, with `client`, `op`, and, in microseconds, `since` and
-//! `until`; a page beside the trace shows it, see [`history_page`].
-//!
-//! [`What`] has all events with their fields, as a type.
-//!
-//! Events of clients (`CLIENT`) have `client`, `op`, `key`, and `value` when they call and `output` when they return.
+//! This crate must not know how a run is made, nor any lab. Start reading at `table.rs`.
 
 pub mod diagram;
 pub mod fold;
 pub mod history;
 pub mod invariants;
+mod messages;
 mod named;
 mod names;
 mod read;
-mod what;
-pub mod words;
+mod row;
+mod table;
+mod words;
 
 use std::{
     env,
@@ -44,18 +34,15 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+pub use messages::{Message, Messages};
 pub use names::Name;
 pub use read::{Event, Refusal, Trace};
-pub use what::{Fields, Vote, What};
+pub use row::{Fields, Weight};
+pub use table::{TOPICS, What};
+pub use words::{Sentence, cut, paper_name, seconds};
 
 /// The version of the format. A reader refuses any other.
 pub const VERSION: u32 = 1;
-
-/// What events are about, in the order of the course's own log topics.
-pub const TOPICS: [&str; 15] = [
-    "TIMER", "VOTE", "LEADER", "TERM", "LOG", "COMMIT", "APPLY", "PERSIST", "SNAP", "NET", "CRASH", "CLIENT",
-    "SHARD", "TEST", "NOTE",
-];
 
 /// How a run begins to say that its events could not all be written down; why follows.
 pub const NOT_WHOLE: &str = "note: the trace is not whole: ";

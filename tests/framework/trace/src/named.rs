@@ -16,13 +16,7 @@ impl NamedValues {
         self.iter().find(|(known, _)| *known == name).map(|(_, value)| value)
     }
 
-    /// Whether there is a field of this name.
-    pub fn contains_key(&self, name: &str) -> bool {
-        self.get(name).is_some()
-    }
-
-    /// All of them.
-    pub fn iter(&self) -> impl Iterator<Item = (&String, &Value)> {
+    fn iter(&self) -> impl Iterator<Item = (&String, &Value)> {
         self.0.iter().map(|(name, value)| (name, value))
     }
 

@@ -13,12 +13,20 @@ macro_rules! names {
             /// How many there are.
             pub const COUNT: usize = [$($text),*].len();
 
-            /// As it stands in a trace.
+            /// [`Name::of`] for the compiler: a row of the table with a field that is not listed here does not compile.
+            pub(crate) const fn called(text: &str) -> Name {
+                $(if text.as_bytes().eq_ignore_ascii_case($text.as_bytes()) {
+                    return Name::$name;
+                })*
+                panic!("add this field to names.rs")
+            }
+
+            /// As it is in a trace.
             pub fn text(self) -> &'static str {
                 [$($text),*][self as usize]
             }
 
-            /// The one that stands in a trace like this.
+            /// The one that has this text in a trace.
             pub fn of(text: &str) -> Option<Name> {
                 match text {
                     $($text => Some(Name::$name),)*

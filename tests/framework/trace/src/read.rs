@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value;
 
-use super::{Header, Name, VERSION, named::NamedValues};
+use super::{Fields, Header, Name, VERSION, What, named::NamedValues};
 
 /// The largest trace that is read, in bytes: ten times what the longest official test writes. In memory it takes eleven times as much.
 const BYTES_MAX: u64 = 256_000_000;
@@ -160,9 +160,38 @@ impl Event {
         self.text(Name::Event).unwrap_or("")
     }
 
-    /// The group of its server: the name without the number at its end.
-    pub fn group(&self) -> Option<&str> {
-        Some(self.text(Name::Server)?.trim_end_matches(|c: char| c.is_ascii_digit()))
+    /// Its row in the table, with the values of its fields.
+    pub fn what(&self) -> What<'_> {
+        What::of(self)
+    }
+
+    /// The server on which it happens; empty if there is none.
+    pub fn server(&self) -> &str {
+        self.text(Name::Server).unwrap_or("")
+    }
+
+    /// Whether it is a step of a message.
+    pub fn is_of_message(&self) -> bool {
+        self.topic() == "NET" && self.number(Name::Call).is_some()
+    }
+
+    /// The method of a request, without the name of its service.
+    pub(crate) fn method(&self) -> &str {
+        self.text(Name::Method).and_then(|method| method.rsplit('.').next()).unwrap_or("")
+    }
+}
+
+impl Fields for Event {
+    fn any_text(&self, field: Name) -> Option<&str> {
+        self.fields.get(field.text())?.as_str()
+    }
+
+    fn number(&self, field: Name) -> Option<u64> {
+        self.fields.get(field.text())?.as_u64()
+    }
+
+    fn flag(&self, field: Name) -> Option<bool> {
+        self.fields.get(field.text())?.as_bool()
     }
 }
 

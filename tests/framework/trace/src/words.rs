@@ -1,63 +1,189 @@
-//! One event in words.
+//! An event in words: its fields in the texts of its row in the table.
 
 use serde_json::Value;
 
-use crate::{Event, Name, Vote, What};
+use crate::{
+    Event, Message, Name, Weight, What,
+    row::{Lane, Text},
+};
 
-/// Fields that are shown elsewhere, or on every event of Raft.
-const ELSEWHERE: [&str; 10] =
-    ["t", "target", "topic", "event", "server", "life", "role", "log", "commit", "voted_for"];
+/// Fields that are shown as position, lane, colour or state.
+const COMMON: [&str; 11] =
+    ["t", "target", "topic", "event", "server", "life", "term", "role", "voted_for", "commit", "log"];
 
-/// Topic, event, and what belongs to it.
-pub fn text(event: &Event) -> String {
-    let (topic, name, term) = (event.topic(), event.name(), event.number(Name::Term));
-    match (event.what(), term) {
-        (What::Votes(vote), Some(term)) => voted(term, &vote),
-        (What::Calls { client, op, key, value }, _) => {
-            format!("CLIENT {client} calls {}", operation(op, key, value))
-        }
-        (What::IsAnswered { client, op, key, output }, _) => {
-            format!("CLIENT {client} is answered: {}", result(op, key, output))
-        }
-        _ => {
-            let head =
-                term.map_or_else(|| format!("{topic} {name}"), |term| format!("{topic} T{term} {name}"));
-            let is_shown = |field: &str| !ELSEWHERE.contains(&field) && field != "term";
-            let fields = event.fields.iter().filter(|(field, _)| is_shown(field));
-            fields.fold(head, |text, (field, value)| format!("{text} {field}={}", plain(value)))
-        }
-    }
+/// Characters of a label.
+const LABEL_MAX: usize = 120;
+/// Characters of a value on a page, which is no place for whole databases.
+pub(crate) const VALUE_MAX: usize = 300;
+
+/// An event as a summary has it.
+pub struct Sentence {
+    /// The whole sentence.
+    pub text: String,
+    /// What follows the names of several servers that do this at once.
+    pub plural: Option<String>,
+    /// How much a summary would lack without it.
+    pub weight: Weight,
+    /// Whether a server does this with one entry after the other.
+    pub is_series: bool,
 }
 
-/// A vote is what one looks at most: who, and why not, or whose log ends where.
-fn voted(term: u64, vote: &Vote<'_>) -> String {
-    let answer = if vote.is_granted { "grants" } else { "refuses" };
-    let head = format!("VOTE T{term} {answer} {} (T{})", vote.candidate, vote.candidate_term);
-    if let Some(why) = vote.why {
-        return format!("{head}: {why}");
+impl Event {
+    /// For a log: the topic, the term, and what has happened.
+    pub fn log_line(&self) -> String {
+        let row = self.row();
+        let has_line = self.what() != What::Other && !matches!(row.lane, Lane::Sender | Lane::Receiver);
+        let line = has_line.then(|| self.fill(row.line, &|field| self.value(field))).flatten();
+        let line = line.unwrap_or_else(|| {
+            let fields = self.own_fields().map(|(field, value)| format!(" {field}={value}"));
+            self.name().to_owned() + &fields.collect::<String>()
+        });
+        let term = self.number(Name::Term).map_or_else(String::new, |term| format!(" T{term}"));
+        format!("{}{term} {line}", self.topic())
     }
-    let last = |(index, term)| if index == 0 { "none".into() } else { format!("{index} of term {term}") };
-    format!("{head}: its last entry {}, mine {}", last(vote.theirs), last(vote.ours))
-}
 
-/// What a client asks for, in the words of the checker: `get('k')`. Where the machine is no map, its command stands for all of it.
-pub fn operation(op: &str, key: &str, value: &str) -> String {
-    match op.to_lowercase().as_str() {
-        "get" => format!("get('{key}')"),
-        op @ ("put" | "append") => format!("{op}('{key}', '{value}')"),
-        _ => op.to_owned(),
+    /// For a log, of an event of this message: the end at which it happens, and what happens.
+    pub fn message_line<'a>(&self, message: &Message<'a>) -> Option<(&'a str, String)> {
+        let (row, Message { from, to, .. }) = (self.row(), *message);
+        let line = self.fill(row.line, &|field| match field {
+            "from" => Some(from.to_owned()),
+            "to" => Some(to.to_owned()),
+            _ => self.value(field),
+        });
+        Some((if row.lane == Lane::Sender { from } else { to }, line.filter(|_| !from.is_empty())?))
     }
-}
 
-/// The same with its answer: `get('k') -> 'v'`.
-pub fn result(op: &str, key: &str, output: &str) -> String {
-    match op.to_lowercase().as_str() {
-        "get" => format!("get('{key}') -> '{output}'"),
-        op @ ("put" | "append") => format!("{op}('{key}')"),
-        _ => format!("{op} -> {output}"),
+    /// For a diagram: a few words.
+    pub(crate) fn label(&self) -> String {
+        let label =
+            self.fill(self.row().label, &|field| self.value(field)).unwrap_or_else(|| self.name().to_owned());
+        cut(label.lines().next().unwrap_or_default(), LABEL_MAX)
+    }
+
+    /// For a click in a diagram: every field that is not shown otherwise, one per line.
+    pub(crate) fn detail(&self) -> String {
+        self.own_fields().map(|(field, value)| format!("{field}: {}\n", cut(&value, VALUE_MAX))).collect()
+    }
+
+    /// For a summary, which leaves most events out.
+    pub fn sentence(&self) -> Option<Sentence> {
+        let row = self.row();
+        let value = |field: &str| match field {
+            "server" | "candidate" => self.value(field).map(|name| paper_name(&name)),
+            _ => self.value(field),
+        };
+        let (text, plural) = (self.fill(row.sentence, &value)?, self.fill(row.plural, &value));
+        Some(Sentence { text, plural, weight: row.weight, is_series: row.is_series })
+    }
+
+    /// `None` if the text is empty, or needs a field that this event lacks.
+    fn fill(&self, text: Text, value: &dyn Fn(&str) -> Option<String>) -> Option<String> {
+        let mut rest = match text {
+            Text::By(function) => return function(self),
+            Text::Template("") => return None,
+            Text::Template(template) => template,
+        };
+        let mut filled = String::new();
+        while let Some(at) = rest.find(['{', '[']) {
+            let is_field = rest[at..].starts_with('{');
+            let (inner, after) = rest[at + 1..].split_once(if is_field { '}' } else { ']' })?;
+            filled += &rest[..at];
+            filled +=
+                &if is_field { value(inner)? } else { self.fill(inner.into(), value).unwrap_or_default() };
+            rest = after;
+        }
+        Some(filled + rest)
+    }
+
+    fn value(&self, field: &str) -> Option<String> {
+        self.fields.get(field).map(plain).filter(|value| !value.is_empty())
+    }
+
+    fn own_fields(&self) -> impl Iterator<Item = (&str, String)> {
+        self.fields.without(&COMMON).into_iter().map(|(field, value)| (field, plain(value)))
     }
 }
 
 fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// The paper calls server 1 S1.
+pub fn paper_name(name: &str) -> String {
+    let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
+    format!("{}{name}", if is_number { "S" } else { "" })
+}
+
+/// The first characters, and a sign if there were more.
+pub fn cut(text: &str, characters_max: usize) -> String {
+    match text.char_indices().nth(characters_max) {
+        Some((at, _)) => format!("{}…", &text[..at]),
+        None => text.to_owned(),
+    }
+}
+
+/// A time of a run, given in microseconds: `1.250 s`.
+pub fn seconds(micros: u64) -> String {
+    format!("{:.3} s", micros as f64 / 1e6)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn event(fields: Value) -> Event {
+        Event { line: 1, fields: serde_json::from_value(fields).expect("an object") }
+    }
+
+    /// Goal: students write events of their own, under any topic and with any fields.
+    #[test]
+    fn an_unknown_event_has_the_words_of_its_topic_or_its_name() {
+        for (fields, line, label) in [
+            (
+                json!({"topic": "SHARD", "event": "frozen", "shard": 3}),
+                "SHARD frozen shard=3",
+                "shard 3 frozen",
+            ),
+            (
+                json!({"topic": "SHARD", "event": "configuration", "num": "x", "gid": 1}),
+                "SHARD configuration gid=1 num=x",
+                "configuration x",
+            ),
+            (json!({"topic": "LOG", "event": "stored", "term": 2}), "LOG T2 stored", "stored"),
+            (
+                json!({"topic": "VOTE", "event": "asked for a vote"}),
+                "VOTE asked for a vote",
+                "asked for a vote",
+            ),
+            (json!({"topic": "MINE", "event": "{term} [x]", "term": 2}), "MINE T2 {term} [x]", "{term} [x]"),
+            (json!({"event": ["a", "b"]}), " ", "[\"a\",\"b\"]"),
+        ] {
+            let event = event(fields);
+            assert_eq!((event.what(), &*event.log_line(), &*event.label()), (What::Other, line, label));
+            assert!(event.sentence().is_none(), "{line}");
+        }
+    }
+
+    #[test]
+    fn columns_after_a_condition_replace_the_others() {
+        let words = |from: u64| {
+            let event = event(
+                json!({"topic": "LOG", "event": "stored", "server": "2", "from": from, "last_log_index": 9}),
+            );
+            [event.label(), event.sentence().expect("its row has one").text]
+        };
+        assert_eq!(words(9), ["stores 9", "S2 stores entry 9"]);
+        assert_eq!(words(7), ["stores 7–9", "S2 stores entries 7 to 9"]);
+    }
+
+    #[test]
+    fn optional_fields_may_be_missing() {
+        let configuration =
+            event(json!({"topic": "SHARD", "event": "configuration", "num": 2, "shards": "[100, 101]"}));
+        assert_eq!(configuration.what(), What::Configuration { num: 2, gid: None, shards: vec![100, 101] });
+        let failure = event(json!({"topic": "TEST", "event": "failure", "why": "no leader"}));
+        assert_eq!(failure.what(), What::Fails { why: "no leader", file: "", line: 0 });
+    }
 }

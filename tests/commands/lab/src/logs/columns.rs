@@ -1,9 +1,7 @@
 //! The sheet: a column for the time, and one per server.
 
-use std::collections::HashMap;
-
 use console::{Style, Term};
-use trace::{Event, Name, Trace, What, fold::Row, words};
+use trace::{Event, Messages, Trace, fold::Row};
 
 use super::cell;
 use crate::cli;
@@ -18,18 +16,18 @@ const COLUMN_MIN: usize = 20;
 const WIDTH_PIPED: usize = 160;
 
 /// How events are laid out.
-pub(super) struct Sheet {
+pub(super) struct Sheet<'a> {
     servers: Vec<String>,
     column: usize,
     list: bool,
-    /// Who has called whom, by the number of the call: only its first event says so, and that need not be shown.
-    calls: HashMap<u64, [String; 2]>,
+    /// Only the first event of a message names its ends, and that need not be shown.
+    messages: Messages<'a>,
 }
 
-impl Sheet {
+impl<'a> Sheet<'a> {
     /// # Errors
     /// If the columns do not fit.
-    pub(super) fn new(trace: &Trace, servers: &[String], question: &cli::Logs) -> Result<Sheet, String> {
+    pub(super) fn new(trace: &'a Trace, servers: &[String], question: &cli::Logs) -> Result<Self, String> {
         let piped = !Term::stdout().features().is_attended();
         let terminal = if piped { WIDTH_PIPED } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
@@ -45,7 +43,7 @@ impl Sheet {
                 servers.len()
             ));
         }
-        Ok(Sheet { servers: servers.to_vec(), column, list, calls: calls(trace) })
+        Ok(Sheet { servers: servers.to_vec(), column, list, messages: Messages::new(&trace.events) })
     }
 
     /// The names of the servers.
@@ -86,14 +84,14 @@ impl Sheet {
     /// One event, in the column of its server, in as many lines as it takes.
     pub(super) fn row(&self, event: &Event) -> String {
         let time = time_of(event);
-        let (server, text) = self.placed(event);
+        let of_message = self.messages.of(event).and_then(|message| event.message_line(message));
+        let (server, text) = of_message.unwrap_or_else(|| (event.server(), event.log_line()));
         let style = cell::style(event.topic());
         if self.list {
-            let server = server.map(|name| format!("{name}: ")).unwrap_or_default();
-            return format!("{time}  {server}{}\n", style.apply_to(text));
+            let colon = if server.is_empty() { "" } else { ": " };
+            return format!("{time}  {server}{colon}{}\n", style.apply_to(text));
         }
-        let Some(place) = server.and_then(|name| self.servers.iter().position(|server| *server == name))
-        else {
+        let Some(place) = self.servers.iter().position(|name| name == server) else {
             return format!("{time}  {}\n", style.apply_to(format!("── {text}")));
         };
         let indent = " ".repeat(place * self.column);
@@ -105,41 +103,10 @@ impl Sheet {
         }
         row
     }
-
-    /// Whose column an event belongs into, and its text. A message belongs to whoever sends or gets it at that moment.
-    fn placed(&self, event: &Event) -> (Option<String>, String) {
-        let (What::Sends { call, .. }
-        | What::Delivers { call, .. }
-        | What::Replies { call }
-        | What::Returns { call, .. }
-        | What::Drops { call, .. }) = event.what()
-        else {
-            return (event.text(Name::Server).map(str::to_owned), words::text(event));
-        };
-        let Some([from, to]) = self.calls.get(&call).cloned() else { return (None, words::text(event)) };
-        let says = event.text(Name::Says).map(|says| format!(": {says}")).unwrap_or_default();
-        match event.what() {
-            What::Sends { method, .. } => (Some(from), format!("#{call} → {to} {method}{says}")),
-            What::Replies { .. } => (Some(to), format!("#{call} reply → {from}{says}")),
-            What::Returns { .. } => (Some(from), format!("#{call} ← {to}")),
-            What::Drops { why, .. } => (Some(from), format!("#{call} ✗ {why}")),
-            _ => (Some(to), format!("#{call} {} ← {from}", event.name())),
-        }
-    }
 }
 
 fn time_of(event: &Event) -> String {
     format!("{:>width$.6}", event.micros() as f64 / 1e6, width = TIME_WIDTH - 2)
-}
-
-fn calls(trace: &Trace) -> HashMap<u64, [String; 2]> {
-    let ends = |event: &Event| match event.what() {
-        What::Sends { call, from, to, .. } if !from.is_empty() => {
-            Some((call, [from.to_owned(), to.to_owned()]))
-        }
-        _ => None,
-    };
-    trace.events.iter().filter_map(ends).collect()
 }
 
 /// The text in lines no wider than `width`, broken at spaces where that is possible.

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use runner::exit::PASSED;
-use trace::{Event, Name, Trace, words};
+use trace::{Event, Name, Trace};
 
 use super::{AFTER, BEFORE, FOUND, cell};
 use crate::cli;
@@ -42,6 +42,6 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Resu
 
 fn line(event: &Event) -> String {
     let server = event.text(Name::Server).map(|name| format!("{name}: ")).unwrap_or_default();
-    let text = format!("{:>10.6}  {server}{}", event.micros() as f64 / 1e6, words::text(event));
+    let text = format!("{:>10.6}  {server}{}", event.micros() as f64 / 1e6, event.log_line());
     cell::style(event.topic()).apply_to(text).to_string()
 }

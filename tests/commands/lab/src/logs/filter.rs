@@ -77,9 +77,8 @@ impl Filter {
 
     /// Messages are nine lines in ten: they are shown when asked for.
     fn topic(&self, event: &Event) -> bool {
-        let is_message = event.fields.contains_key("call");
         if self.topics.is_empty() {
-            self.messages || !is_message
+            self.messages || !event.is_of_message()
         } else {
             self.topics.iter().any(|topic| topic.eq_ignore_ascii_case(event.topic()))
         }
@@ -90,7 +89,7 @@ impl Filter {
             [Name::Server, Name::From, Name::To].iter().any(|field| event.text(*field) == Some(name))
         };
         // What concerns no server in particular, such as a partition or the failure, concerns all.
-        let general = !event.fields.contains_key("server") && !event.fields.contains_key("call");
+        let general = event.server().is_empty() && !event.is_of_message();
         self.servers.is_empty() || general || self.servers.iter().any(concerns)
     }
 

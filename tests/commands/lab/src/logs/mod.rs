@@ -95,7 +95,7 @@ fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
 }
 
 /// The first wrong event with what led to it.
-fn first_bad(trace: &Trace, filter: &Filter, sheet: &Sheet, out: &mut impl Write) -> io::Result<u8> {
+fn first_bad(trace: &Trace, filter: &Filter, sheet: &Sheet<'_>, out: &mut impl Write) -> io::Result<u8> {
     let Some(found) = suspect::first_bad(trace) else {
         writeln!(out, "No event of this trace is wrong by itself, and none says that its test has failed.")?;
         if !trace.broken.is_empty() {

@@ -47,7 +47,7 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
 pub(super) fn first_bad(
     trace: &Trace,
     Finding { event: bad, why }: &Finding,
-    sheet: &Sheet,
+    sheet: &Sheet<'_>,
     out: &mut impl Write,
 ) -> io::Result<Option<u8>> {
     let Some(subject) = concerned::by(trace, *bad) else { return Ok(None) };

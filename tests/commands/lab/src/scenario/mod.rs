@@ -21,7 +21,7 @@ use runner::{
     suites,
 };
 use tokio::runtime::Builder;
-use trace::{Name, Trace};
+use trace::{Event, Trace, What, seconds};
 
 use self::questions::{QUESTIONS, Question};
 use super::{
@@ -161,12 +161,11 @@ fn tell(question: &Question, played: &Played, files: &Files) -> (String, u8) {
 
 /// What the run has said of itself, with the second of its own clock.
 fn scenes(trace: &Trace) -> String {
-    let told = trace.events.iter().filter(|event| (event.topic(), event.name()) == ("TEST", "scene"));
-    let line = |event: &trace::Event| {
-        let seconds = event.micros() as f64 / 1e6;
-        format!("{seconds:8.3} s  {}\n", event.text(Name::Text).unwrap_or(""))
+    let line = |event: &Event| match event.what() {
+        What::Scene { text } => Some(format!("{:>10}  {text}\n", seconds(event.micros()))),
+        _ => None,
     };
-    told.map(line).collect()
+    trace.events.iter().filter_map(line).collect()
 }
 
 fn where_to_look(question: &Question, seed: u64, files: &Files) -> String {

@@ -3,18 +3,16 @@
 use std::time::Duration;
 
 use referee::Standing;
+use trace::seconds;
 
-use super::{
-    replay::{Election, Outcome, Reach, Replay},
-    seconds,
-};
+use super::replay::{Election, Outcome, Reach, Replay};
 
 /// Why the server in question does not lead at that time, in microseconds; or that it does.
 pub(super) fn answer(replay: &Replay, at: u64) -> String {
     let standing = replay.standing();
     let verb = if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
     let (name, reason) = (replay.name(replay.server), reason(replay, standing));
-    let mut lines = vec![format!("server {name} {verb} at {:.3} s: {reason}", seconds(at))];
+    let mut lines = vec![format!("server {name} {verb} at {}: {reason}", seconds(at))];
     lines.extend(cut_off(replay));
     lines.extend(elsewhere(replay, standing));
     let is_over = matches!(standing, Standing::Leads { .. } | Standing::Deposed { .. } | Standing::Down);
@@ -28,7 +26,7 @@ pub(super) fn answer(replay: &Replay, at: u64) -> String {
 /// Whether the server in question is cut off now.
 pub(super) fn cut_off(replay: &Replay) -> Option<String> {
     let Reach { down: None, cut: Some(cut) } = replay.reach(replay.server) else { return None };
-    Some(format!("  it is cut off since {:.3} s", seconds(cut)))
+    Some(format!("  it is cut off since {}", seconds(cut)))
 }
 
 /// The whole answer.
@@ -53,7 +51,7 @@ pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
     match standing {
         Standing::Leads { term, since } => format!("it has led term {term} since {}", time(since)),
         Standing::Down => match replay.reach(replay.server).down {
-            Some(crashed) => format!("it crashed at {:.3} s", seconds(crashed)),
+            Some(crashed) => format!("it crashed at {}", seconds(crashed)),
             None => "it has not been started yet".to_owned(),
         },
         Standing::Started { at } => {
@@ -83,10 +81,10 @@ fn stood(replay: &Replay) -> String {
     let Some(election) = &replay.election else { return "it has never stood for election".to_owned() };
     let (term, began) = (election.term, seconds(election.began));
     if is_won(replay, election) {
-        return format!("it won the election of term {term} at {began:.3} s");
+        return format!("it won the election of term {term} at {began}");
     }
     let (votes, servers) = (election.votes(), replay.servers());
-    format!("it stood for election in term {term} at {began:.3} s, and had {votes} of {servers} votes")
+    format!("it stood for election in term {term} at {began}, and had {votes} of {servers} votes")
 }
 
 fn is_won(replay: &Replay, election: &Election) -> bool {
@@ -116,26 +114,26 @@ fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
     Some(match outcome {
         Some(Outcome::Counted) => return None,
         Some(Outcome::Granted(at)) => {
-            format!("voted for it at {:.3} s, and the answer has not arrived", seconds(*at))
+            format!("voted for it at {}, and the answer has not arrived", seconds(*at))
         }
         Some(Outcome::Refused(at, Some((rule, why)))) => {
-            format!("refused at {:.3} s: {why} ({}; {})", seconds(*at), rule.place(), rule.section())
+            format!("refused at {}: {why} ({}; {})", seconds(*at), rule.place(), rule.section())
         }
-        Some(Outcome::Refused(at, None)) => format!("refused at {:.3} s: nothing shows why", seconds(*at)),
+        Some(Outcome::Refused(at, None)) => format!("refused at {}: nothing shows why", seconds(*at)),
         Some(Outcome::Open(Some((away, reach)))) if *away == replay.server => {
             format!("was not reached: server {} itself {}", replay.name(*away), apart(*reach))
         }
         Some(Outcome::Open(Some((_, reach)))) => apart(*reach),
         Some(Outcome::Open(None)) => "has not answered".to_owned(),
-        Some(Outcome::Lost(at, why)) => format!("has not answered: {why}, at {:.3} s", seconds(*at)),
+        Some(Outcome::Lost(at, why)) => format!("has not answered: {why}, at {}", seconds(*at)),
         None => "was not asked".to_owned(),
     })
 }
 
 pub(super) fn apart(Reach { down, cut }: Reach) -> String {
     match down {
-        Some(down) => format!("was down from {:.3} s on", seconds(down)),
-        None => format!("was cut off from {:.3} s on", seconds(cut.unwrap_or(0))),
+        Some(down) => format!("was down from {} on", seconds(down)),
+        None => format!("was cut off from {} on", seconds(cut.unwrap_or(0))),
     }
 }
 

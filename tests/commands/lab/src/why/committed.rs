@@ -1,11 +1,11 @@
 //! Why an entry is not committed on a server, in a few lines.
 
 use referee::Standing;
+use trace::seconds;
 
 use super::{
     answer::{apart, cut_off, reason, time, together},
     replay::{Reach, Replay},
-    seconds,
 };
 
 /// Why the server in question does not know at that time, in microseconds, that the entry at `index` is committed; or that it does.
@@ -13,7 +13,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     let is_committed = |server| replay.referee.committed(server).is_some_and(|last| last >= index);
     let (server, at) = (replay.name(replay.server), seconds(at));
     if is_committed(replay.server) {
-        return together(replay, vec![format!("entry {index} is committed on server {server} at {at:.3} s")]);
+        return together(replay, vec![format!("entry {index} is committed on server {server} at {at}")]);
     }
     if !replay.referee.shows_commits() {
         let why = "leaders do not count commits like entries";
@@ -34,7 +34,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
         _ => (reason(replay, standing), None),
     };
     let mut lines =
-        vec![format!("entry {index} is not known to be committed on server {server} at {at:.3} s: {why}")];
+        vec![format!("entry {index} is not known to be committed on server {server} at {at}: {why}")];
     lines.extend(cut_off(replay));
     lines.extend(leader.into_iter().flat_map(|leader| spread(replay, leader, index)));
     together(replay, lines)

@@ -16,6 +16,7 @@ use std::{
 use protocol::shell;
 use replay::Replay;
 use runner::exit;
+use trace::seconds;
 
 use super::{cli, logs};
 
@@ -33,7 +34,7 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
     let end = trace.events.last().map_or(0, trace::Event::micros);
     let at = question.at.map_or(end, |seconds| (seconds * 1e6).round() as u64);
     if at > end {
-        let message = format!("the run has ended at {:.3} s, before {:.3} s", seconds(end), seconds(at));
+        let message = format!("the run has ended at {}, before {}", seconds(end), seconds(at));
         return Ok(logs::usage(&message));
     }
     let Some(replay) = Replay::until(&trace, &question.server, at) else {
@@ -52,7 +53,7 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
     let look = format!(
         "look: make logs FILE={} ARGS='--messages --around {:.3}'\n",
         shell::path(&file),
-        seconds(at)
+        at as f64 / 1e6
     );
     io::stdout().write_all((answer + &look).as_bytes()).map(|()| exit::PASSED)
 }
@@ -69,8 +70,4 @@ fn record(test: &str, seed: u64) -> io::Result<Result<PathBuf, u8>> {
         .status()?;
     let code = ended.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(exit::HARNESS_FAULT);
     Ok(if matches!(code, exit::PASSED | exit::FAILED) { Ok(file) } else { Err(code) })
-}
-
-fn seconds(micros: u64) -> f64 {
-    micros as f64 / 1e6
 }

@@ -5,7 +5,6 @@ use std::thread;
 use serde::Serialize;
 
 use super::{
-    label,
     lanes::{Lane, Lanes},
     messages::Messages,
     once::{Once, Strings},
@@ -108,7 +107,7 @@ impl Page {
             seed: trace.header.seed.to_string(),
             clock: trace.header.clock,
             broken: trace.broken.iter().map(|(line, _)| *line).collect(),
-            messages: Messages::new(order.iter().copied(), lanes, &mut said.strings),
+            messages: Messages::new(order, lanes, &mut said.strings),
             spans: Vec::new(),
             operations: spans::operations(order.iter().copied(), &mut said.strings),
             failure: suspects::failed(order),
@@ -164,11 +163,11 @@ fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) 
         (t, line) = (event.micros(), signed(event.line));
         let name = strings.of(event.name());
         // What is known of a message stands with the message.
-        let is_message = event.fields.contains_key("call") && event.topic() == "NET";
+        let is_message = event.is_of_message();
         let (label, detail) = if is_message {
             (name, nothing)
         } else {
-            (strings.of(&*label::short(event)), strings.of(&*label::detail(event)))
+            (strings.of(&*event.label()), strings.of(&*event.detail()))
         };
         let state = state(event, strings).map_or(-1, |state| signed(states.of(&state)));
         let lane = lanes.of(event).map_or(-1, signed);

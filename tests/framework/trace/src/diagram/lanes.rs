@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use serde::Serialize;
 
-use crate::{Event, Name, Trace};
+use crate::{Event, Name, Trace, row};
 
 /// One line of the diagram.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -57,17 +57,16 @@ impl Lanes {
         if let Some(server) = event.text(Name::Server) {
             return self.servers.get(server).copied();
         }
-        match event.topic() {
-            "CLIENT" => self.clients,
-            "SHARD" => self.shards.get(&event.number(Name::Gid)?).copied(),
+        match event.row().lane {
+            row::Lane::Clients => self.clients,
+            row::Lane::Shards => self.shards.get(&event.number(Name::Gid)?).copied(),
             _ => None,
         }
     }
 
     /// The end of a message. Who is no server is a client; nobody is nobody.
-    pub(super) fn end(&self, name: Option<&str>) -> Option<usize> {
-        let name = name?;
-        self.servers.get(name).copied().or(self.clients)
+    pub(super) fn end(&self, name: &str) -> Option<usize> {
+        self.servers.get(name).copied().or(self.clients).filter(|_| !name.is_empty())
     }
 }
 

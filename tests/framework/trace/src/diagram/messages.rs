@@ -1,11 +1,9 @@
-//! Messages: the events of one call, put together.
-
-use std::collections::HashMap;
+//! The messages of a run as columns of numbers.
 
 use serde::Serialize;
 
 use super::{lanes::Lanes, once::Strings};
-use crate::{Event, Name};
+use crate::{Event, Message, Name};
 
 /// Nobody.
 const NONE: i64 = -1;
@@ -34,70 +32,28 @@ pub(super) struct Messages {
 }
 
 impl Messages {
-    /// Calls whose `send` is missing (their line was broken) are left out: nobody knows between whom they went.
-    pub(super) fn new<'a>(
-        events: impl Iterator<Item = &'a Event>,
-        lanes: &Lanes,
-        strings: &mut Strings,
-    ) -> Self {
-        let (mut messages, mut places) = (Messages::default(), HashMap::new());
-        let (mut numbers, mut last): (HashMap<(usize, usize), u64>, _) = (HashMap::new(), 0);
-        for (at, event) in events.enumerate() {
-            let Some(call) = event.number(Name::Call).filter(|_| event.topic() == "NET") else { continue };
-            if event.name() == "send" {
-                places.insert(call, (messages.send.len(), at));
-                messages.send.push(at - last);
-                last = at;
-                let kind = messages.push(event, lanes, strings);
-                let number = numbers.entry(kind).or_default();
-                *number += 1;
-                messages.number.push(*number);
-            } else if let Some(&(place, sent)) = places.get(&call) {
-                messages.note(place, at - sent, event, strings);
-            }
+    pub(super) fn new(events: &[&Event], lanes: &Lanes, strings: &mut Strings) -> Self {
+        let (mut columns, mut last) = (Messages::default(), 0);
+        for message in crate::Messages::new(events.iter().copied()).list {
+            let Message { from, to, sent, .. } = message;
+            let later = |at: Option<usize>| at.map_or(0, |at| at - sent);
+            let lane = |name| lanes.end(name).and_then(|lane| lane.try_into().ok()).unwrap_or(NONE);
+            let text = |at: Option<usize>, field| at.and_then(|at| events[at].text(field)).unwrap_or("");
+            columns.send.push(sent - std::mem::replace(&mut last, sent));
+            columns.deliver.push(later(message.delivered));
+            columns.reply.push(later(message.replied));
+            columns.back.push(later(message.returned));
+            columns.lost.push(later(message.dropped));
+            columns.from.push(lane(from));
+            columns.to.push(lane(to));
+            columns.method.push(strings.of(text(Some(sent), Name::Method)));
+            columns.way.push(strings.of(&*format!("from {from} to {to}")));
+            columns.number.push(message.number);
+            columns.bytes.push(events[sent].number(Name::Bytes).unwrap_or(0));
+            columns.says.push(strings.of(text(Some(sent), Name::Says)));
+            columns.answer.push(strings.of(text(message.replied, Name::Says)));
+            columns.why.push(strings.of(text(message.dropped, Name::Why)));
         }
-        messages
-    }
-
-    /// Returns its kind, and which way it goes.
-    fn push(&mut self, event: &Event, lanes: &Lanes, strings: &mut Strings) -> (usize, usize) {
-        let lane = |field| {
-            lanes
-                .end(event.text(field))
-                .map_or(NONE, |lane| i64::try_from(lane).expect("fewer lanes than that"))
-        };
-        self.from.push(lane(Name::From));
-        self.to.push(lane(Name::To));
-        let end = |field| event.text(field).unwrap_or("");
-        let (method, way) = (
-            strings.of(end(Name::Method)),
-            strings.of(&*format!("from {} to {}", end(Name::From), end(Name::To))),
-        );
-        self.method.push(method);
-        self.way.push(way);
-        self.bytes.push(event.number(Name::Bytes).unwrap_or(0));
-        for column in [&mut self.deliver, &mut self.reply, &mut self.back, &mut self.lost] {
-            column.push(0);
-        }
-        self.says.push(strings.of(end(Name::Says)));
-        self.answer.push(strings.of(""));
-        self.why.push(strings.of(""));
-        (method, way)
-    }
-
-    fn note(&mut self, place: usize, later: usize, event: &Event, strings: &mut Strings) {
-        match event.name() {
-            "deliver" | "deliver late" => self.deliver[place] = later,
-            "reply" => {
-                self.reply[place] = later;
-                self.answer[place] = strings.of(event.text(Name::Says).unwrap_or(""));
-            }
-            "return" => self.back[place] = later,
-            "drop" => {
-                self.lost[place] = later;
-                self.why[place] = strings.of(event.text(Name::Why).unwrap_or("no reason given"));
-            }
-            _ => {}
-        }
+        columns
     }
 }

@@ -4,10 +4,9 @@
 //! | --- | --- |
 //! | `data` | what does the page need to know of every event, in as few bytes as possible? |
 //! | `lanes` | who has a line of its own, and in which order? |
-//! | `messages` | which events belong to the same message? |
+//! | `messages` | what does it need to know of every message? |
 //! | `spans` | who led, asked for votes, was down or cut off, from when to when? |
 //! | `once` | what is said again and again? |
-//! | `label` | what is said of an event in three words, and what in full? |
 //! | `suspects` | which events are wrong? |
 //! | `model.js`, `draw.js`, `texts.js`, `folds.js`, `arrows.js`, `state.js`, `find.js`, `controls.js` | and how does it look? |
 //!
@@ -16,7 +15,6 @@
 //! This module must not know how a run is made. Start reading at [`page`].
 
 mod data;
-mod label;
 mod lanes;
 mod messages;
 mod once;
@@ -28,7 +26,7 @@ use serde_json::Value;
 
 use self::data::Page;
 pub use self::data::Said;
-use crate::{Event, Trace};
+use crate::Trace;
 
 const TEMPLATE: &str = include_str!("page.html");
 /// The style sheet of the diagram.
@@ -93,11 +91,6 @@ pub fn assemble(template: &str, parts: &[(&str, &str)]) -> String {
         rest = tail;
     }
     page + rest
-}
-
-/// The event that says which operation of a client fits into no order.
-pub fn not_linearizable(trace: &Trace) -> Option<&Event> {
-    suspects::not_linearizable(trace)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use serde::Serialize;
 
-use super::{label, lanes::Lanes, once::Strings};
+use super::{lanes::Lanes, once::Strings};
 use crate::{Event, Name};
 
 /// From an event to another one. `to` is missing for what lasts until the end of the trace.
@@ -110,7 +110,7 @@ pub(super) fn operations<'a>(
         let client = event.text(Name::Client).unwrap_or("?");
         if event.name() == "call" {
             open.insert(client.to_owned(), operations.len());
-            let (client, text) = (strings.of(client), strings.of(&*label::short(event)));
+            let (client, text) = (strings.of(client), strings.of(&*event.label()));
             operations.push(Operation { client, text, from: at, to: None });
         } else if let Some(operation) = open.remove(client) {
             operations[operation].to = Some(at);

@@ -29,7 +29,7 @@ fn raft(t: u64, server: &str, topic: &str, event: &str, role: &str, term: u64) -
 }
 
 fn message(t: u64, call: u64, event: &str) -> Value {
-    json!({"t": t, "topic": "NET", "event": event, "call": call})
+    json!({"t": t, "topic": "NET", "event": event, "call": call, "bytes": 3})
 }
 
 fn send(t: u64, call: u64, from: &str, to: &str) -> Value {

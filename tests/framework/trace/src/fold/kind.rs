@@ -6,20 +6,7 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
 };
 
-use crate::{Event, Name};
-
-/// What an event means for the course of things.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Role {
-    /// The harness starts, connects or cuts off a server.
-    Boot,
-    /// The name of the test.
-    Title,
-    /// Something has changed. Whatever is said after it is new.
-    Step,
-    /// Anything else: it may be repeated without end.
-    Chatter,
-}
+use crate::{Event, Name, What, row::Effect};
 
 /// Where events that repeat each other may differ: the time, what counts up from round to round, and the state, which has events of its own. The reason is
 /// taken [without its numbers](in_general).
@@ -52,8 +39,8 @@ pub(super) struct Kinds {
 }
 
 impl Kinds {
-    /// The role of an event, and a number that all events have that say the same.
-    pub(super) fn of(&mut self, event: &Event) -> (Role, u64) {
+    /// The effect of an event, and a number that all events have that say the same.
+    pub(super) fn of(&mut self, event: &Event) -> (Effect, u64) {
         let mut hasher = DefaultHasher::new();
         event.fields.hash(&LEFT_OUT, &NUMBERS_LEFT_OUT, &mut hasher);
         if let Some(reason) = event.text(Name::Why) {
@@ -65,7 +52,7 @@ impl Kinds {
             } else {
                 self.calls.get(&call).hash(&mut hasher);
             }
-            return (Role::Chatter, hasher.finish());
+            return (Effect::Routine, hasher.finish());
         }
         if event.topic() == "VOTE" {
             // Of a refusal: whom else it has voted for.
@@ -75,21 +62,12 @@ impl Kinds {
             compared(event, [Name::CandidateLastTerm, Name::LastTerm]).hash(&mut hasher);
             compared(event, [Name::CandidateLastIndex, Name::LastIndex]).hash(&mut hasher);
         }
-        (self.role(event), hasher.finish())
+        (self.effect(event), hasher.finish())
     }
 
-    fn role(&mut self, event: &Event) -> Role {
-        match (event.topic(), event.name()) {
-            ("TEST", "begin") => Role::Title,
-            ("CRASH", "start" | "crash") | ("NET", "connect" | "disconnect") | ("TERM", "comes up") => {
-                Role::Boot
-            }
-            ("LOG", "stored") if self.grows(event) => Role::Chatter,
-            ("LOG", "stored") => Role::Step,
-            ("LEADER" | "COMMIT" | "APPLY" | "SNAP" | "CRASH" | "CLIENT" | "SHARD" | "TEST", _)
-            | ("NET", "partition") => Role::Step,
-            _ => Role::Chatter,
-        }
+    fn effect(&mut self, event: &Event) -> Effect {
+        let is_routine = matches!(event.what(), What::Stores { .. }) && self.grows(event);
+        if is_routine { Effect::Routine } else { event.row().effect }
     }
 
     /// Whether a follower's log has only become longer. It is no news until something is committed; that entries go is.

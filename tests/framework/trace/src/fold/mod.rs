@@ -13,11 +13,8 @@ mod tally;
 
 use std::collections::HashSet;
 
-use self::{
-    kind::{Kinds, Role},
-    tally::Tally,
-};
-use crate::Event;
+use self::kind::Kinds;
+use crate::{Event, row::Effect};
 
 /// Fewer events of the start than this are shown.
 const BOOT_MIN: usize = 3;
@@ -55,9 +52,9 @@ pub struct Folded {
 pub fn rows(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -> Vec<Row> {
     let (mut folding, mut kinds) = (Folding::default(), Kinds::default());
     for (index, event) in events.iter().enumerate() {
-        let (role, kind) = kinds.of(event);
-        let role = if keys.contains(&index) { Role::Step } else { role };
-        folding.take(events, (index, shows(event)), role, kind);
+        let (effect, kind) = kinds.of(event);
+        let effect = if keys.contains(&index) { Effect::Step } else { effect };
+        folding.take(events, (index, shows(event)), effect, kind);
     }
     folding.close(events);
     folding.close_boot(events);
@@ -77,19 +74,19 @@ struct Folding {
 }
 
 impl Folding {
-    fn take(&mut self, events: &[&Event], (index, is_shown): (usize, bool), role: Role, kind: u64) {
-        if !self.has_begun && role == Role::Boot {
+    fn take(&mut self, events: &[&Event], (index, is_shown): (usize, bool), effect: Effect, kind: u64) {
+        if !self.has_begun && effect == Effect::Start {
             return self.boot.extend(is_shown.then_some(index));
         }
-        if !self.has_begun && role != Role::Title {
+        if !self.has_begun && effect != Effect::Title {
             self.has_begun = true;
             self.close_boot(events);
         }
-        if matches!(role, Role::Step | Role::Boot) {
+        if matches!(effect, Effect::Step | Effect::Start) {
             self.close(events);
             self.seen.clear();
         }
-        if is_shown && role == Role::Chatter && !self.seen.insert(kind) {
+        if is_shown && effect == Effect::Routine && !self.seen.insert(kind) {
             self.repeated.push(index);
         } else if is_shown {
             self.close(events);
@@ -103,9 +100,8 @@ impl Folding {
             return;
         }
         let repeated = std::mem::take(&mut self.repeated);
-        let tally = Tally::new(repeated.iter().map(|&index| events[index]));
-        if tally.is_worth_it() {
-            self.rows.push(Row::Folded(Folded { text: tally.told(), events: repeated }));
+        if let Some(text) = tally::repeated(repeated.iter().map(|&index| events[index]).collect()) {
+            self.rows.push(Row::Folded(Folded { text, events: repeated }));
         } else {
             self.rows.extend(repeated.into_iter().map(Row::Event));
         }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use crate::{Trace, What, gid_of, history::Line, words};
+use crate::{Messages, Trace, What, gid_of, history::Line, seconds, table};
 
 /// One call of one client, with all its attempts.
 #[derive(Debug)]
@@ -42,63 +42,43 @@ struct Attempt<'a> {
 /// All calls of a trace, in their order.
 pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
     let mut calls: Vec<Call<'_>> = Vec::new();
-    let (mut open, mut numbers, mut messages) = (HashMap::new(), HashMap::new(), HashMap::new());
+    let (mut open, mut numbers, messages) = (HashMap::new(), HashMap::new(), Messages::new(&trace.events));
     let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
-    for (index, event) in trace.events.iter().enumerate() {
-        match event.what() {
+    for (event, fields) in trace.events.iter().enumerate() {
+        let since = fields.micros();
+        match fields.what() {
             What::Calls { client, op, key, value } => {
-                let number = numbers.entry(client).or_insert(0);
-                *number += 1;
+                let number = *numbers.entry(client).and_modify(|number| *number += 1).or_insert(1);
                 open.insert(client, calls.len());
-                let (number, since, attempts) = (*number, event.micros(), Vec::new());
                 calls.push(Call {
                     client,
                     number,
                     op,
                     key,
                     value,
-                    event: index,
+                    event,
                     since,
-                    attempts,
+                    attempts: Vec::new(),
                     answer: None,
                 });
             }
             What::IsAnswered { client, output, .. } => {
                 if let Some(call) = open.remove(client) {
-                    calls[call].answer = Some(Answer { output, event: index, micros: event.micros() });
+                    calls[call].answer = Some(Answer { output, event, micros: since });
                 }
             }
-            // Where there are groups, whoever is in none is a controller.
-            What::Sends { call: message, from, to, .. } if !has_groups || gid_of(to).is_some() => {
-                if let Some(&call) = open.get(from) {
-                    messages.insert(message, (call, calls[call].attempts.len()));
-                    let since = event.micros();
-                    calls[call].attempts.push(Attempt {
-                        to,
-                        event: index,
-                        since,
-                        is_replied: None,
-                        left: None,
-                    });
+            // Where there are groups, a server that is in none is a controller.
+            What::Sends { from, to, .. } if !has_groups || gid_of(to).is_some() => {
+                if let (Some(&call), Some(message)) = (open.get(from), messages.of(fields)) {
+                    let is_replied = message.returned.or(message.dropped).map(|_| message.returned.is_some());
+                    let left = message.replied.map(|at| (at, trace.events[at].micros()));
+                    calls[call].attempts.push(Attempt { to, event, since, is_replied, left });
                 }
             }
-            What::Replies { call: message } => {
-                if let Some(&(call, attempt)) = messages.get(&message) {
-                    calls[call].attempts[attempt].left = Some((index, event.micros()));
-                }
-            }
-            What::Returns { call: message, .. } => end(&mut calls, messages.remove(&message), true),
-            What::Drops { call: message, .. } => end(&mut calls, messages.remove(&message), false),
             _ => {}
         }
     }
     calls
-}
-
-fn end(calls: &mut [Call<'_>], place: Option<(usize, usize)>, is_replied: bool) {
-    if let Some((call, attempt)) = place {
-        calls[call].attempts[attempt].is_replied = Some(is_replied);
-    }
 }
 
 impl Call<'_> {
@@ -149,7 +129,7 @@ impl Call<'_> {
 
     /// The call, whom it asked in vain, and its answer.
     pub(super) fn lines(&self) -> Vec<Line> {
-        let operation = words::operation(self.op, self.key, self.value);
+        let operation = table::operation(self.op, self.key, self.value);
         let text = format!("{} calls {operation}, its call {}", self.client, self.number);
         let mut lines = vec![Line { micros: self.since, event: self.event, text, is_step: false }];
         let answering =
@@ -174,7 +154,7 @@ impl Call<'_> {
         let parts: Vec<String> = parts.map(|(count, what)| format!("{count} {what}")).collect();
         let until = match attempts.len() {
             1 => String::new(),
-            _ => format!(" until {:.3} s", last.since as f64 / 1e6),
+            _ => format!(" until {}", seconds(last.since)),
         };
         let text = format!("{} asks {whom}{until}: {}", self.client, parts.join(", "));
         Line { micros: first.since, event: first.event, text, is_step: false }
@@ -183,7 +163,7 @@ impl Call<'_> {
     pub(super) fn answered(&self, answer: &Answer<'_>) -> Line {
         let by = self.answered_by().map_or(String::new(), |server| format!(" by {server}"));
         let text =
-            format!("{} is answered{by}: {}", self.client, words::result(self.op, self.key, answer.output));
+            format!("{} is answered{by}: {}", self.client, table::result(self.op, self.key, answer.output));
         Line { micros: answer.micros, event: answer.event, text, is_step: false }
     }
 }

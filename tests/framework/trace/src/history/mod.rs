@@ -26,7 +26,6 @@ use shards::Shards;
 use crate::{
     Event, Name, Trace, What, gid_of,
     invariants::suspect::{self, Finding},
-    words,
 };
 pub use verdict::Read;
 
@@ -127,7 +126,7 @@ impl<'a> History<'a> {
         let own = self.trace.events.iter().enumerate().filter(|(_, event)| is_step(event, shard));
         let own = own.map(|(index, event)| {
             let who = event.text(Name::Server).map_or(String::new(), |server| format!("{server}: "));
-            Line { micros: event.micros(), event: index, text: who + &words::text(event), is_step: false }
+            Line { micros: event.micros(), event: index, text: who + &event.log_line(), is_step: false }
         });
         self.shards.lines(shard).into_iter().chain(own).collect()
     }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::Line;
-use crate::{Name, Trace, What, gid_of};
+use crate::{Trace, What, gid_of};
 
 /// As many as the course has, where no configuration says it.
 const USUAL: usize = 10;
@@ -62,9 +62,9 @@ impl<'a> Shards<'a> {
         let mut shards =
             Shards { configurations: BTreeMap::new(), heard: BTreeMap::new(), carried: Vec::new() };
         for (event, fields) in trace.events.iter().enumerate().filter(|(_, event)| event.topic() == "SHARD") {
-            let (micros, server) = (fields.micros(), fields.text(Name::Server).unwrap_or_default());
+            let (micros, server) = (fields.micros(), fields.server());
             match fields.what() {
-                What::Configuration { num, owners, .. } => {
+                What::Configuration { num, shards: owners, .. } => {
                     shards.configurations.entry(num).or_insert(Configuration { micros, event, owners });
                 }
                 What::Hears { num } => {

@@ -1,13 +1,13 @@
 //! Why nobody answers a client: where the shard is, and what has happened to the group that should serve it.
 
 use crate::{
-    Name, What, gid_of,
+    What, gid_of,
     history::{
         History,
         calls::Call,
         shards::{Move, Passage},
     },
-    words,
+    seconds, table,
 };
 
 /// A call that is open for so long, in microseconds, is not merely under way.
@@ -18,16 +18,13 @@ impl History<'_> {
     pub(super) fn silence(&self, shard: u64) -> Vec<String> {
         let Some(call) = self.open(shard) else { return Vec::new() };
         let Call { since, client, op, key, value, .. } = call;
-        let waits = format!(
-            "{client} waits for {} since {:.3} s",
-            words::operation(op, key, value),
-            *since as f64 / 1e6
-        );
+        let waits =
+            format!("{client} waits for {} since {}", table::operation(op, key, value), seconds(*since));
         if !self.has_shards() {
             return [Some(waits), self.forgotten(call)].into_iter().flatten().collect();
         }
         let last = self.of(shard).filter_map(Call::answered_at).max();
-        let since = last.map_or("ever".to_owned(), |(_, last)| format!("since {:.3} s", last as f64 / 1e6));
+        let since = last.map_or("ever".to_owned(), |(_, last)| format!("since {}", seconds(last)));
         let mut sentences = vec![format!("{waits}; nobody has answered for shard {shard} {since}")];
         let astray = self.astray(call, shard);
         let is_asked = astray.is_none();
@@ -53,12 +50,11 @@ impl History<'_> {
     /// A server that does not lead any more, and still keeps the client waiting.
     fn forgotten(&self, call: &Call<'_>) -> Option<String> {
         let (server, asked, since) = call.still_asks()?;
-        let mut later =
-            self.trace.events[asked..].iter().filter(|event| event.text(Name::Server) == Some(server));
+        let mut later = self.trace.events[asked..].iter().filter(|event| event.server() == server);
         let newer = later.find(|event| matches!(event.what(), What::SeesNewerTerm))?.micros();
-        let [since, newer] = [since, newer].map(|micros| micros as f64 / 1e6);
+        let [since, newer] = [since, newer].map(seconds);
         Some(format!(
-            "{server} was asked at {since:.3} s, has seen a newer term at {newer:.3} s, and never replies: the entry may be lost, so nobody may wait for it for ever"
+            "{server} was asked at {since}, has seen a newer term at {newer}, and never replies: the entry may be lost, so nobody may wait for it for ever"
         ))
     }
 
@@ -98,7 +94,7 @@ impl History<'_> {
         let Some(((last, micros), server)) = self.served(shard, owner, begin) else {
             return unserved(owner, &sent);
         };
-        let until = format!("group {owner} has served it until {:.3} s", micros as f64 / 1e6);
+        let until = format!("group {owner} has served it until {}", seconds(micros));
         if let Some(crashed) = self.crashed(Some(owner), last, self.trace.events.len()) {
             return format!(
                 "{until}; {crashed}: is all that it knows of its shards in the log or the snapshot?"
@@ -106,8 +102,8 @@ impl History<'_> {
         }
         let leads = |(name, micros): (&str, u64)| {
             format!(
-                "{until} by {server}, and {name} leads since {:.3} s: is every change of configuration in the log?",
-                micros as f64 / 1e6
+                "{until} by {server}, and {name} leads since {}: is every change of configuration in the log?",
+                seconds(micros)
             )
         };
         self.next_leader(owner, server, last).map_or_else(|| until.clone(), leads)
@@ -123,8 +119,7 @@ impl History<'_> {
     /// Another server of the group that leads it after that event.
     fn next_leader(&self, gid: u64, server: &str, since: usize) -> Option<(&str, u64)> {
         self.trace.events[since..].iter().find_map(|event| {
-            let name =
-                event.text(Name::Server).filter(|name| gid_of(name) == Some(gid) && *name != server)?;
+            let name = Some(event.server()).filter(|name| gid_of(name) == Some(gid) && *name != server)?;
             matches!(event.what(), What::Leads { .. }).then(|| (name, event.micros()))
         })
     }
@@ -132,7 +127,7 @@ impl History<'_> {
 
 fn sent(arrival: Option<&Passage>) -> String {
     arrival.map_or_else(String::new, |Passage { micros, .. }| {
-        format!(" was sent its contents at {:.3} s,", *micros as f64 / 1e6)
+        format!(" was sent its contents at {},", seconds(*micros))
     })
 }
 

@@ -1,13 +1,13 @@
 //! What is wrong with a history, where that can be said in a sentence: something done twice or lost, a group that answers without the contents.
 
 use crate::{
-    Event, Name, What, gid_of,
+    Event, What, gid_of,
     history::{
         History, Subject,
         calls::Call,
         shards::{Move, Passage},
     },
-    words,
+    seconds, table,
 };
 
 /// What a client has read.
@@ -77,7 +77,7 @@ impl History<'_> {
             let crashed = self.crashed(gid, call.event, read.event);
             let crashed =
                 crashed.map(|crashed| format!("\n{crashed}: is the session table in the snapshot?"));
-            let operation = words::operation(call.op, key, value);
+            let operation = table::operation(call.op, key, value);
             Some(format!(
                 "'{value}' is in the value {count} times: {operation} is call {} of {}{asked}{}",
                 call.number,
@@ -110,11 +110,11 @@ impl History<'_> {
         let lost = written.iter().find(is_lost)?;
         let answer = lost.answer.as_ref()?;
         let missing = format!(
-            "'{}' is missing, which {} has answered {} at {:.3} s",
+            "'{}' is missing, which {} has answered {} at {}",
             lost.value,
             lost.answered_by().unwrap_or("a server"),
             lost.client,
-            answer.micros as f64 / 1e6
+            seconds(answer.micros)
         );
         let between =
             |call| self.uncommitted(call).or_else(|| self.deposed(call)).or_else(|| self.outdated(call));
@@ -149,16 +149,20 @@ impl History<'_> {
         let (server, (asked, since), (answered, until)) =
             (call.answered_by()?, call.asked_at(), call.answered_at()?);
         let commits = |events: &[Event]| {
-            let mut own = events.iter().filter(|event| event.text(Name::Server) == Some(server));
-            own.any(|event| matches!(event.what(), What::Commits { .. }))
+            let mut own = events.iter().filter(|event| event.server() == server);
+            own.any(|event| matches!(event.what(), What::Commits { .. } | What::LearnsCommit { .. }))
         };
         let is_it = (call.op == "Get" || call.unanswered() == 0)
             && !commits(&self.trace.events[asked..answered])
-            && self.trace.events.iter().any(|event| matches!(event.what(), What::Commits { .. }));
-        let operation = words::operation(call.op, call.key, call.value);
-        let [since, until] = [since, until].map(|micros| micros as f64 / 1e6);
+            && self
+                .trace
+                .events
+                .iter()
+                .any(|event| matches!(event.what(), What::Commits { .. } | What::LearnsCommit { .. }));
+        let operation = table::operation(call.op, call.key, call.value);
+        let [since, until] = [since, until].map(seconds);
         is_it.then(|| format!(
-            "{server} was asked for {operation} at {since:.3} s, has answered at {until:.3} s, and has committed nothing in between: does it wait until the entry is committed and applied?"
+            "{server} was asked for {operation} at {since}, has answered at {until}, and has committed nothing in between: does it wait until the entry is committed and applied?"
         ))
     }
 
@@ -167,13 +171,10 @@ impl History<'_> {
         let (server, (asked, since), (answered, until)) =
             (call.answered_by()?, call.asked_at(), call.answered_at()?);
         let between = self.trace.events[asked..answered].iter();
-        let is_it = |event: &&Event| {
-            matches!(event.what(), What::SeesNewerTerm) && event.text(Name::Server) == Some(server)
-        };
-        let [since, lost, until] =
-            [since, between.clone().find(is_it)?.micros(), until].map(|micros| micros as f64 / 1e6);
+        let is_it = |event: &&Event| matches!(event.what(), What::SeesNewerTerm) && event.server() == server;
+        let [since, lost, until] = [since, between.clone().find(is_it)?.micros(), until].map(seconds);
         Some(format!(
-            "{server} was asked at {since:.3} s, has seen a newer term at {lost:.3} s, and has answered at {until:.3} s: what is applied at the index may be another entry"
+            "{server} was asked at {since}, has seen a newer term at {lost}, and has answered at {until}: what is applied at the index may be another entry"
         ))
     }
 
@@ -182,9 +183,9 @@ impl History<'_> {
         let (shard, gid) = (self.shards.of_key(call.key), gid_of(call.answered_by()?)?);
         let ((asked, since), (answered, until)) = (call.asked_at(), call.answered_at()?);
         let (num, heard) = self.shards.taken_away(shard, gid, asked..answered)?;
-        let [since, heard, until] = [since, heard, until].map(|micros| micros as f64 / 1e6);
+        let [since, heard, until] = [since, heard, until].map(seconds);
         Some(format!(
-            "group {gid} was asked at {since:.3} s, has heard at {heard:.3} s of configuration {num}, which takes shard {shard} away, and has answered at {until:.3} s: whose it is must be looked at when the entry is applied"
+            "group {gid} was asked at {since}, has heard at {heard} of configuration {num}, which takes shard {shard} away, and has answered at {until}: whose it is must be looked at when the entry is applied"
         ))
     }
 
@@ -195,9 +196,9 @@ impl History<'_> {
         if let Some(gid) = gid
             && let Some(Passage { micros, to, .. }) = self.shards.departure(shard, gid, lost.asked_at().0)
         {
-            let seconds = micros as f64 / 1e6;
+            let time = seconds(micros);
             return vec![format!(
-                "group {gid} had sent the contents of shard {shard} to group {to} at {seconds:.3} s: from then on it must not serve it"
+                "group {gid} had sent the contents of shard {shard} to group {to} at {time}: from then on it must not serve it"
             )];
         }
         let mut sentences = Vec::new();
@@ -206,8 +207,8 @@ impl History<'_> {
             let first = lost.first_asked(gid).unwrap_or(answer);
             let arrival = self.shards.arrival(shard, gid, first).filter(|(event, _)| *event < answer);
             sentences.extend(arrival.map(|(_, micros)| {
-                let seconds = micros as f64 / 1e6;
-                format!("group {gid} was asked for that before it got shard {shard}, at {seconds:.3} s: a request that is refused must not count as done")
+                let time = seconds(micros);
+                format!("group {gid} was asked for that before it got shard {shard}, at {time}: a request that is refused must not count as done")
             }));
         }
         let (gid, since) = seen.unwrap_or((gid, answer));
@@ -215,8 +216,8 @@ impl History<'_> {
         // What was accepted before the configuration was there is among the contents.
         let is_late = |gone: &Passage| gone.event < until && self.shards.cause_of(shard, gone) < Some(answer);
         sentences.extend(departure.filter(is_late).map(|Passage { micros, to, .. }| {
-            let seconds = micros as f64 / 1e6;
-            format!("shard {shard} has gone to group {to} at {seconds:.3} s: what is accepted after its contents are copied is lost")
+            let time = seconds(micros);
+            format!("shard {shard} has gone to group {to} at {time}: what is accepted after its contents are copied is lost")
         }));
         if sentences.is_empty() {
             let crashed = || {
@@ -237,12 +238,12 @@ impl History<'_> {
         let server =
             reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
         let is_it = |event: &&Event| {
-            matches!(event.what(), What::InstallsSnapshot { .. }) && event.text(Name::Server) == Some(server)
+            matches!(event.what(), What::InstallsSnapshot { .. }) && event.server() == server
         };
         let micros = self.trace.events[since..until].iter().rfind(is_it)?.micros();
         Some(format!(
-            "{server}, which has answered that, has got a snapshot from the leader at {:.3} s: does the service take it over?",
-            micros as f64 / 1e6
+            "{server}, which has answered that, has got a snapshot from the leader at {}: does the service take it over?",
+            seconds(micros)
         ))
     }
 
@@ -266,11 +267,11 @@ impl History<'_> {
         let mut left: Vec<String> = self.trace.servers().into_iter().filter(|server| is_of(server)).collect();
         let last = self.trace.events[since..until].iter().find(|event| {
             let is_crash = matches!(event.what(), What::Crashes);
-            left.retain(|server| !is_crash || event.text(Name::Server) != Some(server.as_str()));
+            left.retain(|server| !is_crash || event.server() != server);
             is_crash && left.is_empty()
         })?;
         let whose = gid.map_or("all servers".to_owned(), |gid| format!("all servers of group {gid}"));
-        Some(format!("{whose} have crashed by {:.3} s", last.micros() as f64 / 1e6))
+        Some(format!("{whose} have crashed by {}", seconds(last.micros())))
     }
 
     fn writes(&self, key: &str) -> impl DoubleEndedIterator<Item = &Call<'_>> {
@@ -293,9 +294,7 @@ impl History<'_> {
                 return None;
             }
             let (arrival, when) = match self.shards.arrival(shard, to, made) {
-                Some((event, micros)) => {
-                    (event, format!("its contents have come at {:.3} s", micros as f64 / 1e6))
-                }
+                Some((event, micros)) => (event, format!("its contents have come at {}", seconds(micros))),
                 None => (usize::MAX, "no message has brought it the contents".to_owned()),
             };
             let early = self.of(shard).find_map(|call| {
@@ -305,8 +304,8 @@ impl History<'_> {
                 // A group may be behind, and still have it from an earlier configuration.
                 (is_early && !self.shards.has(shard, to, call.asked_at().0)).then_some(micros)
             })?;
-            let seconds = early as f64 / 1e6;
-            Some(format!("group {to} has answered for shard {shard} at {seconds:.3} s, and {when}"))
+            let time = seconds(early);
+            Some(format!("group {to} has answered for shard {shard} at {time}, and {when}"))
         })
     }
 
@@ -327,9 +326,9 @@ impl History<'_> {
             let (_, late) =
                 answers(from).find(|(call, answer)| call.event > first.event && answer.event < until)?;
             Some(format!(
-                "group {from} has answered for shard {shard} at {:.3} s, though it is group {to}'s by configuration {num}, which has answered for it since {:.3} s",
-                late.micros as f64 / 1e6,
-                first.micros as f64 / 1e6
+                "group {from} has answered for shard {shard} at {}, though it is group {to}'s by configuration {num}, which has answered for it since {}",
+                seconds(late.micros),
+                seconds(first.micros)
             ))
         })
     }

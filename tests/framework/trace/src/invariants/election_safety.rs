@@ -9,7 +9,7 @@ use super::{
     tables::Table,
     violation,
 };
-use crate::{Vote, What};
+use crate::What;
 
 const RULE: &str = "Election Safety (Figure 3, §5.2)";
 
@@ -40,7 +40,7 @@ impl ElectionSafety {
 
     /// A vote that is given.
     pub(super) fn vote(&mut self, state: &State<'_>) -> Option<Violation> {
-        let What::Votes(Vote { candidate, candidate_term: term, is_granted: true, .. }) = state.what else {
+        let What::Votes { candidate, candidate_term: term, vote_granted: true, .. } = state.what else {
             return None;
         };
         let first = *self.votes.entry((state.who.server, term)).or_insert(candidate);

@@ -3,7 +3,7 @@
 //! From events: elections against what has been committed, and votes against the restriction that brings it about (§5.4.1).
 
 use super::{Violation, event::State, state_machine_safety::StateMachineSafety, violation};
-use crate::{Vote, What};
+use crate::What;
 
 const RULE: &str = "Leader Completeness (Figure 3, §5.4)";
 
@@ -28,7 +28,19 @@ pub(super) fn leader(
 
 /// A vote that is given.
 pub(super) fn vote(state: &State<'_>) -> Option<Violation> {
-    let What::Votes(Vote { candidate, theirs, ours, is_granted: true, .. }) = state.what else { return None };
+    let What::Votes {
+        candidate,
+        candidate_last_index,
+        candidate_last_term,
+        last_index,
+        last_term,
+        vote_granted: true,
+        ..
+    } = state.what
+    else {
+        return None;
+    };
+    let (theirs, ours) = ((candidate_last_index, candidate_last_term), (last_index, last_term));
     // The later term counts first.
     let by_term = |(index, term): (u64, u64)| (term, index);
     if by_term(theirs) >= by_term(ours) {

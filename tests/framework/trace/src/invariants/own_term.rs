@@ -9,7 +9,7 @@ const RULE: &str = "No commit of an older term by counting (Figure 8, §5.4.2)";
 
 /// A commit.
 pub(super) fn commit(state: &State<'_>) -> Option<Violation> {
-    let What::Commits { index, entry_term, by_majority: true } = state.what else { return None };
+    let What::Commits { index, entry_term } = state.what else { return None };
     let (server, term) = (state.server, state.term);
     if entry_term >= term {
         return None;

@@ -121,7 +121,7 @@ impl Persisted {
             // A crash may have come between the word and the save.
             What::ComesUp if !self.is_recorded => self.comes_up(state),
             What::Leads { .. } => self.elected(state),
-            What::Commits { index, by_majority: true, .. } => self.committed(state, index),
+            What::Commits { index, .. } => self.committed(state, index),
             _ => None,
         }
     }

@@ -73,7 +73,7 @@ fn a_vote_reads_as_it_was_given() {
         if let Some(why) = why {
             vote["why"] = json!(why);
         }
-        words::text(&trace(&[vote]).events[0])
+        trace(&[vote]).events[0].log_line()
     };
     assert_eq!(read(true, None), "VOTE T4 grants 1 (T3): its last entry 5 of term 2, mine none");
     assert_eq!(read(false, None), "VOTE T4 refuses 1 (T3): its last entry 5 of term 2, mine none");

@@ -30,9 +30,7 @@ mod tests {
     use super::*;
 
     fn failure(message: &str) -> Failure {
-        let (file, step, message) = (String::new(), String::new(), message.to_owned());
-        let kind = FailureKind::Check;
-        Failure { kind, message, file, line: 1, step, seconds: 1.5, servers: Vec::new(), places: Vec::new() }
+        Failure::new(FailureKind::Check, message.to_owned(), 1.5)
     }
 
     #[test]

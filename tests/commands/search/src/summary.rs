@@ -1,0 +1,241 @@
+//! The event summary: what happened in a run, in a few lines and in the paper's words.
+
+use std::{cmp::Reverse, collections::BTreeSet};
+
+use protocol::schedule::{Decision, Schedule, Verb};
+use trace::{Event, Messages, Sentence, Trace, Weight, What, history, paper_name, seconds};
+
+/// A summary has no more lines than this.
+const LINES_MAX: usize = 25;
+/// Where shards move, so many of them are about the key in question, and so many about faults.
+const OF_A_KEY: usize = 10;
+const OF_FAULTS: usize = 6;
+/// What happens within a millisecond happens at the same time.
+const SAME_MICROS: u64 = 1_500;
+/// So many lines back a series is looked for. There may be a million.
+const LOOK_BACK: usize = 50;
+/// So many servers are named that do the same.
+const NAMED_MAX: usize = 3;
+
+/// One line: an event, and the servers that do the same at that time.
+struct Line<'a> {
+    event: &'a Event,
+    sentence: Sentence,
+    servers: Vec<String>,
+}
+
+/// The faults, what decides in Raft, and what clients saw, up to the failure. Where that is too much, what matters least is left out. Where
+/// shards move, the history of the key in question takes the place of Raft.
+pub(crate) fn summary(trace: &Trace) -> Vec<String> {
+    let mut lines = lines(trace);
+    let (mut texts, most) = match history::way(trace, OF_A_KEY) {
+        None => (Vec::new(), LINES_MAX),
+        Some(way) => {
+            lines.retain(|line| line.sentence.weight >= Weight::Fault);
+            (way.lines.into_iter().map(|line| (line.micros, line.text)).collect(), OF_FAULTS)
+        }
+    };
+    let mut lines: Vec<_> = joined(lines).into_iter().enumerate().collect();
+    lines.sort_by_key(|(place, line)| Reverse((line.sentence.weight, *place)));
+    lines.truncate(most);
+    lines.sort_by_key(|(place, _)| *place);
+    texts.extend(lines.into_iter().map(|(_, line)| (line.event.micros(), line.sentence.text)));
+    texts.sort_by_key(|(micros, _)| *micros);
+    texts.into_iter().map(|(micros, text)| format!("{:>10}  {text}", seconds(micros))).collect()
+}
+
+/// All sentences from the begin of the test to its failure.
+fn lines(trace: &Trace) -> Vec<Line<'_>> {
+    // A trace has it from a run that could read it.
+    let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
+    let (messages, mut away) = (Messages::new(&trace.events), Away::default());
+    let begin = trace.events.iter().position(|event| matches!(event.what(), What::Begins { .. }));
+    let mut lines = Vec::new();
+    for (place, event) in trace.events.iter().enumerate() {
+        if away.is_news(event)
+            && Some(place) > begin
+            && let Some(sentence) = fault(&schedule, &messages, event).or_else(|| event.sentence())
+        {
+            lines.push(Line { event, sentence, servers: vec![paper_name(event.server())] });
+        }
+        if matches!(event.what(), What::Fails { .. }) {
+            break;
+        }
+    }
+    lines
+}
+
+/// One line for what several servers do at the same time, and of a series its last one.
+fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
+    let mut joined: Vec<Line<'_>> = Vec::new();
+    for line in lines {
+        if let Some(place) = series(&joined, &line) {
+            joined.remove(place);
+        }
+        let is_same = |last: &&mut Line<'_>| {
+            last.event.micros().abs_diff(line.event.micros()) < SAME_MICROS
+                && last.sentence.plural == line.sentence.plural
+        };
+        let (Some(last), Some(plural)) = (joined.last_mut().filter(is_same), &line.sentence.plural) else {
+            joined.push(line);
+            continue;
+        };
+        last.servers.extend(line.servers);
+        last.sentence.text = match last.servers.len() {
+            ..=NAMED_MAX => format!("{} {plural}", last.servers.join(", ")),
+            count => format!("{count} servers {plural}"),
+        };
+    }
+    joined
+}
+
+/// Where the same server has just done the same with another entry. Minor events and other series do not interrupt it.
+fn series(earlier: &[Line<'_>], line: &Line<'_>) -> Option<usize> {
+    let recent = earlier.iter().enumerate().rev().take(if line.sentence.is_series { LOOK_BACK } else { 0 });
+    let mut recent =
+        recent.take_while(|(_, other)| other.sentence.is_series || other.sentence.weight <= Weight::Minor);
+    let (place, _) =
+        recent.find(|(_, other)| other.servers == line.servers && other.event.name() == line.event.name())?;
+    Some(place)
+}
+
+/// The servers that are down or cut off.
+#[derive(Default)]
+struct Away<'a> {
+    down: BTreeSet<&'a str>,
+    cut: BTreeSet<&'a str>,
+}
+
+impl<'a> Away<'a> {
+    /// Tests also connect servers that are connected, and cut off those that they crash.
+    fn is_news(&mut self, event: &'a Event) -> bool {
+        let server = event.server();
+        match event.what() {
+            What::Crashes => _ = self.down.insert(server),
+            What::Starts if self.down.remove(server) => _ = self.cut.remove(server),
+            What::Starts => return false,
+            What::Disconnects => return !self.down.contains(server) && self.cut.insert(server),
+            What::Connects => return self.cut.remove(server),
+            _ => {}
+        }
+        true
+    }
+}
+
+/// What the schedule does to the request or reply that leaves with this event.
+fn fault(schedule: &Schedule, messages: &Messages<'_>, event: &Event) -> Option<Sentence> {
+    let message = messages.of(event)?;
+    let (about, answer) = match event.what() {
+        What::Sends { .. } => (message.name(), ""),
+        What::Replies { .. } => (format!("reply to {}", message.name()), "the answer to "),
+        _ => return None,
+    };
+    let decisions = schedule.decisions().iter().filter(|decision| decision.about == about);
+    let done: Vec<String> = decisions.filter_map(done).collect();
+    let (method, [from, to]) = (camel(message.method), [message.from, message.to].map(paper_name));
+    let text = format!("{answer}{method} from {from} to {to} {}", done.join(" and "));
+    (!done.is_empty()).then_some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
+}
+
+fn done(decision: &Decision) -> Option<String> {
+    let ms = decision.time.as_millis();
+    match decision.verb {
+        Verb::Lost => Some("is lost".to_owned()),
+        Verb::Waits if ms > 0 => Some(format!("is held up for {ms} ms")),
+        Verb::Again => Some(format!("arrives once more, {ms} ms later")),
+        _ => None,
+    }
+}
+
+/// As the paper writes the names of its RPCs.
+fn camel(method: &str) -> String {
+    let word = |word: &str| {
+        let mut letters = word.chars();
+        letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+    };
+    method.split('_').map(word).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::Clock;
+    use serde_json::{Value, json};
+    use trace::{Header, VERSION};
+
+    use super::*;
+
+    fn trace(schedule: &[&str], events: &[Value]) -> Trace {
+        let schedule = schedule.iter().map(|&line| line.to_owned()).collect();
+        let (part, test) = ("2A".into(), "TestX".into());
+        let header = Header { trace: VERSION, part, test, seed: 1, clock: Clock::Virtual, schedule };
+        let event =
+            |fields: &Value| Event { line: 0, fields: fields.as_object().expect("an object").clone().into() };
+        Trace { header, events: events.iter().map(event).collect(), broken: Vec::new() }
+    }
+
+    #[test]
+    fn what_the_schedule_does_is_told_when_it_happens() {
+        let send = |t: u64, call: u64| json!({"t": t, "topic": "NET", "call": call, "from": "1", "to": "2", "method": "RaftService.request_vote", "bytes": 9, "event": "send"});
+        let events = [
+            send(1, 0),
+            send(2_000, 1),
+            json!({"t": 3_000, "topic": "NET", "call": 0, "event": "reply"}),
+            json!({
+                "t": 4_000, "topic": "VOTE", "server": "2", "term": 3, "event": "asked for a vote", "vote_granted": true,
+                "candidate": 1, "candidate_term": 3, "candidate_last_index": 0, "candidate_last_term": 0, "last_index": 0, "last_term": 0
+            }),
+        ];
+        let schedule =
+            ["reply to request_vote 1 from 1 to 2: lost", "request_vote 2 from 1 to 2: waits 40 ms"];
+        let expected = [
+            "   0.002 s  RequestVote from S1 to S2 is held up for 40 ms",
+            "   0.003 s  the answer to RequestVote from S1 to S2 is lost",
+            "   0.004 s  S2 votes for S1 in term 3",
+        ];
+        assert_eq!(summary(&trace(&schedule, &events)), expected);
+    }
+
+    #[test]
+    fn what_repeats_is_printed_once() {
+        let vote = |t: u64, server: &str| json!({"t": t, "topic": "VOTE", "event": "asked for a vote", "server": server, "term": 2, "candidate": 0, "vote_granted": true});
+        let commit = |t: u64, index: u64| json!({"t": t, "topic": "COMMIT", "event": "by majority", "server": "0", "index": index, "entry_term": 1});
+        let events =
+            [vote(1_000, "1"), vote(1_000, "2"), vote(2_000, "3"), commit(9_000, 1), commit(19_000, 2)];
+        let expected = [
+            "   0.001 s  S1, S2, S3 vote for S0 in term 2",
+            "   0.019 s  S0 commits entry 2, which is of term 1",
+        ];
+        assert_eq!(summary(&trace(&[], &events)), expected);
+    }
+
+    #[test]
+    fn a_long_summary_keeps_what_matters_most() {
+        let stored = |t: u64| json!({"t": t, "topic": "LOG", "server": "2", "from": 1, "last_log_index": 1, "event": "stored"});
+        let mut events: Vec<Value> = (0..100).map(stored).collect();
+        events.insert(3, json!({"t": 3, "topic": "CRASH", "server": "2", "event": "crash"}));
+        let lines = summary(&trace(&[], &events));
+        assert_eq!(lines.len(), LINES_MAX);
+        assert!(lines[0].ends_with("S2 crashes"), "{lines:?}");
+    }
+
+    /// Goal: where shards move, one reads what has happened to the key, and not who has led. Method: a key whose shard moves, while all servers of a group crash.
+    #[test]
+    fn where_shards_move_the_summary_is_about_the_key() {
+        let crash = |server: &str| json!({"t": 30, "topic": "CRASH", "server": server, "event": "crash"});
+        let events = [
+            json!({"t": 1, "topic": "SHARD", "event": "configuration", "num": 1, "shards": format!("{:?}", [100; 10])}),
+            json!({"t": 2, "topic": "LEADER", "event": "leads", "server": "server-100-0", "term": 1}),
+            crash("server-101-0"),
+            crash("server-101-1"),
+            json!({"t": 40, "topic": "CLIENT", "event": "call", "client": "client 0", "op": "Get", "key": "0", "value": ""}),
+            json!({"t": 50, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\na\nreceived:\n", "file": "a.rs", "line": 1}),
+        ];
+        let expected = [
+            "   0.000 s  configuration 1 gives shard 8 to group 100",
+            "   0.000 s  server-101-0, server-101-1 crash",
+            "   0.000 s  client 0 calls get('0'), its call 1",
+            "   0.000 s  broken: Get(0)",
+        ];
+        assert_eq!(summary(&trace(&[], &events)), expected);
+    }
+}

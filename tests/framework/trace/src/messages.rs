@@ -1,0 +1,80 @@
+//! The index of messages: which events belong to one request and its reply.
+
+use rustc_hash::FxHashMap;
+
+use crate::{Event, Name, What};
+
+/// One request and its reply. Events are given by their places in the list of which the index was made.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Message<'a> {
+    /// The sender; empty if the test has not named it.
+    pub from: &'a str,
+    /// The receiver.
+    pub to: &'a str,
+    /// Without the name of its service.
+    pub method: &'a str,
+    /// Counts the requests of this method between these two, from 1.
+    pub number: u64,
+    /// The request leaves.
+    pub sent: usize,
+    /// Its handler begins; of a duplicated request, for the last time.
+    pub delivered: Option<usize>,
+    /// The reply leaves the server.
+    pub replied: Option<usize>,
+    /// The reply reaches the caller.
+    pub returned: Option<usize>,
+    /// The caller learns that there is no reply.
+    pub dropped: Option<usize>,
+}
+
+impl Message<'_> {
+    /// As a fault schedule names it: `request_vote 2 from 1 to 2`.
+    pub fn name(&self) -> String {
+        format!("{} {} from {} to {}", self.method, self.number, self.from, self.to)
+    }
+}
+
+/// All messages of a run. Those whose `send` is on a damaged line are left out.
+pub struct Messages<'a> {
+    /// In the order in which they were sent.
+    pub list: Vec<Message<'a>>,
+    /// Places in the list, by the field `call`.
+    places: FxHashMap<u64, usize>,
+}
+
+impl<'a> Messages<'a> {
+    /// Makes the index of these events.
+    pub fn new(events: impl IntoIterator<Item = &'a Event>) -> Self {
+        let mut messages = Messages { list: Vec::new(), places: FxHashMap::default() };
+        let mut numbers: FxHashMap<_, u64> = FxHashMap::default();
+        for (at, event) in events.into_iter().enumerate().filter(|(_, event)| event.is_of_message()) {
+            let what = event.what();
+            if let What::Sends { call, from, to, .. } = what {
+                let method = event.method();
+                let number =
+                    *numbers.entry((method, from, to)).and_modify(|number| *number += 1).or_insert(1);
+                messages.places.insert(call, messages.list.len());
+                messages.list.push(Message { from, to, method, number, sent: at, ..Message::default() });
+            } else if let Some(place) = messages.place(event) {
+                let message = &mut messages.list[place];
+                match what {
+                    What::Delivers { .. } => message.delivered = Some(at),
+                    What::Replies { .. } => message.replied = Some(at),
+                    What::Returns { .. } => message.returned = Some(at),
+                    What::Drops { .. } => message.dropped = Some(at),
+                    _ => {}
+                }
+            }
+        }
+        messages
+    }
+
+    /// The message to which an event belongs.
+    pub fn of(&self, event: &Event) -> Option<&Message<'a>> {
+        Some(&self.list[self.place(event)?])
+    }
+
+    fn place(&self, event: &Event) -> Option<usize> {
+        self.places.get(&event.number(Name::Call).filter(|_| event.topic() == "NET")?).copied()
+    }
+}

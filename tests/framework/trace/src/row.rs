@@ -1,0 +1,203 @@
+//! The columns of the table of events, and the macro that makes code of its rows.
+
+use crate::{Event, Name};
+
+/// The fields of an event, whether its run goes on or is recorded.
+pub trait Fields {
+    /// A field that is text, which may be empty.
+    fn any_text(&self, field: Name) -> Option<&str>;
+    /// A field that is a number.
+    fn number(&self, field: Name) -> Option<u64>;
+    /// A field that is true or false.
+    fn flag(&self, field: Name) -> Option<bool>;
+
+    /// A field that is text; empty text counts as missing.
+    fn text(&self, field: Name) -> Option<&str> {
+        self.any_text(field).filter(|text| !text.is_empty())
+    }
+}
+
+/// How an event is shown.
+pub(crate) struct Row {
+    pub(crate) lane: Lane,
+    pub(crate) effect: Effect,
+    /// In `lab logs` and failure reports. Empty: the name and all fields.
+    pub(crate) line: Text,
+    /// In the diagram of `lab view` and `lab play`.
+    pub(crate) label: Text,
+    /// In the event summary of `lab shrink` and `lab explore`. Empty: the summary leaves it out.
+    pub(crate) sentence: Text,
+    /// What follows the names of several servers that do this at once.
+    pub(crate) plural: Text,
+    pub(crate) weight: Weight,
+    /// Whether a server does this with one entry after the other, so that a summary needs the last one only.
+    pub(crate) is_series: bool,
+    pub(crate) tally: Tally,
+}
+
+impl Row {
+    pub(crate) const DEFAULT: Row = Row {
+        lane: Lane::Server,
+        effect: Effect::Routine,
+        line: Text::Template(""),
+        label: Text::Template("{event}"),
+        sentence: Text::Template(""),
+        plural: Text::Template(""),
+        weight: Weight::Detail,
+        is_series: false,
+        tally: Tally(|_| Vec::new()),
+    };
+}
+
+/// Where an event is drawn or printed. One that names a server is on that server's lane in any case.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Lane {
+    Server,
+    /// The server or client that has sent the request.
+    Sender,
+    /// The server to which the request goes.
+    Receiver,
+    Clients,
+    /// The shards of group `gid`.
+    Shards,
+}
+
+/// What an event means for folding those that repeat.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    /// Before anything else has happened, it is part of the start of the servers; later, a step.
+    Start,
+    /// The title of the test.
+    Title,
+    /// Something has changed, so no later event repeats an earlier one.
+    Step,
+    /// It may be repeated without end.
+    Routine,
+}
+
+/// How much a summary would lack without an event, from least to most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Weight {
+    /// What follows from other events.
+    Detail,
+    /// A request, or a refusal.
+    Minor,
+    /// A vote, a commit, an answer.
+    Major,
+    /// A change of the leader.
+    Leadership,
+    /// What the test or a schedule does to servers and messages.
+    Fault,
+    /// The failure of the run.
+    Failure,
+}
+
+/// One wording of an event.
+#[derive(Clone, Copy)]
+pub(crate) enum Text {
+    Template(&'static str),
+    /// For what a template cannot express.
+    By(fn(&Event) -> Option<String>),
+}
+
+impl From<&'static str> for Text {
+    fn from(template: &'static str) -> Self {
+        Text::Template(template)
+    }
+}
+
+/// The wording of several events of one row that are folded away.
+pub(crate) struct Tally(pub(crate) fn(&[&Event]) -> Vec<String>);
+
+/// A type that a field can have in the table.
+pub(crate) trait Field<'a>: Sized {
+    fn read(event: &'a dyn Fields, name: Name) -> Option<Self>;
+}
+
+impl Field<'_> for u64 {
+    fn read(event: &dyn Fields, name: Name) -> Option<Self> {
+        event.number(name)
+    }
+}
+
+impl Field<'_> for bool {
+    fn read(event: &dyn Fields, name: Name) -> Option<Self> {
+        event.flag(name)
+    }
+}
+
+impl<'a> Field<'a> for &'a str {
+    fn read(event: &'a dyn Fields, name: Name) -> Option<Self> {
+        event.any_text(name)
+    }
+}
+
+impl Field<'_> for Vec<u64> {
+    fn read(event: &dyn Fields, name: Name) -> Option<Self> {
+        serde_json::from_str(event.any_text(name)?).ok()
+    }
+}
+
+impl<'a, T: Field<'a>> Field<'a> for Option<T> {
+    fn read(event: &'a dyn Fields, name: Name) -> Option<Self> {
+        Some(T::read(event, name))
+    }
+}
+
+/// Makes `TOPICS`, `What` and `Event::row` of the table.
+macro_rules! events {
+    ($($topic:literal $(, $topic_column:ident: $topic_value:expr)* => {$(
+        $(#[$doc:meta])*
+        $variant:ident $({ $($field:ident: $type:ty $(= $default:expr)?),* })? = $($name:literal)|+
+        $(, $column:ident: $value:expr)* $(=> if $condition:ident $(, $case_column:ident: $case_value:expr)*)?;
+    )*})*) => {
+        /// What events are about, in the order of the course's own log topics.
+        pub const TOPICS: [&str; [$($topic),*].len()] = [$($topic),*];
+
+        /// What has happened.
+        #[derive(Clone, Debug, PartialEq)]
+        #[expect(missing_docs, reason = "fields are called as in the trace")]
+        pub enum What<'a> {
+            $($($(#[$doc])* $variant $({ $($field: $type),* })?,)*)*
+            /// An event that a solution adds, or one that lacks a field of its row.
+            Other,
+        }
+
+        impl<'a> What<'a> {
+            /// The row of an event, with the values of its fields.
+            pub fn of(event: &'a dyn Fields) -> What<'a> {
+                let known = || Some(match (event.text(Name::Topic)?, event.text(Name::Event)?) {
+                    $($(($topic, $($name)|+) => What::$variant $({$(
+                        $field: Field::read(event, const { Name::called(stringify!($field)) })$(.or(Some($default)))??
+                    ),*})?,)*)*
+                    _ => return None,
+                });
+                known().unwrap_or(What::Other)
+            }
+        }
+
+        impl Event {
+            #[allow(clippy::needless_update, clippy::match_single_binding, reason = "rows may be empty")]
+            pub(crate) fn row(&self) -> Row {
+                match self.topic() {
+                    $($topic => {
+                        let row = Row { $($topic_column: $topic_value.into(),)* ..Row::DEFAULT };
+                        match self.name() {
+                            $($($name)|+ => {
+                                let row = Row { $($column: $value.into(),)* ..row };
+                                $(if $condition(self) {
+                                    return Row { $($case_column: $case_value.into(),)* ..row };
+                                })?
+                                row
+                            })*
+                            _ => row,
+                        }
+                    })*
+                    _ => Row::DEFAULT,
+                }
+            }
+        }
+    };
+}
+
+pub(crate) use events;
