@@ -14,10 +14,10 @@ use super::{
     models::{In, Out, Words},
 };
 
-/// The operations, and of each the number of its line and what that says besides.
+/// The operations, and of each the number of its line and what else that says.
 type History<W> = (Vec<Operation<In<W>, Out<W>>>, (Vec<usize>, Vec<String>));
 
-/// Checks what the lines say, and tells what was found. An error is a line that says something else; the inner one is about output
+/// Checks what the lines say, and prints what was found. An error is a line that says something else; the inner one is about output
 /// that cannot be written.
 pub(crate) fn of<W: Words>(words: &mut W, question: &Question, text: &str) -> Result<io::Result<u8>, String> {
     if text.trim().is_empty() {
@@ -31,7 +31,7 @@ pub(crate) fn of<W: Words>(words: &mut W, question: &Question, text: &str) -> Re
         ..Budget::default()
     };
     let report = check(&model, &history, &budget);
-    Ok(tell(&model, question, &history, (&lines, notes), &report))
+    Ok(print(&model, question, &history, (&lines, notes), &report))
 }
 
 /// Notes are for the page only: without one they are left out, since they take as much memory as the rest.
@@ -43,9 +43,9 @@ fn history<W: Words>(
     let (mut history, mut numbers, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for line in lines {
         let line = line?;
-        let told =
+        let parsed =
             words.operation(&line).map_err(|complaint| format!("line {}: {complaint}", line.number))?;
-        if let Some(operation) = told {
+        if let Some(operation) = parsed {
             history.push(operation);
             numbers.push(line.number);
             notes.extend(with_notes.then(|| note(&line.further)));
@@ -55,7 +55,7 @@ fn history<W: Words>(
 }
 
 /// Prints the verdict, writes the page. Returns the exit code.
-fn tell<M: Model>(
+fn print<M: Model>(
     model: &M,
     question: &Question,
     history: &[Operation<M::Input, M::Output>],
@@ -110,7 +110,7 @@ fn reason<M: Model>(
     ]
 }
 
-/// The model, whose operations have notes: what a line said besides.
+/// The model, whose operations have notes: what else a line said.
 struct Noted<'a, M>(&'a M);
 
 fn with_note<I, O>((operation, note): (Operation<I, O>, String)) -> Operation<(I, String), O> {

@@ -7,7 +7,7 @@ use linearizability::bank::{BankInput, BankModel, BankOutput};
 use super::{
     json::Json,
     lines::Line,
-    models::{Told, Words, operation, unknown_op},
+    models::{Parsed, Words, operation, unknown_op},
 };
 
 /// Accounts are numbered as they come.
@@ -26,12 +26,12 @@ impl Words for Bank {
         let mut names: Vec<_> = self.numbers.iter().map(|(name, &number)| (number, name.clone())).collect();
         names.sort_unstable();
         let (read, transfer) = (self.first_read.as_ref(), self.first_transfer.unwrap_or(u64::MAX));
-        // A read that saw no transfer tells what there was in the beginning.
+        // A read that saw no transfer shows what there was in the beginning.
         let opening = read.filter(|(returned, _)| *returned < transfer).map(|(_, seen)| seen.clone());
         BankModel { names: names.into_iter().map(|(_, name)| name).collect(), opening }
     }
 
-    fn operation(&mut self, line: &Line) -> Told<BankModel> {
+    fn operation(&mut self, line: &Line) -> Parsed<BankModel> {
         if !line.key.is_empty() {
             return Err("a bank has no keys: one file is one bank".to_owned());
         }

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 /// As deep as values may be nested: each level takes some of the stack.
 const DEPTH_MAX: usize = 100;
 
-/// A value. Two are equal if they say the same: `1`, `1.0` and `10e-1` do, and so do objects whose fields stand in another order.
+/// A value. Two are equal if they say the same: `1`, `1.0` and `10e-1` do, and so do objects whose fields are in another order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Json {
     Null,
@@ -66,14 +66,14 @@ impl Json {
         if depth > DEPTH_MAX {
             return Err(format!("a value is nested more than {DEPTH_MAX} times"));
         }
-        let told = |error: serde_json::Error| error.to_string();
+        let message = |error: serde_json::Error| error.to_string();
         Ok(match text.as_bytes()[0] {
             b'n' => Json::Null,
             b't' => Json::Flag(true),
             b'f' => Json::Flag(false),
-            b'"' => Json::Text(serde_json::from_str(text).map_err(told)?),
+            b'"' => Json::Text(serde_json::from_str(text).map_err(message)?),
             b'[' => {
-                let items: Vec<&RawValue> = serde_json::from_str(text).map_err(told)?;
+                let items: Vec<&RawValue> = serde_json::from_str(text).map_err(message)?;
                 Json::List(
                     items
                         .into_iter()
@@ -83,7 +83,7 @@ impl Json {
             }
             b'{' => {
                 let mut object = BTreeMap::new();
-                for (name, value) in serde_json::from_str::<Fields<'_>>(text).map_err(told)?.0 {
+                for (name, value) in serde_json::from_str::<Fields<'_>>(text).map_err(message)?.0 {
                     let value = Json::read_at(value.get(), depth + 1)?;
                     if object.insert(name.clone(), value).is_some() {
                         return Err(format!("`{name}` is there twice"));
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_told_is_refused() {
+    fn what_cannot_be_compared_is_refused() {
         assert!(read(r#"{"a":1,"a":2}"#).expect_err("which one?").contains("`a` is there twice"));
         assert!(read("1e99999999999999999999").is_err());
         assert!(read(&format!("{}{}", "[".repeat(101), "]".repeat(101))).is_ok());

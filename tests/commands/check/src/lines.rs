@@ -165,9 +165,9 @@ mod tests {
         read_line(7, text)
     }
 
-    /// Goal: what is wrong with a line is said in words. Method: one mistake each.
+    /// Goal: what is wrong with a line is said in words. Method: one error each.
     #[test]
-    fn mistakes_are_named() {
+    fn errors_are_named() {
         for (text, words) in [
             (r#"{"client":1"#, "EOF while parsing an object, at column 11"),
             (r#"{"client":1,"op":"get","return":3}"#, "missing field `call`"),
@@ -192,7 +192,7 @@ mod tests {
 
     /// Goal: what a client knows is read as it is meant, in our words and in Jepsen's.
     #[test]
-    fn outcomes_are_told_apart() {
+    fn outcomes_are_distinguished() {
         for (fields, outcome) in [
             (r#""return":5"#, Outcome::Done),
             (r#""return":5,"ok":true"#, Outcome::Done),

@@ -6,9 +6,9 @@
 //! | `lines` | what does the file say? |
 //! | `json` | which values are the same? |
 //! | `models`, `bank` | what is a line in the words of the model? |
-//! | `answer` | what is told, and drawn? |
+//! | `answer` | what is printed, and drawn? |
 //!
-//! A program of its own, beside `lab`: whoever tests a lab need not compile it. Start reading at `decide`.
+//! A program of its own, next to `lab`: a student who tests a lab need not compile it. Start reading at `decide`.
 
 mod answer;
 mod bank;
@@ -35,7 +35,7 @@ fn main() -> ExitCode {
     decide(&cli::parse()).into()
 }
 
-/// Reads the history, checks it, tells what was found. Returns the exit code.
+/// Reads the history, checks it, prints what was found. Returns the exit code.
 fn decide(question: &Question) -> u8 {
     if let Some(complaint) = question.out.as_ref().and_then(|page| may_replace(page, HISTORY_PAGE).err()) {
         note(&format!("error: {complaint}"));
@@ -45,13 +45,13 @@ fn decide(question: &Question) -> u8 {
         Ok(text) => text,
         Err(error) => return refuse(question, &error.to_string()),
     };
-    let told = match question.model {
+    let checked = match question.model {
         Kind::Kv => answer::of(&mut Kv, question, &text),
         Kind::Register => answer::of(&mut Register, question, &text),
         Kind::Cas => answer::of(&mut Cas::default(), question, &text),
         Kind::Bank => answer::of(&mut Bank::default(), question, &text),
     };
-    match told {
+    match checked {
         Ok(written) => written.unwrap_or_else(|error| complain(&error)),
         Err(complaint) => refuse(question, &complaint),
     }

@@ -21,11 +21,11 @@ pub(crate) trait Words {
     fn model(&self) -> Self::Model;
 
     /// The line as an operation; `None` if it says nothing (a read without an answer).
-    fn operation(&mut self, line: &Line) -> Told<Self::Model>;
+    fn operation(&mut self, line: &Line) -> Parsed<Self::Model>;
 }
 
 /// An operation of a model, or nothing, or a complaint.
-pub(crate) type Told<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>, String>;
+pub(crate) type Parsed<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>, String>;
 
 pub(crate) type In<W> = <<W as Words>::Model as Model>::Input;
 pub(crate) type Out<W> = <<W as Words>::Model as Model>::Output;
@@ -85,7 +85,7 @@ impl Words for Kv {
         KvModel
     }
 
-    fn operation(&mut self, line: &Line) -> Told<KvModel> {
+    fn operation(&mut self, line: &Line) -> Parsed<KvModel> {
         let op = match line.request() {
             "read" => Op::Get,
             "write" => Op::Put,
@@ -110,7 +110,7 @@ fn kv(line: &Line, op: Op, text: String) -> Operation<Input, String> {
 }
 
 /// Keys with one value each: the key/value service without appending, where a value is any JSON. (A text keeps its quotes, so that
-/// `null`, nothing written yet, is told from the empty text.)
+/// `null`, nothing written yet, is distinguished from the empty text.)
 pub(crate) struct Register;
 
 impl Words for Register {
@@ -120,7 +120,7 @@ impl Words for Register {
         KvModel
     }
 
-    fn operation(&mut self, line: &Line) -> Told<KvModel> {
+    fn operation(&mut self, line: &Line) -> Parsed<KvModel> {
         let op = match line.request() {
             "read" => Op::Get,
             "write" => Op::Put,
@@ -180,7 +180,7 @@ impl Words for Cas {
         CasModel { texts: texts.into_iter().map(|(_, text)| text).collect() }
     }
 
-    fn operation(&mut self, line: &Line) -> Told<CasModel> {
+    fn operation(&mut self, line: &Line) -> Parsed<CasModel> {
         let is_refused = line.outcome == Outcome::NotDone { said: true };
         let (what, output) = match line.request() {
             "cas" if is_refused => self.compare_and_set(line)?,

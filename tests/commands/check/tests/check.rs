@@ -1,4 +1,4 @@
-//! `lab check` from outside: files in, verdicts and exit codes out.
+//! `lab check` as a program: files in, verdicts and exit codes out.
 
 use std::{fs, process::Output};
 
@@ -29,25 +29,25 @@ fn with(lines: &str) -> String {
 
 /// Goal: a history that one order explains ends with 0, whatever the order of its lines; a get without an answer says nothing.
 #[test]
-fn a_linearizable_history_is_told() {
+fn a_linearizable_history_is_reported() {
     let gets = r#"{"client":3,"op":"get","key":"k","value":"xy","call":9,"return":12}
 
 {"client":4,"op":"get","key":"k","value":null,"call":2,"return":null}
 {"client":4,"op":"get","key":"other","value":null,"call":2,"return":3}
 {"client":4,"op":"get","key":"k","value":"x","call":5,"return":7}"#;
-    let (code, told, complaints, _) = check(with(gets), &[]);
-    assert_eq!((code, complaints.as_str()), (Some(0), ""), "{told}");
-    contains(&told, &["linearizable: 5 operations on 2 keys"]);
+    let (code, printed, complaints, _) = check(with(gets), &[]);
+    assert_eq!((code, complaints.as_str()), (Some(0), ""), "{printed}");
+    contains(&printed, &["linearizable: 5 operations on 2 keys"]);
 }
 
 /// Goal: a wrong answer ends with 1; the line is named, and the page shows it, with fields that the command does not know.
 #[test]
 fn a_wrong_answer_is_named_and_drawn() {
     let stale = r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
-    let (code, told, _, lab) = check(with(stale), &["--out", "page.html"]);
-    assert_eq!(code, Some(1), "{told}");
+    let (code, printed, _, lab) = check(with(stale), &["--out", "page.html"]);
+    assert_eq!(code, Some(1), "{printed}");
     contains(
-        &told,
+        &printed,
         &["not linearizable", "line 3, client 3, from 9 to 12: get('k') -> ''", "page: page.html"],
     );
     let page = fs::read_to_string(lab.folder.path().join("page.html")).expect("the page is written");
@@ -73,8 +73,8 @@ fn malformed_lines_are_named() {
             ["line 3: ", "returned at 8, before"],
         ),
     ] {
-        let (code, told, complaints, _) = check(with(line), &[]);
-        assert_eq!((code, told.as_str()), (Some(2), ""), "{line}: {complaints}");
+        let (code, printed, complaints, _) = check(with(line), &[]);
+        assert_eq!((code, printed.as_str()), (Some(2), ""), "{line}: {complaints}");
         contains(&complaints, &words);
     }
     let (code, _, complaints, _) = check("", &["--model", "queue"]);
@@ -96,24 +96,24 @@ fn registers_and_compare_and_set() {
 {"client":1,"op":"write","value":{"n":5},"call":3,"return":4}
 {"client":1,"op":"read","value":{"n":5},"call":5,"return":6}"#;
     for model in ["register", "cas"] {
-        let (code, told, complaints, _) = check(history, &["--model", model]);
-        assert_eq!(code, Some(0), "{model}: {told}{complaints}");
+        let (code, printed, complaints, _) = check(history, &["--model", model]);
+        assert_eq!(code, Some(0), "{model}: {printed}{complaints}");
     }
     let cas = r#"{"client":1,"op":"write","value":1,"call":1,"return":2}
 {"client":1,"op":"cas","value":[2,3],"ok":false,"call":3,"return":4}
 {"client":1,"op":"cas","value":[1,2],"ok":true,"call":5,"return":6}
 {"client":2,"op":"cas","value":[2,9],"call":5,"return":null}
 {"client":1,"op":"read","value":2,"call":7,"return":8}"#;
-    let (code, told, complaints, _) = check(cas, &["--model", "cas"]);
-    assert_eq!(code, Some(0), "{told}{complaints}");
+    let (code, printed, complaints, _) = check(cas, &["--model", "cas"]);
+    assert_eq!(code, Some(0), "{printed}{complaints}");
     let stale = format!("{cas}\n{}", r#"{"client":1,"op":"read","value":1,"call":9,"return":10}"#);
-    let (code, told, _, _) = check(&stale, &["--model", "cas"]);
+    let (code, printed, _, _) = check(&stale, &["--model", "cas"]);
     assert_eq!(code, Some(1));
-    contains(&told, &["line 6, client 1, from 9 to 10: read('') -> 1"]);
+    contains(&printed, &["line 6, client 1, from 9 to 10: read('') -> 1"]);
 }
 
 /// Goal: a write that was certainly not done changes nothing, and one whose outcome nobody knows may be done or not. Method: each with
-/// reads that tell which it was.
+/// reads that show which it was.
 #[test]
 fn outcomes_of_writes_count() {
     let read = |value: &str, call: u64| {
@@ -162,8 +162,8 @@ fn numbers_are_compared_by_value() {
 {{"client":1,"op":"read","value":{read},"call":3,"return":4}}"#
         );
         for model in ["register", "cas"] {
-            let (found, told, complaints, _) = check(&history, &["--model", model]);
-            assert_eq!(found, Some(code), "{model}: {written} and {read}: {told}{complaints}");
+            let (found, printed, complaints, _) = check(&history, &["--model", model]);
+            assert_eq!(found, Some(code), "{model}: {written} and {read}: {printed}{complaints}");
         }
     }
 }
@@ -208,11 +208,11 @@ fn a_bank_is_checked() {
         (r#"{"a":85,"b":10}"#, 1),
         (r#"{"a":140,"b":-40}"#, 1),
     ] {
-        let (found, told, complaints, _) = check(history(last), &["--model", "bank"]);
-        assert_eq!(found, Some(code), "{last}: {told}{complaints}");
+        let (found, printed, complaints, _) = check(history(last), &["--model", "bank"]);
+        assert_eq!(found, Some(code), "{last}: {printed}{complaints}");
     }
-    let (_, told, _, _) = check(history(r#"{"a":85,"b":10}"#), &["--model", "bank"]);
-    contains(&told, &["line 4, client 2, from 4 to 8: read() -> {a: 85, b: 10}"]);
+    let (_, printed, _, _) = check(history(r#"{"a":85,"b":10}"#), &["--model", "bank"]);
+    contains(&printed, &["line 4, client 2, from 4 to 8: read() -> {a: 85, b: 10}"]);
     let (code, _, complaints, _) = check(history("5"), &["--model", "bank"]);
     assert_eq!(code, Some(2));
     contains(&complaints, &["line 4: the `value` of a read is {\"account\":balance, …}"]);
@@ -227,9 +227,9 @@ fn an_undecided_history_says_why() {
     };
     let mut lines: Vec<_> = (0..30).map(write).collect();
     lines.push(r#"{"client":50,"op":"read","value":"never written","call":200,"return":201}"#.to_owned());
-    let (code, told, _, _) = check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
-    assert_eq!(code, Some(5), "{told}");
-    contains(&told, &["undecided: 31 operations on 1 keys: the limit of memory is reached"]);
+    let (code, printed, _, _) = check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
+    assert_eq!(code, Some(5), "{printed}");
+    contains(&printed, &["undecided: 31 operations on 1 keys: the limit of memory is reached"]);
 }
 
 /// Goal: the help says what a line looks like. Method: its example is a line.
@@ -239,6 +239,6 @@ fn the_help_shows_a_line() {
     let text = String::from_utf8_lossy(&help.stdout).into_owned();
     contains(&text, &["--model", "--out", "Exit codes: 0 linearizable, 1 not"]);
     let example = text.lines().map(str::trim).find(|line| line.starts_with('{')).expect("an example");
-    let (code, told, complaints, _) = check(example, &[]);
-    assert_eq!(code, Some(0), "{told}{complaints}");
+    let (code, printed, complaints, _) = check(example, &[]);
+    assert_eq!(code, Some(0), "{printed}{complaints}");
 }

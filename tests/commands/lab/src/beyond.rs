@@ -67,7 +67,7 @@ pub(super) struct Beyond {
 struct Found {
     case: TestCase,
     seed: u64,
-    headline: String,
+    message: String,
     /// It names a rule of the paper.
     is_rule: bool,
 }
@@ -86,8 +86,8 @@ impl Beyond {
         let Some(Failure { kind, message, file, .. }) = outcome.record.failure else { return };
         // What breaks a rule of the paper does so in no line of a test.
         let is_rule = kind == FailureKind::Check && file.is_empty();
-        let headline = message.lines().next().unwrap_or_default().to_owned();
-        self.failed.push(Found { case: job.case, seed: job.seed, headline, is_rule });
+        let message = message.lines().next().unwrap_or_default().to_owned();
+        self.failed.push(Found { case: job.case, seed: job.seed, message, is_rule });
     }
 
     /// Whether each of so many tests has been tried.
@@ -96,7 +96,7 @@ impl Beyond {
     }
 
     /// The lines, which end before the closing ones of the report. After a green part, none unless all `planned` tests are over: somebody was in a hurry.
-    pub(super) fn told(mut self, planned: usize, is_green: bool) -> String {
+    pub(super) fn report(mut self, planned: usize, is_green: bool) -> String {
         let all = self.tried.len();
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
             return String::new();
@@ -116,8 +116,8 @@ impl Beyond {
         let points = if is_green { " (no official point is lost, but a rule is broken)" } else { "" };
         let count = self.failed.len();
         let mut text = format!("beyond the course: not passed, of {all} {tests}: {count}{points}\n");
-        for Found { case, seed, headline, .. } in &self.failed {
-            text += &format!("  {} {}: {headline}\n", case.part, case.name);
+        for Found { case, seed, message, .. } in &self.failed {
+            text += &format!("  {} {}: {message}\n", case.part, case.name);
             let name = select::pattern(case, []);
             text += &format!("    make test-{} TEST={name} SEED={seed}\n", case.part);
         }

@@ -12,7 +12,7 @@ use super::{cli, plan::Refusal};
 pub(super) fn list(question: &cli::List) -> io::Result<u8> {
     let cases = match select(&suites::cases(), &question.choice.patterns, question.choice.extra) {
         Ok(cases) => cases,
-        Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).told()),
+        Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).print()),
     };
     let text = match question.format {
         cli::Format::Jsonl => lines(&cases),

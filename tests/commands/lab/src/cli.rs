@@ -14,10 +14,10 @@ use protocol::Clock;
 use runner::usage;
 use trace::TOPICS;
 
-use crate::beside;
+use crate::subcommands;
 
 #[derive(Parser)]
-#[command(name = "lab", version, about = "Lists, runs and explains the tests of the labs", after_help = beside::help() + EXIT_CODES)]
+#[command(name = "lab", version, about = "Lists, runs and explains the tests of the labs", after_help = subcommands::help() + EXIT_CODES)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -94,12 +94,12 @@ pub(super) struct Hint {
     /// A test, by its name (4A/TestBasic if the name is there twice), or anything `lab test` takes
     #[arg(value_name = "PATTERN", required = true)]
     pub(super) patterns: Vec<String>,
-    /// How much to tell
+    /// How much to show
     #[arg(long, value_enum, ignore_case = true, default_value_t = Level::One)]
     pub(super) level: Level,
 }
 
-/// How much of a hint is told.
+/// How much of a hint is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Level {
     /// What the test checks, and how
@@ -146,7 +146,7 @@ pub(super) struct Test {
     /// First seed [default: a random one, which is printed]
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(super) seed: Option<u64>,
-    /// Runs at the same time; if several, tests on threads go on beside them, for they mostly wait [default: the number of cores]
+    /// Runs at the same time; if several, tests on threads run in addition to them, for they mostly wait [default: the number of cores]
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]
     pub(super) jobs: Option<NonZeroUsize>,
     /// The clock the tests live by

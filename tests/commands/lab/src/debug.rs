@@ -1,7 +1,7 @@
 //! `lab debug`: one run of one test, in a debugger.
 //!
 //! The run happens in the suite's own process (`raft-suite debug TEST SEED`), not in a child of it, and nobody ends it for being slow: on the
-//! virtual clock time stands still at a breakpoint, and the run is the same, event for event. The suite is built a second time, beside the
+//! virtual clock time stands still at a breakpoint, and the run is the same, event for event. The suite is built a second time, next to the
 //! usual one, with all that a debugger wants to know and without optimisation.
 
 use std::{
@@ -45,12 +45,12 @@ pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
     };
     let cases = match select(&suites::cases_of(&built), std::slice::from_ref(test), true) {
         Ok(cases) => cases,
-        Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).told()),
+        Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).print()),
     };
     let [case] = cases[..] else {
         let names = cases.iter().map(hints::pattern).collect::<Vec<_>>().join(", ");
         return Ok(
-            Refusal::Usage(format!("one test is debugged at a time, and `{test}` means {names}")).told()
+            Refusal::Usage(format!("one test is debugged at a time, and `{test}` means {names}")).print()
         );
     };
     let suite = built.iter().find(|suite| suite.listing.tests.contains(&case));
@@ -63,7 +63,7 @@ pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
     open(&program, &case, question.seed, &root)
 }
 
-/// Where the programs stand, or `None` if they do not build.
+/// Where the programs are, or `None` if they do not build.
 fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
     let target = build::target(root);
     let own = target.join(TARGET);

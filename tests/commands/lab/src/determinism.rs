@@ -9,23 +9,23 @@ use std::{
 use protocol::{Failure, FailureKind, RunRecord, TraceMode};
 use runner::child::Live;
 
-use super::{bench::Bench, plan::Job, replay::is_hang, report::Outcome};
+use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
 
 /// Longer events are cut off in messages.
 const EVENT_CHARS_MAX: usize = 400;
 
 /// Does `job` twice and compares.
-pub(super) async fn twice(bench: &Bench, job: &Job, scratch: &Path, live: Option<&Live>) -> Outcome {
+pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Option<&Live>) -> Outcome {
     let files = ["-1st", "-2nd"].map(|which| scratch.join(format!("{}{which}.jsonl", job.index)));
-    let first = bench.run(job, TraceMode::File(files[0].clone()), live).await;
-    let second = bench.run(job, TraceMode::File(files[1].clone()), None).await.record;
+    let first = session.run(job, TraceMode::File(files[0].clone()), live).await;
+    let second = session.run(job, TraceMode::File(files[1].clone()), None).await.record;
     let mut outcome = Outcome::from(first);
     let difference = difference(&outcome.record, &second);
     if difference.is_some() || !outcome.passed() {
-        outcome.trace = keep(bench, job, &files[0], "", &mut outcome.notes);
+        outcome.trace = keep(session, job, &files[0], "", &mut outcome.notes);
     }
     if let Some(difference) = difference {
-        let kept = keep(bench, job, &files[1], "-2nd", &mut outcome.notes);
+        let kept = keep(session, job, &files[1], "-2nd", &mut outcome.notes);
         outcome.notes.extend(kept.map(|file| format!("events of the second run: {}", file.display())));
         let place = first_difference(&files[0], &files[1]);
         outcome.record.failure = Some(fault(&difference, &place, &outcome.record));
@@ -38,8 +38,8 @@ pub(super) async fn twice(bench: &Bench, job: &Job, scratch: &Path, live: Option
 }
 
 /// Keeps the events of a run, or says why that was not possible.
-fn keep(bench: &Bench, job: &Job, file: &Path, suffix: &str, notes: &mut Vec<String>) -> Option<PathBuf> {
-    let kept = bench.traces.reserve(job, suffix).unwrap_or_else(|lost| {
+fn keep(session: &Session, job: &Job, file: &Path, suffix: &str, notes: &mut Vec<String>) -> Option<PathBuf> {
+    let kept = session.traces.reserve(job, suffix).unwrap_or_else(|lost| {
         notes.push(lost);
         None
     })?;
@@ -56,7 +56,7 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
             .then(|| "the guard ended one of them, but not the other".to_owned());
     }
     if first.failure != second.failure {
-        return Some(format!("one {}, the other {}", fate(first), fate(second)));
+        return Some(format!("one {}, the other {}", ending(first), ending(second)));
     }
     if first.failure.is_none() && first.trace_hash.is_none() {
         return Some("the run did not record its events, so nothing can be compared".to_owned());
@@ -69,7 +69,7 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     (results(first) != results(second)).then(|| "the same events but different statistics".to_owned())
 }
 
-fn fate(record: &RunRecord) -> String {
+fn ending(record: &RunRecord) -> String {
     record.failure.as_ref().map_or_else(
         || "passed".to_owned(),
         |failure| format!("failed ({:?} after {:.3} s: {})", failure.kind, failure.seconds, failure.message),

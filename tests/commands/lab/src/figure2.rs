@@ -6,10 +6,10 @@ use protocol::Sentence;
 use runner::bar::Bar;
 
 use super::{
+    failure::replay_line,
     plan::{Job, Plan},
     progress,
     report::{Outcome, Reporter, Totals},
-    story::replay_line,
 };
 
 /// Adds up what all runs have shown.

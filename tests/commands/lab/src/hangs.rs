@@ -1,4 +1,4 @@
-//! Tests that hang again and again. Each of these runs takes as long as the bench has patience, and all say the same.
+//! Tests that hang again and again. Each of these runs takes until its time limit, and all say the same.
 
 use std::{
     collections::BTreeMap,

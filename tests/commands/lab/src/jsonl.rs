@@ -1,5 +1,5 @@
 //! Results for programs: one JSON object per line, each written at once, so that whatever happens to us
-//! later, what stands in the file is valid.
+//! later, what is in the file is valid.
 
 use std::io::{self, Write};
 
@@ -13,7 +13,7 @@ use super::{
     progress,
     report::{Outcome, Reporter, Totals, note_end},
 };
-use crate::story::replay_line;
+use crate::failure::replay_line;
 
 /// Writes JSON lines.
 pub(super) struct Jsonl<W> {

@@ -21,7 +21,7 @@ const PER_SERVER_MAX: usize = 10;
 /// Lines of the history of a key: as many as there is room for.
 const HISTORY: RangeInclusive<usize> = 4..=14;
 
-/// What stands above them: where to look, and the heading.
+/// The lines above them: where to look, and the heading.
 const LINES_OF_HISTORY: usize = 2;
 
 /// Characters of a line.
@@ -57,18 +57,18 @@ fn why(trace: &Trace, file: &Path, report: &str) -> String {
 fn of_key(trace: &Trace, room: usize) -> Option<String> {
     let way = trace::history::way(trace, room.clamp(*HISTORY.start(), *HISTORY.end()))?;
     let cut = |line: &Line| {
-        format!("      {}", line.told().trim_end()).chars().take(WIDTH).chain(['\n']).collect::<String>()
+        format!("      {}", line.printed().trim_end()).chars().take(WIDTH).chain(['\n']).collect::<String>()
     };
     let lines: String = way.lines.iter().map(cut).collect();
     Some(format!("    {}, all groups together:\n{lines}", way.heading))
 }
 
-/// The first event that breaks an invariant; the test may have noticed much later.
+/// The first event that breaks an invariant; the test may have failed much later.
 fn wrong(trace: &Trace, file: &Path, report: &str) -> String {
     let found = suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
     found.map_or_else(String::new, |found| {
         let look = format!("    look: make logs FILE={} ARGS=--first-bad\n", shell::path(file));
-        // A promise that was checked on the way is the headline already.
+        // An invariant that was checked during the run is the failure message already.
         if report.contains(&found.why) {
             return look;
         }
@@ -102,7 +102,7 @@ mod tests {
 
     /// Goal: the question that a student has then is one command away.
     #[test]
-    fn who_has_no_leader_is_told_how_to_ask_why() {
+    fn a_report_without_a_leader_says_how_to_ask_why() {
         let folder = tempfile::tempdir().expect("a folder can be made");
         let file = folder.path().join("t.jsonl");
         let trace = "{\"trace\":1,\"part\":\"2A\",\"test\":\"TestMine2A\",\"seed\":7,\"clock\":\"virtual\"}\n\

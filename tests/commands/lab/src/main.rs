@@ -6,23 +6,21 @@
 //! | --- | --- |
 //! | `cli` | what was asked for? |
 //! | `plan` | which runs are these, and can they be done at all? |
-//! | `schedule` | which runs go on at the same time, and what if somebody presses Ctrl-C? |
-//! | `bench`, `attempt` | is one run enough, or must it be repeated (`determinism`, `replay`)? |
+//! | `workers` | which runs go on at the same time, and what if somebody presses Ctrl-C? |
+//! | `session`, `attempt` | is one run enough, or must it be repeated (`determinism`, `replay`)? |
 //! | `beyond` | all is green: what else should be known? |
 //! | `report` | in which form does everything come in? |
-//! | `writers` | who is told: `official`, `soak` (with `table` and `confidence`), `figure2` or `jsonl`? |
-//! | `story` | how does a failure read? |
+//! | `writers` | in which format: `official`, `soak` (with `table` and `confidence`), `figure2` or `jsonl`? |
+//! | `failure` | how does a failure read? |
 //!
-//! Beside it, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the machine. `scenario` plays
-//! a question of the lectures. `logs` and `view` show a trace, the crate `history` has what it says of one key, shard or client; `fold` tells once what
-//! only repeats. `why` says why a server does not lead.
+//! Also, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the machine. `scenario` plays
+//! a question of the lectures. `logs` and `view` show a trace, in the words of the crate `trace`.
+//! `why` says why a server does not lead.
 //!
 //! No lab's code is in this program, nor any test's: tests are programs of their own, the suites, which the crate `runner` finds and starts. So
-//! it compiles whatever a student's code is like, and is not compiled again when that changes. Some commands are programs of their own (`beside`): they need what takes long to compile. Start reading at `plan`.
+//! it compiles whatever a student's code is like, and is not compiled again when that changes. Some commands are programs of their own (`subcommands`): they need what takes long to compile. Start reading at `plan`.
 
 mod attempt;
-mod bench;
-mod beside;
 mod beyond;
 mod catalogue;
 mod cli;
@@ -30,6 +28,7 @@ mod confidence;
 mod debug;
 mod determinism;
 mod doctor;
+mod failure;
 mod figure2;
 mod hangs;
 mod hints;
@@ -42,14 +41,15 @@ mod progress;
 mod replay;
 mod report;
 mod scenario;
-mod schedule;
+mod session;
 mod smallest;
 mod soak;
-mod story;
+mod subcommands;
 mod table;
 mod traces;
 mod view;
 mod why;
+mod workers;
 mod writers;
 
 use std::{io, process::ExitCode};
@@ -58,8 +58,8 @@ use runner::output::complain;
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
-    beside::take_over_if_installed();
-    beside::take_over_if_meant();
+    subcommands::take_over_if_installed();
+    subcommands::take_over_if_meant();
     let code = match cli::parse() {
         cli::Command::List(question) => catalogue::list(&question),
         cli::Command::Logs(question) => logs::show(&question),
@@ -76,7 +76,7 @@ fn main() -> ExitCode {
 
 fn test(question: cli::Test) -> io::Result<u8> {
     match plan::Plan::new(question) {
-        Ok(plan) => schedule::run(plan),
-        Err(refusal) => Ok(refusal.told()),
+        Ok(plan) => workers::run(plan),
+        Err(refusal) => Ok(refusal.print()),
     }
 }

@@ -13,7 +13,7 @@ use super::{
     plan::{Job, Plan},
     report::{Outcome, Reporter, Totals},
 };
-use crate::story::story;
+use crate::failure::report;
 
 /// Writes runs in the order of the plan, whatever the order they end in: the first one that is not over is
 /// written as it goes, those behind it wait.
@@ -116,7 +116,7 @@ impl<W: Write> Reporter for Official<W> {
     fn finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
         let mut text =
-            if passed { pass_line(job.case.title, job.case.name, seconds) } else { story(job, &outcome) };
+            if passed { pass_line(job.case.title, job.case.name, seconds) } else { report(job, &outcome) };
         text.insert_str(0, &without_echo(outcome.output.text(), outcome.record.failure.as_ref()));
         let slot = self.slot(job.index);
         slot.text += &text;
@@ -134,7 +134,7 @@ impl<W: Write> Reporter for Official<W> {
     }
 }
 
-/// What was printed, but for the panic that the report tells of.
+/// What was printed, but for the panic that the report describes.
 fn without_echo(printed: String, failure: Option<&Failure>) -> String {
     let Some(Failure { file, line, message, .. }) = failure else { return printed };
     printed.replacen(&format!("panic at {file}:{line}: {message}\n"), "", 1)

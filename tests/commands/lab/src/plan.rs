@@ -47,7 +47,7 @@ impl Refusal {
 
 impl Refusal {
     /// Says why nothing was run, and with which code to end.
-    pub(super) fn told(&self) -> u8 {
+    pub(super) fn print(&self) -> u8 {
         note(&format!("error: {self}"));
         self.code()
     }
@@ -79,7 +79,7 @@ pub(super) struct Plan {
     pub(super) timeout: Option<Duration>,
     pub(super) trace: Option<PathBuf>,
     pub(super) check_determinism: bool,
-    /// What decides instead of chance. As long as the process lives, like its tests.
+    /// What decides instead of chance. Until the process ends, like its tests.
     pub(super) schedule: Option<&'static Path>,
     pub(super) format: Format,
     /// Tests that nobody has asked for: a run of each, and then further seeds while there is time.
@@ -151,8 +151,8 @@ impl Plan {
         job.index < self.len()
     }
 
-    /// Whether this run goes on beside the others: it mostly waits, and they need not wait for it.
-    pub(super) fn is_beside(&self, job: &Job) -> bool {
+    /// Whether this run runs in addition to the others: it mostly waits, and they need not wait for it.
+    pub(super) fn is_additional(&self, job: &Job) -> bool {
         self.jobs > NonZeroUsize::MIN && self.runs == NonZeroU64::MIN && job.case.kind == Kind::Threaded
     }
 

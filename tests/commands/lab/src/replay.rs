@@ -1,4 +1,4 @@
-//! Doing a failed run again: how a person does it, and how the bench does it to get the events.
+//! Doing a failed run again: how a person does it, and how `lab` does it to get the events.
 
 use protocol::{
     Clock, Failure, FailureKind, Kind, TestCase, TraceMode,
@@ -6,7 +6,7 @@ use protocol::{
 };
 use runner::{child::Ended, failure::is_to_be_written};
 
-use super::{bench::Bench, hints, plan::Job, report::Outcome, view};
+use super::{hints, plan::Job, report::Outcome, session::Session, view};
 
 /// The line that does the run again.
 pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
@@ -34,7 +34,7 @@ pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String
     })
 }
 
-/// The line that tries all that can go wrong where a shard moves. In Lab 4B it finds most causes in seconds, and names fewer steps than what is left of
+/// The line that tries all faults where a shard moves. In Lab 4B it finds most causes in seconds, and names fewer steps than what is left of
 /// a whole test.
 pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
     let is_meant = job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
@@ -62,23 +62,23 @@ pub(super) fn hint(case: &TestCase) -> Option<String> {
 }
 
 /// If the run failed, does it once more with tracing, which costs too much to be on always.
-pub(super) async fn trace_failure(bench: &Bench, job: &Job, outcome: &mut Outcome) {
+pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Outcome) {
     let Some(failure) = &outcome.record.failure else { return };
     // On the real clock the second run would be another one.
-    if job.case.clock(bench.plan.clock) == Clock::Real || failure.kind.is_fault() {
+    if job.case.clock(session.plan.clock) == Clock::Real || failure.kind.is_fault() {
         return;
     }
     // It would take as long again, and no event is to blame.
     if failure.kind == FailureKind::Slow {
         return;
     }
-    let file = match bench.traces.reserve(job, "") {
+    let file = match session.traces.reserve(job, "") {
         Ok(Some(file)) => file,
         Ok(None) => return,
         // The verdict stands all the same.
         Err(lost) => return outcome.notes.push(lost),
     };
-    let Ended { record, output } = bench.run(job, TraceMode::File(file.clone()), None).await;
+    let Ended { record, output } = session.run(job, TraceMode::File(file.clone()), None).await;
     let again = record.failure;
     // The run itself has said so, where nobody listens: its words are those of the first run.
     let lost = output.text().lines().find_map(|line| line.strip_prefix(trace::NOT_WHOLE).map(str::to_owned));
@@ -94,7 +94,7 @@ pub(super) async fn trace_failure(bench: &Bench, job: &Job, outcome: &mut Outcom
         failure.places = again.places;
     }
     // The page about the history has links to the view, which must lead somewhere.
-    if let Some(Err(lost)) = view::beside_history(&file) {
+    if let Some(Err(lost)) = view::with_history(&file) {
         outcome.notes.push(lost);
     }
     outcome.trace = file.exists().then_some(file);

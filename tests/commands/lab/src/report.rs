@@ -1,4 +1,4 @@
-//! Who is told what: the one type all results come in, and what a writer of results must offer.
+//! Reporting: the one type all results come in, and what a writer of results must offer.
 
 use std::{
     collections::BTreeMap,
@@ -23,7 +23,7 @@ use super::{
     table::Table,
 };
 
-/// What the workers tell.
+/// What the workers report.
 pub(super) enum Event {
     /// A run got on; only if the writer wants to know.
     Step(u64, Box<Step>),
@@ -40,9 +40,9 @@ pub(super) struct Outcome {
     pub(super) output: Output,
     /// Where its events are kept.
     pub(super) trace: Option<PathBuf>,
-    /// What a person should know besides.
+    /// What a person should also know.
     pub(super) notes: Vec<String>,
-    /// The bench is at fault, whatever the record says.
+    /// The test framework is at fault, whatever the record says.
     pub(super) fault: bool,
 }
 
@@ -155,7 +155,7 @@ impl Totals {
         self.took = self.are_complete().then(|| self.started.elapsed());
     }
 
-    /// How the process should end. A fault of the bench goes before failures: it makes them doubtful.
+    /// How the process should end. A fault of the test framework goes before failures: it makes them doubtful.
     pub(super) fn code(&self) -> u8 {
         match self.interrupted {
             Some(code) => code,

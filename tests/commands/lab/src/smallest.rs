@@ -1,4 +1,4 @@
-//! What comes after many runs of which one has failed: the smallest cause of the first failure. A soak is over when nobody looks, and whoever comes
+//! What comes after many runs of which one has failed: the smallest cause of the first failure. A soak is over when nobody looks, and the student who comes
 //! back wants the cause, not a seed.
 
 use std::{io, process::Stdio};
@@ -6,14 +6,14 @@ use std::{io, process::Stdio};
 use runner::{exit::FAILED, output::indented, signals::Signals};
 use tokio::process::Command;
 
-use super::{beside, plan::Job};
+use super::{plan::Job, subcommands};
 
 /// A soak may take so much longer.
 const SECONDS: &str = "30";
 
 /// What `lab shrink` finds, as text; nothing if it finds nothing, if its program is not built, or if somebody is in a hurry.
 pub(super) async fn cause(job: &Job, jobs: usize, signals: &mut Signals) -> io::Result<String> {
-    let program = beside::place("lab-search")?;
+    let program = subcommands::place("lab-search")?;
     if !program.is_file() {
         return Ok(String::new());
     }

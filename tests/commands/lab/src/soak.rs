@@ -8,15 +8,14 @@ use runner::{
 };
 
 use super::{
-    confidence,
+    confidence, failure,
     plan::{Job, Plan},
     progress,
     report::{Outcome, Reporter, Totals},
-    story,
 };
 
-/// So many failures are told in full. The rest are probably the same again.
-const STORIES_MAX: u64 = 10;
+/// So many failures are printed in full. The rest are probably the same again.
+const REPORTS_MAX: u64 = 10;
 /// So much of what a failed run printed is shown; `make test-… SEED=…` shows all of it.
 const OUTPUT_LINES_MAX: usize = 20;
 
@@ -49,7 +48,8 @@ impl<W: Write> Reporter for Soak<W> {
         if outcome.passed() {
             return Ok(());
         }
-        let text = if totals.failed <= STORIES_MAX { told(job, outcome) } else { story::line(job, &outcome) };
+        let text =
+            if totals.failed <= REPORTS_MAX { in_full(job, outcome) } else { failure::line(job, &outcome) };
         let out = &mut self.out;
         self.bar.suspend(|| out.write_all(text.as_bytes()).and_then(|()| out.flush()))
     }
@@ -69,9 +69,9 @@ impl<W: Write> Reporter for Soak<W> {
     }
 }
 
-fn told(job: &Job, outcome: Outcome) -> String {
-    let story = story::story(job, &outcome);
-    last_lines(&outcome.output.text()) + &story
+fn in_full(job: &Job, outcome: Outcome) -> String {
+    let report = failure::report(job, &outcome);
+    last_lines(&outcome.output.text()) + &report
 }
 
 fn last_lines(text: &str) -> String {

@@ -1,5 +1,5 @@
-//! `lab view`: a trace as a space-time diagram, in one HTML file that opens from disk and asks no network for anything. What stands in it, the crate `diagram`
-//! knows.
+//! `lab view`: a trace as a space-time diagram, in one HTML file that opens from disk and asks no network for anything. `trace::diagram`
+//! makes it.
 
 use std::{
     fs, io,
@@ -34,8 +34,8 @@ pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> Result
     fs::write(page, text).map_err(|error| format!("{} cannot be written: {error}", page.display()))
 }
 
-/// If the clients' history of this trace has a page, draws the view beside it. `None`: there is none.
-pub(super) fn beside_history(file: &Path) -> Option<Result<(), String>> {
+/// If the clients' history of this trace has a page, draws the view next to it. `None`: there is none.
+pub(super) fn with_history(file: &Path) -> Option<Result<(), String>> {
     if !history_page(file).exists() {
         return None;
     }

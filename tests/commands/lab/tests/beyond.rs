@@ -1,19 +1,19 @@
-//! What comes after a green part: the stricter tests that take next to no time, told and not counted.
+//! What comes after a green part: the extra tests that take next to no time, reported and not counted.
 
 use std::{fs, os::unix::fs::PermissionsExt};
 
 use rig::{Lab, contains, expect, text};
 
-const STRICT: &str = "TestNewerTermInAppendReply2A";
+const EXTRA: &str = "TestNewerTermInAppendReply2A";
 
-/// Goal: whoever is green learns what the official tests cannot see, and scripts see the line they know. Method: a part, a single test, and a part
+/// Goal: a student whose tests pass learns what the official tests cannot see, and scripts see the line they know. Method: a part, a single test, and a part
 /// with many runs.
 #[test]
-fn a_green_part_is_followed_by_the_stricter_tests() {
-    let told = expect(0, &["test", "2A", "--seed", "1"]);
-    contains(&told, &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"]);
-    assert!(told.ends_with("runs: 3 passed, 0 failed\n"), "{told}");
-    assert!(!told.contains(STRICT), "{told}");
+fn a_green_part_is_followed_by_the_extra_tests() {
+    let printed = expect(0, &["test", "2A", "--seed", "1"]);
+    contains(&printed, &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"]);
+    assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
+    assert!(!printed.contains(EXTRA), "{printed}");
     for other in
         [&["test", "TestInitialElection2A"][..], &["test", "2A", "--runs", "2"], &["test", "2A", "--extra"]]
     {
@@ -37,14 +37,14 @@ fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
     (output.status.code(), text(&output.stdout))
 }
 
-/// Goal: a stricter test that fails is named with its failure and its replay, and costs no official point. Method: a suite that offers one
+/// Goal: an extra test that fails is named with its failure and its replay, and costs no official point. Method: a suite that offers one
 /// it does not have.
 #[test]
-fn a_stricter_test_that_fails_is_told_and_not_counted() {
-    let (code, told) = without(&[STRICT], "2A");
-    assert_eq!(code, Some(0), "{told}");
+fn an_extra_test_that_fails_is_reported_and_not_counted() {
+    let (code, printed) = without(&[EXTRA], "2A");
+    assert_eq!(code, Some(0), "{printed}");
     contains(
-        &told,
+        &printed,
         &[
             "beyond the course: not passed, of ",
             "no official point is lost",
@@ -52,17 +52,20 @@ fn a_stricter_test_that_fails_is_told_and_not_counted() {
             "    make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1\n",
         ],
     );
-    assert!(told.ends_with("runs: 3 passed, 0 failed\n"), "{told}");
+    assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
 }
 
-/// Goal: who has failed the course's tests learns which stricter ones fail too, for they may name the cause. Method: a part with tests on threads, during which
-/// all stricter ones end; with and without one of those.
+/// Goal: a student who fails the course's tests learns which extra ones fail too, for they may name the cause. Method: a part with tests on threads, during which
+/// all extra ones end; with and without one of those.
 #[test]
-fn a_part_that_has_failed_is_explained_by_the_stricter_tests() {
-    let (code, told) = without(&["TestBasicAgree2B"], "2B");
-    assert!(code == Some(1) && told.contains("FAIL") && !told.contains("beyond the course"), "{told}");
-    let (code, told) = without(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
-    assert_eq!(code, Some(1), "{told}");
-    contains(&told, &["FAIL", "beyond the course: not passed, of ", "  2B TestAbsentRefusedEntries2B: "]);
-    assert!(!told.contains("no official point is lost"), "{told}");
+fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
+    let (code, printed) = without(&["TestBasicAgree2B"], "2B");
+    assert!(
+        code == Some(1) && printed.contains("FAIL") && !printed.contains("beyond the course"),
+        "{printed}"
+    );
+    let (code, printed) = without(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
+    assert_eq!(code, Some(1), "{printed}");
+    contains(&printed, &["FAIL", "beyond the course: not passed, of ", "  2B TestAbsentRefusedEntries2B: "]);
+    assert!(!printed.contains("no official point is lost"), "{printed}");
 }

@@ -1,4 +1,4 @@
-//! Events are a type: whatever a run of the framework and the reference tells is known to the crate `trace`.
+//! Events are a type: whatever a run of the framework and the reference emits is known to the crate `trace`.
 
 use std::collections::BTreeSet;
 

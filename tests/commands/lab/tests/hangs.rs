@@ -3,7 +3,7 @@
 use rig::{contains, expect};
 use serde_json::Value;
 
-/// Goal: a hundred runs of an endless loop take as long as two. Method: a fixture that hangs beside one that fails at once.
+/// Goal: a hundred runs of an endless loop take as long as two. Method: a fixture that hangs, and one that fails at once.
 #[test]
 fn a_test_that_has_hung_twice_is_not_run_again() {
     let both = [
@@ -33,7 +33,7 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
 }
 
 #[test]
-fn programs_are_told_too() {
+fn programs_get_the_same_report() {
     let text = expect(
         1,
         &["test", "TestFixtureSpin", "--runs", "5", "--timeout", "1", "--jobs", "1", "--format", "jsonl"],

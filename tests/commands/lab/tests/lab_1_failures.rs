@@ -1,6 +1,6 @@
 //! What a red test of Lab 1 says: the rule that was broken, and which task nobody has, before the difference that comes of it.
 //!
-//! Method: the real `lab` and the real tests, with scripts in place of coordinator and worker that leave what a mistake leaves.
+//! Method: the real `lab` and the real tests, with scripts in place of coordinator and worker that leave what a bug leaves.
 #![cfg(unix)]
 
 use std::{
@@ -32,10 +32,10 @@ fn wc(coordinator: &str, worker: &str) -> String {
     let lab = Lab::new();
     let output = lab.command(&["test", "--", "1/wc"]).env("LAB_SUITES", folder.path()).output();
     let output = output.expect("lab can be started");
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{told}{}", text(&output.stderr));
-    assert!(told.contains("*** FAILED SOME TESTS\n"), "{told}");
-    told
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}{}", text(&output.stderr));
+    assert!(printed.contains("*** FAILED SOME TESTS\n"), "{printed}");
+    printed
 }
 
 fn script(file: &Path, lines: &str) {
@@ -63,12 +63,12 @@ echo '{{"at":'$now',"worker":7,"event":{{"Reported":{{"Map":0}}}}}}' >> "$MR_JOU
 echo '{{"at":'$now',"worker":8,"event":{{"Given":{{"Reduce":0}}}}}}' >> "$MR_JOURNAL"
 echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
     );
-    let told = wc(
+    let printed = wc(
         &coordinator,
         "echo 'error: the job has failed: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1",
     );
     in_order(
-        &told,
+        &printed,
         &[
             "reduce task 0 was given out before map task 1 was done",
             "no reduce task before all map tasks are done (§3.1)",
@@ -78,8 +78,8 @@ echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
             "--- wc test: FAIL",
         ],
     );
-    let message = told.split("wc output is not").next().unwrap_or_default();
-    assert_eq!(message.matches("cannot read mr-1-0").count(), 1, "each reason once:\n{told}");
+    let message = printed.split("wc output is not").next().unwrap_or_default();
+    assert_eq!(message.matches("cannot read mr-1-0").count(), 1, "each reason once:\n{printed}");
 }
 
 #[test]
@@ -89,9 +89,9 @@ fn a_task_that_nobody_has() {
 echo '{{"at":'$now',"worker":7,"event":{{"Given":{{"Map":6}}}}}}' >> "$MR_JOURNAL"
 echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
     );
-    let told = wc(&coordinator, "exit 0");
+    let printed = wc(&coordinator, "exit 0");
     contains(
-        &told,
+        &printed,
         &[
             "tasks done: 0 of 8 maps, 0 of 10 reduces",
             "map task 6 was given to worker 7 at",
@@ -99,5 +99,5 @@ echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
             "nobody was given it again",
         ],
     );
-    assert!(!told.contains("no more lines"), "{told}");
+    assert!(!printed.contains("no more lines"), "{printed}");
 }

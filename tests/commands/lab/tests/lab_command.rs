@@ -1,4 +1,4 @@
-//! The `lab` command from outside: exit codes, messages, and what is left behind.
+//! The `lab` command as a program: exit codes, messages, and what is left behind.
 //!
 //! Goal: a script, or a person in a hurry, can rely on it whatever the code under test does. Method: start
 //! the real binary on the fixtures that fail on purpose.
@@ -35,7 +35,7 @@ fn a_pass_ends_with_0_and_the_line_for_scripts() {
 }
 
 #[test]
-fn a_failure_ends_with_1_and_tells_its_place_its_seed_and_how_to_replay_it() {
+fn a_failure_ends_with_1_and_prints_its_place_its_seed_and_how_to_replay_it() {
     let text = expect(1, &["test", "TestFixtureCheck", "--seed", "42"]);
     let replay = "    replay: make test-sim TEST=TestFixtureCheck SEED=42\n";
     contains(
@@ -133,7 +133,7 @@ fn one_failure_does_not_keep_the_others_from_running() {
 }
 
 #[test]
-fn randomness_that_no_seed_reaches_is_a_fault_of_the_bench() {
+fn randomness_that_no_seed_reaches_is_a_fault_of_the_framework() {
     let text = expect(5, &["test", "TestFixtureRace", "--check-determinism", "--seed", "1"]);
     contains(
         &text,
@@ -182,7 +182,7 @@ fn an_unknown_name_ends_with_4_and_suggestions() {
 }
 
 #[test]
-fn a_trace_that_cannot_be_written_is_told_before_anything_runs() {
+fn a_trace_that_cannot_be_written_is_reported_before_anything_runs() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let folder = folder.path().to_str().expect("its name is plain");
     for file in [folder, &format!("{folder}/missing/trace.jsonl")] {
@@ -219,12 +219,12 @@ fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
     for arguments in [&["test", "TestFixtureCheck"][..], &["test", "TestFixtureCheck", "--check-determinism"]]
     {
         let output = lab.run(arguments);
-        let told = text(&output.stdout);
-        assert_eq!(output.status.code(), Some(1), "{told}");
-        contains(&told, &["--- FAIL: TestFixtureCheck", "its events could not be kept"]);
+        let printed = text(&output.stdout);
+        assert_eq!(output.status.code(), Some(1), "{printed}");
+        contains(&printed, &["--- FAIL: TestFixtureCheck", "its events could not be kept"]);
         assert!(
-            !told.contains("NOT DETERMINISTIC") && !told.contains("fault of the test framework"),
-            "{told}"
+            !printed.contains("NOT DETERMINISTIC") && !printed.contains("fault of the test framework"),
+            "{printed}"
         );
     }
     if Path::new("/dev/full").exists() {
@@ -261,7 +261,7 @@ fn json_has_one_line_per_run_and_a_summary() {
 fn many_runs_end_in_a_table() {
     let text = expect(1, &["test", "TestFixtureCheck", "TestCarelessCode", "--runs", "12", "--seed", "100"]);
     contains(&text, &["test ", "failing seeds", "100 101 102 103 104 … and 7 more"]);
-    assert_eq!(text.matches("\n    replay: ").count(), 10, "the first ten failures are told in full");
+    assert_eq!(text.matches("\n    replay: ").count(), 10, "the first ten failures are printed in full");
     assert_eq!(text.matches("\n--- FAIL: ").count(), 12);
     contains(&text, &["the smallest cause of the first failure, SEED=100:\n"]);
     assert_eq!(last_line(&text), "runs: 12 passed, 12 failed");
@@ -323,7 +323,7 @@ fn a_reader_that_leaves_is_no_reason_to_panic() {
 #[cfg(target_os = "linux")]
 fn send(signal: Signal, process: u32) {
     let process = Pid::from_raw(i32::try_from(process).expect("process numbers are small"));
-    kill(process, signal).expect("it still lives");
+    kill(process, signal).expect("it is still alive");
 }
 
 #[cfg(target_os = "linux")]

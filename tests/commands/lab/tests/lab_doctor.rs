@@ -34,7 +34,7 @@ fn machine(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
     path
 }
 
-/// The line about `what`, and the command that mends it, which may be empty.
+/// The line about `what`, and the command that fixes it, which may be empty.
 fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
     let mut lines = text.lines().skip_while(|line| line.get(10..).is_none_or(|rest| !rest.starts_with(what)));
     let line = lines.next().unwrap_or_else(|| panic!("no line about {what}:\n{text}"));
@@ -42,18 +42,18 @@ fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
 }
 
 #[track_caller]
-fn expect_line(text: &str, state: &str, what: &str, mend: &str) {
+fn expect_line(text: &str, state: &str, what: &str, fix: &str) {
     let (line, found) = judged(text, what);
     assert!(
-        line.starts_with(&format!("{state} ")) && found == mend,
-        "{what}: {state}, {mend}?\n{line}\n{found}"
+        line.starts_with(&format!("{state} ")) && found == fix,
+        "{what}: {state}, {fix}?\n{line}\n{found}"
     );
 }
 
 const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
 #[test]
-fn every_line_is_judged_and_mended() {
+fn every_line_is_judged_and_has_a_fix() {
     let output = Lab::new().run(&["doctor"]);
     let text = text(&output.stdout);
     contains(&text, &["rust  ", "make  ", "a test run    labgob and labrpc pass", "determinism"]);
@@ -83,10 +83,10 @@ fn an_empty_machine_lacks_everything() {
 }
 
 #[test]
-fn the_package_manager_of_the_machine_mends_it() {
-    for (manager, mend) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")] {
+fn the_package_manager_of_the_machine_fixes_it() {
+    for (manager, fix) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")] {
         let output = examine(&[(manager, "1.0")]);
-        expect_line(&text(&output.stdout), "missing", "cc", mend);
+        expect_line(&text(&output.stdout), "missing", "cc", fix);
     }
 }
 

@@ -26,14 +26,14 @@ fn a_hint_that_is_not_there_is_refused() {
 }
 
 #[test]
-fn a_test_of_ours_tells_its_goal() {
+fn a_test_of_ours_prints_its_goal() {
     let lab = Lab::new();
     let mut command = lab.command(&["hint", "TestHealedGetStrict3A"]);
     let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{told}");
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}");
     contains(
-        &told,
+        &printed,
         &["3A TestHealedGetStrict3A (ours", "Goal: an operation that was stuck", "fn healed_get_3a"],
     );
 }
@@ -45,9 +45,9 @@ fn every_official_test_has_its_hint_and_every_hint_its_test() {
     let official: Vec<_> = all.iter().filter(|case| case.kind == Kind::Official).collect();
     let parts: BTreeSet<&str> = official.iter().map(|case| case.part).collect();
     for part in parts {
-        let told = expect(0, &["hint", part]);
+        let printed = expect(0, &["hint", part]);
         let is_heading = |line: &&str| line.starts_with(part) && !line.starts_with(' ');
-        let hinted: Vec<&str> = told.lines().filter(is_heading).collect();
+        let hinted: Vec<&str> = printed.lines().filter(is_heading).collect();
         let of_part = official.iter().filter(|case| case.part == part);
         assert_eq!(hinted, of_part.map(|case| format!("{part} {}", case.name)).collect::<Vec<_>>());
     }
@@ -68,10 +68,10 @@ fn every_test_of_ours_says_its_goal() {
     for case in
         rig::cases().iter().filter(|case| matches!(case.kind, Kind::Threaded | Kind::Extra | Kind::Scenario))
     {
-        let (code, told) = hint(case.name);
+        let (code, printed) = hint(case.name);
         assert_eq!(code, Some(0), "{} has no goal", case.name);
-        contains(&told, &[&format!("{} {} (ours: one level only)", case.part, case.name)]);
-        assert!(told.len() > 120, "{}: {told}", case.name);
+        contains(&printed, &[&format!("{} {} (ours: one level only)", case.part, case.name)]);
+        assert!(printed.len() > 120, "{}: {printed}", case.name);
     }
     assert_eq!(hint("careless_code"), hint("TestCarelessCode"));
     assert_eq!(hint("TestCarelessCod").0, Some(4), "nothing of ours is called so");

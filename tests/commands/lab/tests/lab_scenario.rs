@@ -33,9 +33,9 @@ fn names() -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
-/// Goal: each is told and kept. Method: play each; its trace and its page are where it says, and the command it gives shows something.
+/// Goal: each is printed and kept. Method: play each; its trace and its page are where it says, and the command it gives shows something.
 #[test]
-fn every_scenario_is_told_and_can_be_looked_at() {
+fn every_scenario_is_reported_and_can_be_looked_at() {
     let names = names();
     let cases = rig::cases().into_iter().filter(|case| case.kind == Kind::Scenario);
     assert_eq!(names.len(), cases.count(), "{names:?}");
@@ -43,13 +43,13 @@ fn every_scenario_is_told_and_can_be_looked_at() {
     for name in names {
         let folder = folder();
         let output = scenario(folder.path(), &[&name, "--out", "kept.html"]);
-        let told = text(&output.stdout);
-        assert_eq!(output.status.code(), Some(0), "{name}:\n{told}{}", text(&output.stderr));
-        assert!(scene.find_iter(&told).count() >= 4, "{name} tells too little:\n{told}");
-        assert!(told.contains("Answer: ") && told.contains("page:   kept.html"), "{told}");
+        let printed = text(&output.stdout);
+        assert_eq!(output.status.code(), Some(0), "{name}:\n{printed}{}", text(&output.stderr));
+        assert!(scene.find_iter(&printed).count() >= 4, "{name} prints too little:\n{printed}");
+        assert!(printed.contains("Answer: ") && printed.contains("page:   kept.html"), "{printed}");
         let page = fs::read_to_string(folder.path().join("kept.html")).expect("the page is there");
         assert!(page.starts_with("<!DOCTYPE html>"), "{name}: no page");
-        let look = told.lines().last().expect("a line");
+        let look = printed.lines().last().expect("a line");
         let topics = look.strip_prefix("events: make logs FILE=kept.jsonl ARGS='--topic ");
         let topics = topics.unwrap_or_else(|| panic!("{look}")).trim_end_matches('\'');
         let shown = Command::new(rig::lab())
@@ -62,9 +62,9 @@ fn every_scenario_is_told_and_can_be_looked_at() {
     }
 }
 
-/// Goal: the same seed tells the same, another tells something else.
+/// Goal: the same seed prints the same, another prints something else.
 #[test]
-fn a_seed_is_a_story() {
+fn a_seed_decides_what_is_printed() {
     let folder = folder();
     let play = |seed| text(&scenario(folder.path(), &["two-leaders", "--seed", seed]).stdout);
     assert_eq!(play("7"), play("7"));

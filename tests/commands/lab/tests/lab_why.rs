@@ -74,7 +74,7 @@ impl Run {
     }
 }
 
-/// Goal: whoever refused is named with what shows the reason. Method: an entry that server 2 lacks, and a vote that was given to another one.
+/// Goal: a server that refused is named with what shows the reason. Method: an entry that server 2 lacks, and a vote that was given to another one.
 #[test]
 fn a_refusal_has_its_reason() {
     let mut run = Run::new();
@@ -134,7 +134,7 @@ fn who_does_not_stand_is_said_to_follow_or_to_be_down() {
     assert_eq!(run.answer(300), "server 2 is not the leader at 0.300 s: it crashed at 0.150 s\n");
 }
 
-/// Goal: a leader that others have left behind is told so. Method: it is cut off, and server 0 wins the next election.
+/// Goal: a leader that others have left behind is reported as such. Method: it is cut off, and server 0 wins the next election.
 #[test]
 fn who_leads_is_said_to() {
     let mut run = Run::new();

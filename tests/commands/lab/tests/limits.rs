@@ -1,6 +1,6 @@
 //! What takes too long, what never waits, and what the machine lacks: each is called what it is.
 //!
-//! Goal: nobody looks for an endless loop in code that is only slow, nor for a mistake of his own on a machine that lacks something. Method:
+//! Goal: nobody looks for an endless loop in code that is only slow, nor for a bug of their own on a machine that lacks something. Method:
 //! the real binary, on fixtures and below limits of the shell.
 
 use std::{
@@ -20,13 +20,13 @@ const NOBODY: &str = "64117";
 fn a_storm_of_messages_names_its_sender_and_its_request() {
     let lab = Lab::new();
     let output = lab.run(&["test", "TestFixtureStorm", "--seed", "1"]);
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{told}");
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}");
     let whose = "20000 requests within one millisecond, 90 % of them string of server 2";
-    contains(&told, &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"]);
-    // It depends on the seed alone, so its events are kept, and tell the same.
+    contains(&printed, &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"]);
+    // It depends on the seed alone, so its events are kept, and show the same.
     let file =
-        told.lines().find_map(|line| line.trim().strip_prefix("events: ")).expect("its events are kept");
+        printed.lines().find_map(|line| line.trim().strip_prefix("events: ")).expect("its events are kept");
     let found = text(&lab.run(&["logs", file, "--first-bad"]).stdout);
     contains(&found, &["here the test noticed: a storm of messages", whose]);
     let twice = expect(1, &["test", "TestFixtureStorm", "--seed", "1", "--check-determinism"]);
@@ -34,7 +34,7 @@ fn a_storm_of_messages_names_its_sender_and_its_request() {
 }
 
 #[test]
-fn what_never_waits_is_told_from_what_blocks() {
+fn what_never_waits_is_distinguished_from_what_blocks() {
     for (fixture, why) in [
         ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
         ("TestFixtureYield", "time stands still at 0.000 s: a loop whose awaits never wait"),
@@ -70,9 +70,9 @@ fn without_proc_what_blocks_is_found_all_the_same() {
 
 #[test]
 fn slow_code_is_not_endless() {
-    let told = expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1"]);
+    let printed = expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1"]);
     contains(
-        &told,
+        &printed,
         &[
             // How many, and in which time of the clock, is for the machine to say.
             "too slow: 1 s of processor time for ",
@@ -82,16 +82,16 @@ fn slow_code_is_not_endless() {
             "kind: too slow",
         ],
     );
-    assert!(!told.contains("endless") && !told.contains("NOT DETERMINISTIC"), "{told}");
+    assert!(!printed.contains("endless") && !printed.contains("NOT DETERMINISTIC"), "{printed}");
     expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1", "--check-determinism"]);
 }
 
 /// Three servers with a processor each would need 36 ms per operation.
 #[test]
 fn the_test_of_speed_counts_work_on_the_virtual_clock() {
-    let told = expect(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
+    let printed = expect(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
     contains(
-        &told,
+        &printed,
         &["Operations completed too slowly: after 20, 1", "ms/op > 33.333333ms/op", "kind: too slow"],
     );
 }
@@ -99,9 +99,9 @@ fn the_test_of_speed_counts_work_on_the_virtual_clock() {
 /// The guard would object long before the checker has used up its budget.
 #[test]
 fn a_history_that_is_hard_to_check_is_no_hang() {
-    let told = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
+    let printed = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
     let sentence = "whether this history of 25 operations is linearizable is not known: after 200001 states, the limit of";
-    contains(&told, &[sentence, "kind: fault of the test framework"]);
+    contains(&printed, &[sentence, "kind: fault of the test framework"]);
 }
 
 /// `lab` where anybody may start it, below a limit of the shell.
@@ -132,19 +132,19 @@ impl Below {
 
     /// Whatever of it there is, a run passes or the machine is to blame; and not everything is enough.
     #[track_caller]
-    fn sweep(&self, limits: &[String], what: &str, mends: [&str; 2]) {
+    fn sweep(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
         let mut blamed = 0;
         for limit in limits {
             let output = self.run(limit, &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
-            let told = text(&output.stdout) + &text(&output.stderr);
+            let printed = text(&output.stdout) + &text(&output.stderr);
             match output.status.code() {
                 Some(0) => {}
                 Some(5) => {
                     blamed += 1;
-                    contains(&told, &[&format!("the machine lacks {what}: "), "fix: "]);
-                    assert!(mends.iter().any(|mend| told.contains(mend)), "{limit}: {told}");
+                    contains(&printed, &[&format!("the machine lacks {what}: "), "fix: "]);
+                    assert!(fixes.iter().any(|fix| printed.contains(fix)), "{limit}: {printed}");
                 }
-                other => panic!("{limit}: {other:?}\n{told}"),
+                other => panic!("{limit}: {other:?}\n{printed}"),
             }
         }
         assert!(blamed > 0, "all of these were enough: {limits:?}");
@@ -184,12 +184,12 @@ fn too_little_memory_is_the_machines_fault() {
     let below = Below::new();
     let output =
         below.run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
-    let told = text(&output.stdout) + &text(&output.stderr);
-    assert_eq!(output.status.code(), Some(5), "{told}");
-    contains(&told, &["the machine lacks memory: "]);
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(5), "{printed}");
+    contains(&printed, &["the machine lacks memory: "]);
 }
 
-/// A part of the machine with so much memory, as containers have it. Its folder is named by whoever may make one: root.
+/// A part of the machine with so much memory, as containers have it. Its folder is named by the user who may make one: root.
 struct Room(PathBuf);
 
 impl Room {
@@ -215,16 +215,16 @@ impl Drop for Room {
 
 /// The kernel ends a process without a word to anybody.
 #[test]
-fn a_run_without_memory_is_told_from_one_that_was_killed() {
+fn a_run_without_memory_is_distinguished_from_one_that_was_killed() {
     let Some(room) = Room::new(100 << 20) else {
         return eprintln!("SKIPPED: no control group can be made here");
     };
     let enter = format!("echo $$ > '{}/cgroup.procs'", room.0.display());
     let output = Below::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
-    let told = text(&output.stdout) + &text(&output.stderr);
-    assert_eq!(output.status.code(), Some(5), "{told}");
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(5), "{printed}");
     contains(
-        &told,
+        &printed,
         &["the machine lacks memory: the kernel ended the process for want of memory, ", "fix: "],
     );
 }
@@ -237,7 +237,7 @@ fn too_little_room_for_files_is_the_machines_fault() {
     let mut command = Command::new("bash");
     command.args(["-c", script]).arg(rig::lab()).current_dir(lab.folder.path());
     let output = command.env("TMPDIR", lab.folder.path()).output().expect("there is a bash");
-    let told = text(&output.stdout) + &text(&output.stderr);
-    assert_eq!(output.status.code(), Some(5), "{told}");
-    contains(&told, &["the machine lacks room on the disk: ", "kind: fault of the machine", "fix: "]);
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(5), "{printed}");
+    contains(&printed, &["the machine lacks room on the disk: ", "kind: fault of the machine", "fix: "]);
 }

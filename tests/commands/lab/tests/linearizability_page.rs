@@ -74,26 +74,26 @@ fn the_page_marks_the_first_bad_operation() {
     assert!(marker.contains("data-operation=\"2\""), "{marker}");
     assert!(marker.contains("cannot be placed: client 2, get('k') -"), "{marker}");
     assert!(!marker.contains("hidden"), "the page opens where the mark is: {marker}");
-    assert!(!tag(&dom, "why").contains("hidden"), "the reason is told");
+    assert!(!tag(&dom, "why").contains("hidden"), "the reason is shown");
 }
 
 /// What a reader does: look at the marked operation, zoom, move, choose another part and come back.
 const READER: &str = r#"<script>
 const middle = (box) => ({ clientX: box.left + box.width / 2, clientY: box.top + box.height / 2, bubbles: true, cancelable: true });
-const told = (name, text) => { document.body.dataset[name] = text; };
+const note = (name, text) => { document.body.dataset[name] = text; };
 hover(new PointerEvent("pointermove", middle(element("first-bad").getBoundingClientRect())));
-told("tip", tip.textContent);
+note("tip", tip.textContent);
 const before = view.scale;
 element("zoom-in").click();
 chart.dispatchEvent(new WheelEvent("wheel", { deltaY: -100, ...middle(chart.getBoundingClientRect()) }));
-told("zoomed", String(view.scale > before));
+note("zoomed", String(view.scale > before));
 element("fit").click();
-told("fitted", String(x(0) >= GUTTER && x(end) <= view.width));
+note("fitted", String(x(0) >= GUTTER && x(end) <= view.width));
 element("part").value = String(ALL);
 element("part").dispatchEvent(new Event("change"));
-told("all", String(data.operations.every(isDrawn)));
+note("all", String(data.operations.every(isDrawn)));
 window.dispatchEvent(new KeyboardEvent("keydown", { key: "b" }));
-told("back", String(view.part === data.operations[data.first_bad].part));
+note("back", String(view.part === data.operations[data.first_bad].part));
 draw();
 </script>"#;
 
@@ -116,8 +116,8 @@ fn the_page_answers_its_reader() {
     let body = &dom[dom.find("<body").expect("a body")..];
     let body = &body[..body.find("<header").expect("a header")];
     assert!(body.contains("no order explains this answer") && body.contains("client 2, key k"), "{body}");
-    for told in ["data-zoomed=\"true\"", "data-fitted=\"true\"", "data-all=\"true\"", "data-back=\"true\""] {
-        assert!(body.contains(told), "{told}: {body}");
+    for shown in ["data-zoomed=\"true\"", "data-fitted=\"true\"", "data-all=\"true\"", "data-back=\"true\""] {
+        assert!(body.contains(shown), "{shown}: {body}");
     }
 }
 

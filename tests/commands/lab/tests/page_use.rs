@@ -1,7 +1,7 @@
 //! The pages as their readers use them: keys, links from one to the other, what is folded, dark schemes, paper, narrow windows. Where no browser
 //! is installed, the tests say so on stderr and show nothing.
 //!
-//! Method: `lab` makes the pages of real runs, a browser loads them, and a script at the end does what a reader does. What it saw is told
+//! Method: `lab` makes the pages of real runs, a browser loads them, and a script at the end does what a reader does. What it saw is noted
 //! on the page's body.
 
 use std::{
@@ -16,9 +16,9 @@ const FRAMES: &str = "--virtual-time-budget=3000";
 
 const DARK: &str = "--blink-settings=preferredColorScheme=0";
 
-/// What every reader can do: press keys, and tell.
+/// What every reader can do: press keys, and note a result.
 const READER: &str = "
-const told = (name, value) => { document.body.dataset[name] = String(value); };
+const note = (name, value) => { document.body.dataset[name] = String(value); };
 const press = (key, target = window) => target.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true }));
 const fits = () => document.documentElement.scrollWidth <= window.innerWidth
   && [...document.querySelectorAll('aside, table, nav, header')].every((one) => one.scrollWidth <= one.clientWidth + 1);
@@ -67,18 +67,18 @@ fn history_and_view_lead_to_each_other() {
     let trace = failed(&lab, "TestFixtureStale3A");
     let history = trace.with_file_name("3A-TestFixtureStale3A-1-history.html");
     let script = "
-        told('run', element('run').textContent);
-        told('replay', element('replay').querySelector('code').textContent);
-        told('link', element('bad-in-view').firstElementChild.getAttribute('href'));
+        note('run', element('run').textContent);
+        note('replay', element('replay').querySelector('code').textContent);
+        note('link', element('bad-in-view').firstElementChild.getAttribute('href'));
         const bad = data.operations[data.first_bad];
-        told('called', data.micros[bad.from]);
-        told('words', describeOperation(data.first_bad).join(' '));
+        note('called', data.micros[bad.from]);
+        note('words', describeOperation(data.first_bad).join(' '));
         press('s');
-        told('suspect', view.chosen === data.first_bad && !element('chosen').hidden);
+        note('suspect', view.chosen === data.first_bad && !element('chosen').hidden);
         press('/');
         element('search').value = 'newer';
         press('Enter', element('search'));
-        told('found', data.operations[view.chosen].text);";
+        note('found', data.operations[view.chosen].text);";
     let Some(body) = read(&history, "", script, &[]) else { return };
     contains(
         &body,
@@ -88,19 +88,19 @@ fn history_and_view_lead_to_each_other() {
     expect(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
     // The seconds are those of the trace.
     let called = attribute(&body, "called");
-    let told = logs(&lab, &trace, &["--list", "--topic=TEST"]);
-    contains(&told, &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"]);
+    let shown = logs(&lab, &trace, &["--list", "--topic=TEST"]);
+    contains(&shown, &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"]);
     contains(&body, &[&format!("from {:.3} s to ", called.parse::<f64>().expect("microseconds") / 1e6)]);
-    // Whoever follows the link gets to a view, which exists, at this moment.
+    // A reader who follows the link gets to a view, which exists, at this moment.
     let link = attribute(&body, "link");
     let (name, fragment) = link.split_at(link.find('#').expect("a moment"));
     assert_eq!(name, "3A-TestFixtureStale3A-1.html");
     let script = "
-        told('moment', element('moment').textContent);
-        told('back', element('history').hidden ? '' : element('history').getAttribute('href'));
+        note('moment', element('moment').textContent);
+        note('back', element('history').hidden ? '' : element('history').getAttribute('href'));
         press('Escape');
         press('s');
-        told('suspect', element('what').textContent);";
+        note('suspect', element('what').textContent);";
     let fragment = fragment.replace("&amp;", "&");
     let Some(body) = read(&trace.with_file_name(name), &fragment, script, &[]) else { return };
     let moment: f64 = fragment["#t=".len()..].split('&').next().expect("a number").parse().expect("seconds");
@@ -110,7 +110,7 @@ fn history_and_view_lead_to_each_other() {
     );
     let back = attribute(&body, "back");
     assert_eq!(back, format!("3A-TestFixtureStale3A-1-history.html#t={moment:.6}"));
-    let script = "told('cursor', moment(view.cursor));";
+    let script = "note('cursor', moment(view.cursor));";
     let Some(body) = read(&history, &back[back.find('#').expect("a moment")..], script, &[]) else { return };
     let cursor: f64 = attribute(&body, "cursor").trim_end_matches(" s").parse().expect("seconds");
     assert!((cursor - moment).abs() < 0.01, "{cursor} is not {moment}");
@@ -118,7 +118,7 @@ fn history_and_view_lead_to_each_other() {
 
 fn attribute(body: &str, name: &str) -> String {
     let begin = format!("data-{name}=\"");
-    let at = body.find(&begin).unwrap_or_else(|| panic!("{name} is not told: {body}")) + begin.len();
+    let at = body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
     body[at..at + body[at..].find('"').expect("an end")].to_owned()
 }
 
@@ -129,53 +129,53 @@ fn two_minutes_of_failing_elections_are_a_few_lines() {
     let lab = Lab::new();
     let trace = failed(&lab, "TestFixtureNoMajority3A");
     for more in [&["--list"][..], &["--list", "--messages"], &["--list", "--first-bad"]] {
-        let told = logs(&lab, &trace, more);
-        assert!(told.lines().count() < 500, "{} lines: {told}", told.lines().count());
+        let shown = logs(&lab, &trace, more);
+        assert!(shown.lines().count() < 500, "{} lines: {shown}", shown.lines().count());
         contains(
-            &told,
+            &shown,
             &[
                 "elections without a winner (candidates 0, 1, 4; terms ",
                 "entries appended by 3, none committed",
             ],
         );
-        contains(&told, &["test took longer than 120 seconds"]);
+        contains(&shown, &["test took longer than 120 seconds"]);
     }
     assert!(logs(&lab, &trace, &["--list", "--messages", "--unfolded"]).lines().count() > 50_000);
     let script = "
-        told('fold', view.fold);
+        note('fold', view.fold);
         fit();
         draw();
-        told('folds', foldsDrawn.length);
-        told('visible', document.body.dataset.marksVisible);
+        note('folds', foldsDrawn.length);
+        note('visible', document.body.dataset.marksVisible);
         const seen = [];
         for (let more = 0; more < 6; more++) { press('j'); seen.push(view.lane === null ? '-' : data.lanes[view.lane].name); }
-        told('servers', seen.join(' '));
+        note('servers', seen.join(' '));
         press('k');
         press('p');
-        told('server', data.lanes[ev.lane[view.selected]].name);
+        note('server', data.lanes[ev.lane[view.selected]].name);
         press('p');
-        told('stays', data.lanes[ev.lane[view.selected]].name);
+        note('stays', data.lanes[ev.lane[view.selected]].name);
         press('Escape');
         press('/');
-        told('focus', document.activeElement.id);
+        note('focus', document.activeElement.id);
         element('search').value = 'votes for 1';
         press('Enter', element('search'));
-        told('found', strings[ev.label[view.selected]]);
+        note('found', strings[ev.label[view.selected]]);
         const first = view.selected;
         press('Enter', element('search'));
-        told('further', view.selected > first);
+        note('further', view.selected > first);
         element('search').value = 'line 7';
         press('Enter', element('search'));
-        told('line', ev.line[view.selected]);
+        note('line', ev.line[view.selected]);
         element('search').value = 'no such words';
         press('Enter', element('search'));
-        told('missing', element('search').classList.contains('missing'));
+        note('missing', element('search').classList.contains('missing'));
         press('s');
-        told('suspect', view.selected === data.failure);
-        told('fits', fits());";
+        note('suspect', view.selected === data.failure);
+        note('fits', fits());";
     let Some(body) = read(&view(&lab, &trace), "", script, &["--window-size=1000,900"]) else { return };
-    for told in ["fold", "further", "missing", "suspect", "fits"] {
-        contains(&body, &[&format!("data-{told}=\"true\"")]);
+    for shown in ["fold", "further", "missing", "suspect", "fits"] {
+        contains(&body, &[&format!("data-{shown}=\"true\"")]);
     }
     contains(
         &body,
@@ -193,22 +193,22 @@ fn dark_schemes_and_paper() {
     let trace = failed(&lab, "TestFixtureStale3A");
     let script = "
         const ground = () => getComputedStyle(document.body).backgroundColor;
-        told('scheme', `${ground()} ${colours.panel}`);
+        note('scheme', `${ground()} ${colours.panel}`);
         window.dispatchEvent(new Event('beforeprint'));
-        told('paper', colours.panel);
+        note('paper', colours.panel);
         window.dispatchEvent(new Event('afterprint'));
-        told('after', colours.panel);
-        told('fits', fits());";
+        note('after', colours.panel);
+        note('fits', fits());";
     for page in [view(&lab, &trace), trace.with_file_name("3A-TestFixtureStale3A-1-history.html")] {
-        for (scheme, told) in
+        for (scheme, shown) in
             [(DARK, "rgb(21, 24, 28) #1d2127"), ("--hide-scrollbars", "rgb(247, 247, 244) #ffffff")]
         {
             let Some(body) = read(&page, "", script, &[scheme, "--window-size=1000,900"]) else { return };
             contains(
                 &body,
-                &[&format!("data-scheme=\"{told}\""), "data-paper=\"#ffffff\"", "data-fits=\"true\""],
+                &[&format!("data-scheme=\"{shown}\""), "data-paper=\"#ffffff\"", "data-fits=\"true\""],
             );
-            assert!(told.ends_with(&attribute(&body, "after")), "{body}");
+            assert!(shown.ends_with(&attribute(&body, "after")), "{body}");
         }
         let sheet = page.with_extension("pdf");
         let option = format!("--print-to-pdf={}", sheet.display());

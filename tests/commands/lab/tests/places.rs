@@ -39,7 +39,7 @@ fn an_endless_loop_and_a_lock_taken_twice_are_found_at_their_lines() {
 }
 
 #[test]
-fn a_thread_that_was_put_to_sleep_is_told_how_a_task_waits() {
+fn a_thread_that_was_put_to_sleep_gets_advice_on_how_a_task_waits() {
     let text = expect(1, &["test", "TestFixtureSleep", "--timeout", "1"]);
     let place = place(FIXTURES, "async fn sleep", "std::thread::sleep");
     contains(
@@ -126,7 +126,7 @@ fn the_whole_stack_is_there_for_who_asks() {
 }
 
 #[test]
-fn a_server_that_never_tells_anything_is_not_called_busy() {
+fn a_server_that_never_reports_anything_is_not_called_busy() {
     let text = expect(1, &["test", "TestFixtureNoStatus2A"]);
     contains(&text, &["    server 0: this needs status(), which is not written yet [disconnected]\n"]);
     assert!(!text.contains("busy"), "{text}");
@@ -147,7 +147,7 @@ fn what_is_optional_and_absent_is_skipped_and_said() {
 
 /// Goal: nobody takes half a trace for the whole. Method: a disk that has room for its beginning.
 #[test]
-fn events_that_are_not_all_kept_are_told_of() {
+fn events_that_are_not_all_kept_are_reported() {
     let lab = Lab::new();
     let folder = lab.folder.path().join("lab");
     fs::create_dir(&folder).expect("it is ours");
@@ -155,12 +155,12 @@ fn events_that_are_not_all_kept_are_told_of() {
     command.args(["--mount", "sh", "-c", "mount -t tmpfs -o size=64k tmpfs \"$0\" && exec \"$@\""]);
     command.arg(&folder).arg(rig::lab()).args(["test", "TestFixtureStorm", "--seed=1"]);
     let output = command.current_dir(lab.folder.path()).env("TMPDIR", lab.folder.path()).output();
-    let told = output.map(|output| text(&output.stdout)).unwrap_or_default();
-    if told.is_empty() {
+    let printed = output.map(|output| text(&output.stdout)).unwrap_or_default();
+    if printed.is_empty() {
         return eprintln!("SKIPPED: only root can make a disk that is full");
     }
     contains(
-        &told,
+        &printed,
         &["a storm of messages", "its events are not all kept, the last ones are missing: No space left"],
     );
 }

@@ -1,4 +1,4 @@
-//! Suites as `lab` finds them: programs beside it, or in the folder that `LAB_SUITES` names.
+//! Suites as `lab` finds them: programs next to it, or in the folder that `LAB_SUITES` names.
 
 use std::{
     fs::{self, File, Permissions},
@@ -41,7 +41,7 @@ fn a_suite_that_is_older_than_its_source_is_named() {
     contains(&run(), &["warning: ground-suite is older than", "rules.rs", "--bin ground-suite"]);
 }
 
-/// Goal: a program that is no suite, or speaks another version, breaks nothing. Method: scripts beside a real suite.
+/// Goal: a program that is no suite, or speaks another version, breaks nothing. Method: scripts next to a real suite.
 #[test]
 fn what_is_no_suite_is_a_note() {
     let folder = folder();
@@ -55,7 +55,7 @@ fn what_is_no_suite_is_a_note() {
     contains(&notes, &["dead-suite has no tests to offer: exit status: 7", "it speaks version 99"]);
 }
 
-/// Goal: who has built `lab` alone is told what is missing. Method: a copy of it in an empty folder.
+/// Goal: a user who has built `lab` alone learns what is missing. Method: a copy of it in an empty folder.
 #[test]
 fn commands_of_other_programs_say_which_program_is_missing() {
     let folder = folder();
@@ -89,12 +89,12 @@ fn a_suite_runs_one_test_in_its_own_process() {
         let output = Command::new(suite).args(arguments).output().expect("a suite can be started");
         (output.status.code(), text(&output.stdout), text(&output.stderr))
     };
-    let (code, told, _) = run(&["debug", "labrpc/TestBasic", "7"]);
-    assert_eq!(code, Some(0), "{told}");
-    contains(&told, &["passed (seed 7, "]);
-    let (code, told, _) = run(&["debug", "TestFixtureCheck", "7"]);
-    assert_eq!(code, Some(1), "{told}");
-    contains(&told, &["failed (seed 7, ", "fixtures.rs:", "one is not two", "server 0: a fixture"]);
+    let (code, printed, _) = run(&["debug", "labrpc/TestBasic", "7"]);
+    assert_eq!(code, Some(0), "{printed}");
+    contains(&printed, &["passed (seed 7, "]);
+    let (code, printed, _) = run(&["debug", "TestFixtureCheck", "7"]);
+    assert_eq!(code, Some(1), "{printed}");
+    contains(&printed, &["failed (seed 7, ", "fixtures.rs:", "one is not two", "server 0: a fixture"]);
     for (code, arguments, words) in [
         (2, &["debug", "TestGOB", "x"][..], "`x` is no seed"),
         (4, &["debug", "TestGOBB"][..], "no test here is called `TestGOBB`"),
@@ -121,10 +121,10 @@ fn a_debugger_gets_the_run() {
         command.output().expect("lab can be started")
     };
     let output = debug(&["labgob/TestGOB", "--seed", "7"]);
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{told}{}", text(&output.stderr));
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
     contains(
-        &told,
+        &printed,
         &["break simulator::context::Sim::note_failure", "debug labgob/TestGOB 7", "passed (seed 7, "],
     );
     let many = debug(&["labgob"]);
@@ -148,8 +148,8 @@ fn suites_for_a_debugger_are_listed() {
     contains(&text(&output.stdout), &["/ground-suite debug TEST SEED\n", "/raft-suite debug TEST SEED\n"]);
 }
 
-/// Goal: the harnesses are built alike, as the book says: starting a server that is alive is a crash and a restart. Method: a fixture of
-/// each lab does it with all its servers; two instances under one name would break promises, or overwrite each other's storage.
+/// Goal: the harnesses are built alike, as the documentation says: starting a server that is alive is a crash and a restart. Method: a fixture of
+/// each lab does it with all its servers; two instances under one name would break invariants, or overwrite each other's storage.
 #[test]
 fn a_server_that_is_alive_can_be_started_in_every_lab() {
     for part in ["3A", "4A", "4B"] {

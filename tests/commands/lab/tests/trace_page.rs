@@ -16,28 +16,28 @@ const HOSTILE: &str = "</script><script>throw 1</script><img src=x onerror='thro
 
 const HEADER: &str = r#"{"trace":1,"part":"2A","test":"TestMine","seed":7,"clock":"virtual"}"#;
 
-/// What a reader does: zoom in and out, move, fold, filter, click on the election. What is drawn then is told on the body.
+/// What a reader does: zoom in and out, move, fold, filter, click on the election. What is drawn then is noted on the body.
 const READER: &str = r#"<script>
-const told = (name, value) => { document.body.dataset[name] = String(value); };
+const note = (name, value) => { document.body.dataset[name] = String(value); };
 const loadMs = performance.now();
-told("all", `${arrowsDrawn.length} ${marksDrawn.length}`);
+note("all", `${arrowsDrawn.length} ${marksDrawn.length}`);
 nextElection();
 showRange(place(view.selected) - 3000, place(view.selected) + 3000);
 draw();
-told("near", `${arrowsDrawn.length} ${marksDrawn.length}`);
-told("election", marksDrawn.some((mark) => mark.at === view.selected && topicOf(mark.at) === "LEADER"));
-told("leads", element("all").textContent.includes("leader"));
+note("near", `${arrowsDrawn.length} ${marksDrawn.length}`);
+note("election", marksDrawn.some((mark) => mark.at === view.selected && topicOf(mark.at) === "LEADER"));
+note("leads", element("all").textContent.includes("leader"));
 const box = canvas.getBoundingClientRect(), mark = marksDrawn.find((one) => one.at === view.selected);
 const there = { clientX: box.left + mark.x, clientY: box.top + mark.y, bubbles: true, cancelable: true };
 canvas.dispatchEvent(new PointerEvent("pointermove", there));
-told("tip", !tip.hidden && tip.textContent.includes("leads term"));
+note("tip", !tip.hidden && tip.textContent.includes("leads term"));
 click({ clientX: box.left + 300, clientY: there.clientY });
-told("clicked", view.selected !== mark.at && view.cursor !== null);
+note("clicked", view.selected !== mark.at && view.cursor !== null);
 click(there);
-told("again", view.selected === mark.at);
+note("again", view.selected === mark.at);
 const before = view.scale;
 canvas.dispatchEvent(new WheelEvent("wheel", { deltaY: -100, ...there }));
-told("zoomed", view.scale > before);
+note("zoomed", view.scale > before);
 setFold(true);
 draw();
 setFold(false);
@@ -45,8 +45,8 @@ fit();
 draw();
 topicShown[data.topics.indexOf("NET")] = false;
 draw();
-told("filtered", document.body.dataset.messages);
-told("cycle", `${Math.round(performance.now() - loadMs)}`);
+note("filtered", document.body.dataset.messages);
+note("cycle", `${Math.round(performance.now() - loadMs)}`);
 </script>"#;
 
 fn lab(folder: &TempDir, arguments: &[&str]) -> Output {
@@ -86,15 +86,15 @@ fn read(folder: &TempDir) -> Option<String> {
     Some(body[..body.find('>').expect("it ends")].to_owned())
 }
 
-/// The numbers the page tells under this name.
-fn told(body: &str, name: &str) -> Vec<u64> {
+/// The numbers the page notes under this name.
+fn noted(body: &str, name: &str) -> Vec<u64> {
     let begin = format!("data-{name}=\"");
-    let at = body.find(&begin).unwrap_or_else(|| panic!("{name} is not told: {body}")) + begin.len();
+    let at = body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
     let text = &body[at..at + body[at..].find('"').expect("an end")];
     text.split(' ').map(|number| number.parse().unwrap_or_else(|_| panic!("{name}: {text}"))).collect()
 }
 
-/// Goal: a real run is on its page: the messages of the election are drawn as arrows, its LEADER event as a mark, and the state tells
+/// Goal: a real run is on its page: the messages of the election are drawn as arrows, its LEADER event as a mark, and the state shows
 /// who leads.
 #[test]
 fn an_election_is_on_the_page() {
@@ -104,9 +104,9 @@ fn an_election_is_on_the_page() {
     for name in ["election", "leads", "tip", "clicked", "again", "zoomed"] {
         assert!(body.contains(&format!("data-{name}=\"true\"")), "{name}: {body}");
     }
-    let near = told(&body, "near");
+    let near = noted(&body, "near");
     assert!(near[0] >= 4 && near[1] >= 4, "two votes, there and back, and who cast them: {body}");
-    assert_eq!(told(&body, "filtered"), [0], "without NET there are no messages: {body}");
+    assert_eq!(noted(&body, "filtered"), [0], "without NET there are no messages: {body}");
 }
 
 /// A cluster of five in which everybody talks: `events` lines, an election every thousand.
@@ -145,14 +145,14 @@ fn synthetic(events: u64) -> String {
 fn two_hundred_thousand_events_are_drawn_with_measure() {
     let folder = folder(&synthetic(200_000));
     let Some(body) = read(&folder) else { return };
-    let (all, near) = (told(&body, "all"), told(&body, "near"));
+    let (all, near) = (noted(&body, "all"), noted(&body, "near"));
     assert!((100..10_000).contains(&all[0]), "arrows from afar: {body}");
     assert!((20..10_000).contains(&all[1]), "marks from afar: {body}");
     assert!((10..1_000).contains(&near[0]), "arrows near by: {body}");
     assert!(body.contains("data-election=\"true\""), "{body}");
     let size = std::fs::metadata(folder.path().join("run.html")).expect("the page").len();
     assert!(size < 20_000_000, "{size} bytes");
-    let cycle = told(&body, "cycle")[0];
+    let cycle = noted(&body, "cycle")[0];
     writeln!(std::io::stderr(), "200,000 events: a page of {size} bytes, six views in {cycle} ms")
         .expect("stderr");
 }
@@ -171,7 +171,7 @@ fn a_failure_is_where_the_page_opens() {
     assert!(stderr.contains("run.jsonl, line 3: "), "{stderr}");
     let Some((dom, log)) = load(&folder.path().join("other.html"), folder.path(), &[]) else { return };
     assert!(dom.contains("data-state=\"ready\"") && !log.contains("CONSOLE"), "{log}");
-    assert!(dom.contains("FAILURE: &lt;/script&gt;"), "the failure is told");
+    assert!(dom.contains("FAILURE: &lt;/script&gt;"), "the failure is shown");
     assert!(dom.contains("<h2 id=\"moment\">At 9.000 s</h2>"), "and the page opens at it");
     assert!(dom.contains("1 broken lines left out, the first is line 3"), "and says what is missing");
     assert!(!dom.contains("<img"), "text became markup");

@@ -32,8 +32,8 @@ fn typed(line: &str) -> (bool, String) {
     (output.status.success(), text(&output.stdout) + &text(&output.stderr))
 }
 
-/// What stands behind `name: ` in a report.
-fn printed<'a>(report: &'a str, name: &str) -> Option<&'a str> {
+/// What follows `name: ` in a report.
+fn after<'a>(report: &'a str, name: &str) -> Option<&'a str> {
     report.lines().find_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix(": "))
 }
 
@@ -56,24 +56,24 @@ fn walk(fault: &Fault) {
     contains(&report, first);
     let mut read = report.clone();
     // 2. The same run again: the same words but for wall times.
-    let replay = printed(&report, "replay").unwrap_or_else(|| panic!("no line replays it:\n{report}"));
+    let replay = after(&report, "replay").unwrap_or_else(|| panic!("no line replays it:\n{report}"));
     let (passed, again) = typed(replay);
     assert!(!passed, "{again}");
     contains(&again, first);
     // 3. What the run has left, and the first event that is wrong by itself.
-    if let Some(events) = printed(&report, "events").filter(|events| !events.starts_with("not kept")) {
+    if let Some(events) = after(&report, "events").filter(|events| !events.starts_with("not kept")) {
         // It ends with 1 if something is wrong, as grep would with 0.
-        let (_, told) = typed(&format!("make logs FILE={events} ARGS=--first-bad"));
-        contains(&told, &[">>> "]);
-        read += &told;
-        let (drawn, told) = typed(&format!("make view FILE={events}"));
-        assert!(drawn, "{told}");
+        let (_, printed) = typed(&format!("make logs FILE={events} ARGS=--first-bad"));
+        contains(&printed, &[">>> "]);
+        read += &printed;
+        let (drawn, printed) = typed(&format!("make view FILE={events}"));
+        assert!(drawn, "{printed}");
     }
     contains(&read, cause);
     // A debugger would wait for somebody to type; that it can be built is what counts.
-    if let Some(debug) = printed(&report, "debug") {
-        let (_, told) = typed(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
-        contains(&told, &["debug", test]);
+    if let Some(debug) = after(&report, "debug") {
+        let (_, printed) = typed(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
+        contains(&printed, &["debug", test]);
     }
 }
 
@@ -92,7 +92,7 @@ fn a_failed_check() {
 }
 
 #[test]
-fn a_broken_promise() {
+fn a_broken_invariant() {
     walk(&Fault {
         part: "sim",
         test: "TestFixturePromise",
@@ -199,18 +199,18 @@ fn code_that_is_too_slow() {
     });
 }
 
-/// Not the student's fault: exit code 5, what was missing, and the command that mends it, which is then typed as it stands.
+/// Not the student's fault: exit code 5, what was missing, and the command that fixes it, which is then typed as printed.
 #[test]
 fn a_fault_of_the_machine() {
     // Built before anything is taken away.
-    let (passed, told) = typed("make test-sim TEST=TestCarelessCode SEED=1");
-    assert!(passed, "{told}");
+    let (passed, printed) = typed("make test-sim TEST=TestCarelessCode SEED=1");
+    assert!(passed, "{printed}");
     let lab = rig::lab().display().to_string();
     let short = format!("ulimit -S -n 9; '{lab}' test TestCarelessCode --seed 1 --clock real --jobs 1");
-    let (passed, told) = typed(&format!("{short}; test $? -eq 5 && exit 5"));
-    assert!(!passed, "{told}");
-    contains(&told, &["the machine lacks open files: ", "fix: "]);
-    let mend = printed(&told, "fix").unwrap_or_else(|| panic!("nothing fixes it:\n{told}"));
-    let (passed, told) = typed(&short.replace("; '", &format!("; {mend}; '")));
-    assert!(passed, "{mend}: {told}");
+    let (passed, printed) = typed(&format!("{short}; test $? -eq 5 && exit 5"));
+    assert!(!passed, "{printed}");
+    contains(&printed, &["the machine lacks open files: ", "fix: "]);
+    let fix = after(&printed, "fix").unwrap_or_else(|| panic!("nothing fixes it:\n{printed}"));
+    let (passed, printed) = typed(&short.replace("; '", &format!("; {fix}; '")));
+    assert!(passed, "{fix}: {printed}");
 }

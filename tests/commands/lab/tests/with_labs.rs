@@ -1,4 +1,4 @@
-//! `RAFT=folder` from outside: the copy of the workspace that it builds in.
+//! `RAFT=folder` as users type it: the copy of the workspace that it builds in.
 //!
 //! Goal: whatever editors leave in a folder, the copy has the sources, and nothing else. Method: the script that `make` calls, in a small
 //! workspace full of debris, as a user who may not read everything.
@@ -53,7 +53,7 @@ fn with_labs(root: &Path, raft: &str) -> Output {
     command.arg("-c").arg(fs::read_to_string(script).expect("it is there")).arg("with-labs");
     command.arg(root.join("target/copy/workspace")).arg(format!("raft={raft}")).current_dir(root);
     if Uid::effective().is_root() {
-        // Whoever may read everything sees no closed folders.
+        // A user who may read everything sees no closed folders.
         command.uid(NOBODY);
     }
     command.output().expect("a shell can be started")
@@ -83,7 +83,7 @@ const SOURCES: [&str; 6] = [
     "raft/src/linked.rs",
 ];
 
-/// Copies, and wants these sources, beside what is left in `mine` by its own name.
+/// Copies, and wants these sources, in addition to what is left in `mine` by its own name.
 #[track_caller]
 fn check(root: &Path, notes: &[&str]) {
     let output = with_labs(root, "mine");
@@ -96,11 +96,11 @@ fn check(root: &Path, notes: &[&str]) {
     assert_eq!(fs::read_to_string(copy.join("raft/src/linked.rs")).expect("it is there"), "labrpc");
     let version = fs::read_to_string(copy.join("Cargo.toml")).expect("it is there");
     assert!(version.contains("version = \"0.1.0+copy\""), "{version}");
-    let told: Vec<&str> = complaint.lines().filter(|line| line.contains(": mine")).collect();
+    let notes_printed: Vec<&str> = complaint.lines().filter(|line| line.contains(": mine")).collect();
     for note in notes {
         assert!(complaint.contains(note), "`{note}` is missing in: {complaint}");
     }
-    assert!(!notes.is_empty() || complaint.is_empty(), "{told:?} in: {complaint}");
+    assert!(!notes.is_empty() || complaint.is_empty(), "{notes_printed:?} in: {complaint}");
 }
 
 #[test]

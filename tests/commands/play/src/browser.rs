@@ -1,4 +1,4 @@
-//! Opening the browser of whoever sits in front of this machine.
+//! Opening the user's browser.
 
 use std::{
     env,

@@ -40,7 +40,7 @@ pub(crate) struct Play {
     /// Serve nothing, and write a page to FILE that needs no server
     #[arg(long, value_name = "FILE")]
     pub(crate) save: Option<PathBuf>,
-    /// With --save: whoever has the page can try so many faults together [default: 1; in a test where chance decides, 0]
+    /// With --save: a reader of the page can try so many faults together [default: 1; in a test where chance decides, 0]
     #[arg(long, value_name = "K", requires = "save", value_parser = clap::value_parser!(u8).range(..=3))]
     pub(crate) faults: Option<u8>,
 }

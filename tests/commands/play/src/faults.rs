@@ -1,4 +1,4 @@
-//! What can go wrong in a run, as the stage offers it: one fault each, wherever something new happens.
+//! The faults of a run that the stage offers: one each, wherever something new happens.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

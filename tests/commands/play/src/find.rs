@@ -9,14 +9,14 @@ use protocol::Start;
 use search::{Search, Wanted, cores};
 use serde::Serialize;
 
-use crate::program::{Order, Program, told};
+use crate::program::{Order, Program, message_of};
 
 /// So many faults more than the schedule has.
 const FAULTS_MAX: usize = 2;
 /// As long as somebody looks on.
 const TIME: Duration = Duration::from_secs(10);
 
-/// What the page is told, a line for each.
+/// What the page gets, a line for each.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum News {
@@ -35,22 +35,22 @@ pub(crate) fn from_here(
     program: Arc<Program>,
     order: Order,
 ) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send {
-    let (teller, told) = mpsc::unbounded();
+    let (sender, receiver) = mpsc::unbounded();
     let work = async move {
-        // Whoever does not listen any more has dropped this, too.
-        let tell = |news| drop(teller.unbounded_send(news));
-        let last = search(&program, &order, |text| tell(News::Tried(text))).await;
-        tell(last.unwrap_or_else(|error| News::Failed(error.to_string())));
+        // A page that does not listen any more has dropped this, too.
+        let send = |news| drop(sender.unbounded_send(news));
+        let last = search(&program, &order, |text| send(News::Tried(text))).await;
+        send(last.unwrap_or_else(|error| News::Failed(error.to_string())));
     };
-    // The work says nothing but what it tells, and so in that order.
+    // The work says nothing but what it sends, and so in that order.
     let work = work.into_stream().filter_map(|()| future::ready(None));
-    stream::select(told, work).map(|news| {
+    stream::select(receiver, work).map(|news| {
         let line = serde_json::to_string(&news).expect("plain data always encodes") + "\n";
         Ok(Frame::data(line.into()))
     })
 }
 
-async fn search(program: &Program, order: &Order, tell: impl Fn(String) + Send) -> io::Result<News> {
+async fn search(program: &Program, order: &Order, send: impl Fn(String) + Send) -> io::Result<News> {
     let folder = tempfile::tempdir()?;
     let schedule = folder.path().join("schedule");
     fs::write(&schedule, program.whole(order))?;
@@ -63,8 +63,8 @@ async fn search(program: &Program, order: &Order, tell: impl Fn(String) + Send) 
         start: Some(Start { schedule, at_ms: order.at_ms }),
     };
     let mut search = Search::new(&wanted, [(program.case, &program.suite)]);
-    Ok(match search.all_levels(tell).await? {
-        Some((_, found)) => News::Found { schedule: found.schedule, failure: told(found.failure) },
+    Ok(match search.all_levels(send).await? {
+        Some((_, found)) => News::Found { schedule: found.schedule, failure: message_of(found.failure) },
         None => News::Nothing(search.sentence()),
     })
 }

@@ -1,4 +1,4 @@
-//! The student's code, while it is edited: at every save it is built, and the page told what came of it.
+//! The student's code, while it is edited: at every save it is built, and the page gets the result.
 
 use std::{io, path::Path, sync::Arc};
 
@@ -10,10 +10,10 @@ use tokio::{sync::watch, task::spawn_blocking};
 
 use crate::program::Program;
 
-/// What the page is told of the code.
+/// What the page learns of the code.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct News {
-    /// Grows with everything there is to tell.
+    /// Grows with every piece of news.
     pub(crate) number: u64,
     /// The file that was saved.
     saved: String,
@@ -23,7 +23,7 @@ pub(crate) struct News {
     errors: String,
 }
 
-/// The program as it was built last, and what there is to tell of it.
+/// The program as it was built last, and the news about it.
 pub(crate) struct Live {
     program: watch::Sender<Arc<Program>>,
     news: watch::Sender<News>,
@@ -65,10 +65,10 @@ impl Live {
         loop {
             let file = saved.next().await;
             let file = file.strip_prefix(root).unwrap_or(&file).display().to_string();
-            self.tell(&file, true, String::new());
+            self.announce(&file, true, String::new());
             let built = build::quietly(root, &build::programs([&*suite])).await?;
             let errors = match built {
-                Ok(folder) => match self.program().built_anew(&folder) {
+                Ok(folder) => match self.program().rebuilt(&folder) {
                     Some(program) => {
                         self.program.send_replace(Arc::new(program));
                         String::new()
@@ -77,11 +77,11 @@ impl Live {
                 },
                 Err(errors) => errors,
             };
-            self.tell(&file, false, errors);
+            self.announce(&file, false, errors);
         }
     }
 
-    fn tell(&self, saved: &str, is_building: bool, errors: String) {
+    fn announce(&self, saved: &str, is_building: bool, errors: String) {
         self.news.send_modify(|news| {
             *news = News { number: news.number + 1, saved: saved.to_owned(), is_building, errors };
         });

@@ -1,4 +1,4 @@
-//! `lab play`: a run as a stage in the browser, where whoever looks on can lose a message, crash a server, and see what comes of it.
+//! `lab play`: a run as a stage in the browser, where the user can lose a message, crash a server, and see what comes of it.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -13,7 +13,7 @@
 //! | `page` | what does the browser get? |
 //! | `pages` | and if there is no server? |
 //! | `steps` | what is said of the run, and what are the choices? |
-//! | `faults` | what can go wrong in a run? |
+//! | `faults` | which faults can a run have? |
 //! | `browser` | who opens it? |
 //! | `page/*.js` | how does it look, and what can one do to it? |
 //!
@@ -76,7 +76,7 @@ fn play(question: &cli::Play) -> io::Result<u8> {
         }
         let served = server::Served::bind(question.port, program, first).await?;
         let address = served.address();
-        // Whoever reads the address from a pipe may close it then: a second line would end the server.
+        // A program that reads the address from a pipe may close it then: a second line would end the server.
         line(&address)?;
         if !question.no_browser {
             note("  in your browser; Ctrl-C ends");

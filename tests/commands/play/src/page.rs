@@ -24,10 +24,10 @@ const SCRIPTS: &str = concat!(
 
 /// The page with its first run in it; `runs`: all that can be asked for if there is no server, see `pages`.
 pub(crate) fn page(first: &First, answer: &Answer, chance: usize, runs: &str) -> serde_json::Result<String> {
-    let First { case, order, story, .. } = first;
+    let First { case, order, outline, .. } = first;
     let play = json!({
         "test": case.name, "part": case.part, "seed": order.seed.to_string(), "schedule": order.schedule, "answer": answer, "chance": chance,
-        "story": story, "isSaved": !runs.is_empty(),
+        "outline": outline, "isSaved": !runs.is_empty(),
     });
     let play = play.to_string().replace('<', "\\u003c");
     let style = format!("{}{STYLE}", trace::diagram::STYLE);

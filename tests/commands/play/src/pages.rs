@@ -9,7 +9,7 @@
 //! | field | what it has |
 //! | --- | --- |
 //! | `first` | the number of the first of its followers among all runs |
-//! | `lines` | what each follower has in its schedule besides |
+//! | `lines` | what each follower has in its schedule in addition |
 //! | `runs` | the followers, as [`rest`] and [`columns`] make them |
 //!
 //! The last line has what is said in all of them: [`Said`].
@@ -57,7 +57,7 @@ struct Run<'a> {
     faults: Vec<Fault>,
 }
 
-/// What stands near the top of a page.
+/// The text near the top of a page.
 const MARK: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
 
 /// Writes a page that opens with the first run, and says where it is.
@@ -67,22 +67,22 @@ const MARK: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
 pub(crate) async fn save(program: &Program, first: &First, faults_max: usize, file: &Path) -> io::Result<()> {
     may_replace(file, MARK).map_err(io::Error::other)?;
     let answer = program.run(&first.order).await?;
-    if let Some((line, why)) = &answer.mistake {
+    if let Some((line, why)) = &answer.error {
         return Err(io::Error::other(format!("line {line} of the schedule: {why}")));
     }
     let order = Order { faults: faults_max, ..first.order.clone() };
-    let runs = all_runs(program, &order, &first.story).await?;
+    let runs = all_runs(program, &order, &first.outline).await?;
     fs::write(file, page::page(first, &answer, program.decided_by_chance(), &runs)?)?;
     line(&file.display().to_string())
 }
 
-/// Does all runs that can follow this one, with at most so many faults more than it says, and the steps of the story. Returns the lines of the page.
+/// Does all runs that can follow this one, with at most so many faults more than it says, and the steps of the schedule. Returns the lines of the page.
 ///
 /// # Errors
 /// If a run cannot be done.
-pub(crate) async fn all_runs(program: &Program, order: &Order, story: &Step) -> io::Result<String> {
+pub(crate) async fn all_runs(program: &Program, order: &Order, outline: &Step) -> io::Result<String> {
     let (mut page, mut said, mut count) = (String::new(), Said::default(), 1);
-    let added = Added { lines: String::new(), from_ms: 0, left: order.faults, step: Some(story) };
+    let added = Added { lines: String::new(), from_ms: 0, left: order.faults, step: Some(outline) };
     let first = Run::new(program.traced(order).await?, order.schedule.clone(), added, &mut said)?;
     let mut waiting = VecDeque::from([Some(first)]);
     while let Some(before) = waiting.pop_front() {
@@ -129,8 +129,8 @@ impl<'a> Run<'a> {
         let mut news = json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
         // The same sources make the same page.
         news["answer"]["milliseconds"] = 0.into();
-        let is_told = added.step.is_some_and(|step| !step.text.is_empty());
-        if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| is_told) {
+        let has_text = added.step.is_some_and(|step| !step.text.is_empty());
+        if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| has_text) {
             return Err(io::Error::other(format!("the text is wrong: this never came about: {line}")));
         }
         Ok(Run { added, schedule, news, faults })
@@ -172,7 +172,7 @@ fn rest(before: &Value, run: &Value) -> Value {
     }
 }
 
-/// Each value of a run as a list with that value in all runs: so what is alike stands together, and is compressed better.
+/// Each value of a run as a list with that value in all runs: so what is alike is adjacent, and is compressed better.
 fn columns(runs: &[Value]) -> Value {
     match runs.first() {
         Some(Value::Object(fields)) => {

@@ -30,7 +30,7 @@ pub(crate) struct First {
     pub(crate) case: TestCase,
     pub(crate) order: Order,
     /// What the schedule says of itself, and the steps that can follow.
-    pub(crate) story: Step,
+    pub(crate) outline: Step,
     /// Whether chance decides what no schedule does, as in a run of `lab test`.
     pub(crate) is_by_chance: bool,
 }
@@ -66,7 +66,7 @@ pub(crate) struct Answer {
     /// Lines of the schedule that meant nothing in this run.
     never: Vec<String>,
     /// The first line that cannot be read, from 1, and why. Then nothing was run.
-    pub(crate) mistake: Option<(usize, String)>,
+    pub(crate) error: Option<(usize, String)>,
     /// It took so long on the wall.
     milliseconds: u64,
     /// What the diagram knows, as text: it is JSON already.
@@ -96,7 +96,7 @@ impl First {
         };
         if case.real_clock || case.kind == Kind::Threaded {
             return Err(usage(format!(
-                "{} lives by the real clock, where no run can be done again",
+                "{} runs on the real clock, where no run can be done again",
                 case.name
             )));
         }
@@ -106,13 +106,13 @@ impl First {
             None if stage.is_some() => beginning(case.part).to_owned(),
             None => String::new(),
         };
-        let story = steps::read(&schedule);
-        let schedule = story.schedule.clone();
+        let outline = steps::read(&schedule);
+        let schedule = outline.schedule.clone();
         let is_by_chance = stage.is_none() && question.schedule.is_none();
         Ok(First {
             case,
             order: Order { seed: question.seed.unwrap_or(1), schedule, ..Order::default() },
-            story,
+            outline,
             is_by_chance,
         })
     }
@@ -133,7 +133,7 @@ fn beginning(part: &str) -> &'static str {
 }
 
 /// Why a run failed. Where a panic comes from is the half of it.
-pub(crate) fn told(Failure { kind, message, file, line, .. }: Failure) -> String {
+pub(crate) fn message_of(Failure { kind, message, file, line, .. }: Failure) -> String {
     if kind == FailureKind::Panic { format!("{file}:{line}: {message}") } else { message }
 }
 
@@ -145,18 +145,18 @@ fn with(case: &TestCase, folder: &Path) -> Option<Suite> {
 pub(crate) struct Program {
     pub(crate) suite: Suite,
     pub(crate) case: TestCase,
-    /// What chance has decided in the run that was asked for, as a schedule: all runs begin with that, and whoever plays has a say before it.
+    /// What chance has decided in the run that was asked for, as a schedule: all runs begin with that, and the player has a say before it.
     chance: String,
 }
 
 impl Program {
-    /// The one beside this program that has it.
+    /// The one next to this program that has it.
     pub(crate) fn of(case: &TestCase) -> Option<Program> {
         Some(Program { suite: with(case, &suites::folder().ok()?)?, case: *case, chance: String::new() })
     }
 
     /// The same test in a program that has just been built.
-    pub(crate) fn built_anew(&self, folder: &Path) -> Option<Program> {
+    pub(crate) fn rebuilt(&self, folder: &Path) -> Option<Program> {
         Some(Program { suite: with(&self.case, folder)?, case: self.case, chance: self.chance.clone() })
     }
 
@@ -183,8 +183,8 @@ impl Program {
 
     /// Does a run by its schedule, from its beginning.
     pub(crate) async fn run(&self, wanted: &Order) -> io::Result<Answer> {
-        if let Err(mistake) = Schedule::read(&wanted.schedule) {
-            return Ok(Answer { mistake: Some((mistake.line, mistake.why)), ..Answer::default() });
+        if let Err(error) = Schedule::read(&wanted.schedule) {
+            return Ok(Answer { error: Some((error.line, error.why)), ..Answer::default() });
         }
         let (answer, trace) = self.traced(wanted).await?;
         Ok(Answer { data: trace::diagram::json(&trace, None)?, ..answer })
@@ -203,14 +203,14 @@ impl Program {
         let trace = reading.end().await?;
         let said = ended.output.text();
         let answer = Answer {
-            failure: ended.record.failure.map(told),
+            failure: ended.record.failure.map(message_of),
             never: said
                 .lines()
                 .filter_map(|line| line.strip_prefix(NEVER))
                 .filter(|line| wanted.schedule.contains(line))
                 .map(str::to_owned)
                 .collect(),
-            mistake: None,
+            error: None,
             data: String::new(),
             milliseconds: u64::try_from(begin.elapsed().as_millis()).unwrap_or(u64::MAX),
         };

@@ -90,7 +90,7 @@ impl Shared {
     async fn answer(&self, request: Request<Incoming>) -> Answer {
         let path = request.uri().path().to_owned();
         let Some(asked) = self.guard.asked(&path, request.headers()) else {
-            return told(
+            return response(
                 StatusCode::FORBIDDEN,
                 "text/plain",
                 "Only the page of `lab play` is answered here.",
@@ -103,15 +103,16 @@ impl Shared {
             (&Method::POST, "all-runs") => self.all_runs(request).await,
             (&Method::POST, "test") => self.keep(request).await,
             (&Method::GET, "code") => self.code(request.uri().query()).await,
-            _ => return told(StatusCode::NOT_FOUND, "text/plain", "There is no such thing here."),
+            _ => return response(StatusCode::NOT_FOUND, "text/plain", "There is no such thing here."),
         };
-        answered
-            .unwrap_or_else(|error| told(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", error.to_string()))
+        answered.unwrap_or_else(|error| {
+            response(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", error.to_string())
+        })
     }
 
     async fn page(&self) -> io::Result<Answer> {
         let answer = self.live.program().run(&self.first.order).await?;
-        Ok(told(
+        Ok(response(
             StatusCode::OK,
             "text/html; charset=utf-8",
             page::page(&self.first, &answer, self.live.program().decided_by_chance(), "")?,
@@ -121,7 +122,11 @@ impl Shared {
     /// The next news of the code, as soon as there are any.
     async fn code(&self, after: Option<&str>) -> io::Result<Answer> {
         let number = after.and_then(|after| after.parse().ok()).unwrap_or(0);
-        Ok(told(StatusCode::OK, "application/json", serde_json::to_string(&self.live.after(number).await)?))
+        Ok(response(
+            StatusCode::OK,
+            "application/json",
+            serde_json::to_string(&self.live.after(number).await)?,
+        ))
     }
 
     async fn keep(&self, request: Request<Incoming>) -> io::Result<Answer> {
@@ -129,10 +134,10 @@ impl Shared {
         let root = workspace::find().ok_or_else(|| io::Error::other("there is no workspace here"))?;
         let schedule = self.live.program().whole(&order);
         let command = keep::as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
-        Ok(told(StatusCode::OK, "text/plain", command))
+        Ok(response(StatusCode::OK, "text/plain", command))
     }
 
-    /// A line for each piece of news. Whoever has heard enough hangs up, and so ends the search.
+    /// A line for each piece of news. A page that has heard enough hangs up, and so ends the search.
     async fn find(&self, request: Request<Incoming>) -> io::Result<Answer> {
         let news = find::from_here(self.live.program(), read(request).await?);
         Ok(answer(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
@@ -141,12 +146,12 @@ impl Shared {
     /// All that a page without a server needs.
     async fn all_runs(&self, request: Request<Incoming>) -> io::Result<Answer> {
         let runs = pages::all_runs(&self.live.program(), &read(request).await?, &Step::default()).await?;
-        Ok(told(StatusCode::OK, "text/plain", runs))
+        Ok(response(StatusCode::OK, "text/plain", runs))
     }
 
     async fn run(&self, request: Request<Incoming>) -> io::Result<Answer> {
         let order = read(request).await?;
-        Ok(told(StatusCode::OK, "application/json", page::news(&self.live.program().run(&order).await?)?))
+        Ok(response(StatusCode::OK, "application/json", page::news(&self.live.program().run(&order).await?)?))
     }
 }
 
@@ -155,7 +160,7 @@ async fn read(request: Request<Incoming>) -> io::Result<Order> {
     Ok(serde_json::from_slice(&body.to_bytes())?)
 }
 
-fn told(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> Answer {
+fn response(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> Answer {
     answer(status, kind, Full::new(text.into()))
 }
 

@@ -8,7 +8,7 @@
 //! #>> It goes on. A majority has the entry.
 //! ```
 //!
-//! The signs say how deep a step is: what follows with one more is a choice after it. To whoever plays the file as a whole, these lines are comments.
+//! The signs say how deep a step is: what follows with one more is a choice after it. To a run that plays the file as a whole, these lines are comments.
 
 use protocol::schedule::Schedule;
 use serde::Serialize;
@@ -60,7 +60,7 @@ pub(crate) fn read(file: &str) -> Step {
         open.push((depth, step));
     }
     let (_, mut whole) = open.pop().expect("it begins with one");
-    // What stands before the first step is nothing, or all.
+    // What comes before the first step is nothing, or all.
     if whole.next.len() == 1 && whole.schedule.trim().is_empty() { whole.next.remove(0) } else { whole }
 }
 

@@ -1,6 +1,6 @@
 //! The page's scripts, as TypeScript reads them.
 //!
-//! Goal: a name that is nowhere, a field that no run has, or a text in the place of a number is found here, and not by whoever clicks. Method: `tsc --checkJs`, of
+//! Goal: a name that is nowhere, a field that no run has, or a text in the place of a number is found here, and not by a reader who clicks. Method: `tsc --checkJs`, of
 //! one version, which npm brings. Where there is no npm, the test says so on stderr and checks nothing.
 
 use std::{

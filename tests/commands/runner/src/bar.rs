@@ -48,7 +48,7 @@ impl Bar {
         let style = ProgressStyle::with_template(&template.replace("UNIT", unit));
         let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
         bar.set_style(style.with_key("left", |state: &ProgressState, text: &mut dyn Write| {
-            // A bar cannot fail, and has nobody to tell.
+            // A bar cannot fail, and could report it nowhere.
             text.write_str(&left(state.pos(), state.eta())).unwrap_or_default();
         }));
         // Things that take minutes would leave the time on it standing still.

@@ -20,7 +20,7 @@ pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
     programs
 }
 
-/// What to tell cargo to build these programs. The whole workspace is named with them: only then has each crate from outside the same
+/// Cargo's arguments that build these programs. The whole workspace is named with them: only then has each third-party crate the same
 /// features whatever is built, and is compiled once. The Makefile does the same.
 pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
     ["build", "--workspace"].into_iter().chain(programs.iter().flat_map(|name| ["--bin", *name])).collect()
@@ -40,7 +40,7 @@ pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn beside(
+pub async fn of_copy(
     root: &Path,
     programs: &[&str],
     shared: &Path,
@@ -68,7 +68,7 @@ pub async fn unit_tests(
     program_of(command).await
 }
 
-/// Builds them with all that a debugger wants to know, and our own crates as they are written, beside the usual ones in `shared`.
+/// Builds them with all that a debugger wants to know, and our own crates as they are written, next to the usual ones in `shared`.
 ///
 /// # Errors
 /// If cargo cannot be started.

@@ -1,6 +1,6 @@
 //! Official tests as cargo's own: found, run and reported by `cargo test`, `cargo nextest run` and an editor's *Run*, under their names.
 //!
-//! Each is one run in a process of its own, as `lab test` does it. The seed is `LAB_SEED`, or a new one, which is told if the test fails; the
+//! Each is one run in a process of its own, as `lab test` does it. The seed is `LAB_SEED`, or a new one, which is printed if the test fails; the
 //! clock is `LAB_CLOCK`.
 
 use std::{env, path::Path, process::Command};
@@ -50,7 +50,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     let ended = runtime.block_on(child::run(command, &spec, None));
     print!("{}", ended.output.text());
     if let Some(failed) = ended.record.failure {
-        let report = failure::told(case.name, &failed);
+        let report = failure::report_of(case.name, &failed);
         let clock = clock_option(if case.real_clock { Clock::Virtual } else { clock });
         panic!(
             "\n{report}    replay: make test-{part} TEST={part}/{} SEED={seed}{clock}\n",

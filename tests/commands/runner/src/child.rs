@@ -48,7 +48,7 @@ pub struct Step {
     pub message: Message,
 }
 
-/// Who is told of the steps of one run. If nobody listens any more, the run is about to be killed.
+/// The receiver of the steps of one run. If nobody listens any more, the run is about to be killed.
 pub type Live = dyn Fn(Step) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
 
 /// Does one run. If the future is dropped, the process and all it started are killed.
@@ -71,7 +71,7 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
 
 struct Process {
     child: Child,
-    // The run also takes the end of this socket for our death: it must stay open as long as the run lives.
+    // The run also takes the end of this socket for our death: it must stay open until the run ends.
     socket: Source<UnixStream>,
     stdout: Source<ChildStdout>,
     stderr: Source<ChildStderr>,

@@ -10,7 +10,7 @@ pub const USAGE: u8 = 2;
 pub const BUILD_FAILED: u8 = 3;
 /// No test is called that.
 pub const NOTHING_MATCHED: u8 = 4;
-/// The bench is at fault: non-determinism, or a run that could not be started because the machine lacks something.
+/// The test framework is at fault: non-determinism, or a run that could not be started because the machine lacks something.
 pub const HARNESS_FAULT: u8 = 5;
 /// Nobody reads our output any more; what a shell reports for a process ended by SIGPIPE.
 pub const BROKEN_PIPE: u8 = 141;

@@ -7,15 +7,15 @@ use crate::output::indented;
 /// What a `todo!` of a handout panics with.
 const NOT_YET: &str = "not yet implemented: Lab ";
 
-/// A failure without what only the bench knows of it: events and replay.
-pub fn told(name: &str, failure: &Failure) -> String {
+/// A failure without what only the test framework knows of it: events and replay.
+pub fn report_of(name: &str, failure: &Failure) -> String {
     let mut text = String::new();
     if failure.kind == FailureKind::Apply {
         // The original aborts the whole package here, without a `--- FAIL` line. Ours keeps the words it
         // aborts with, for scripts that look for them, but names the test and goes on with the others.
         text += &format!("apply error: {}\n", failure.message.trim_start_matches("apply error: "));
     }
-    text += &headline(name, failure.seconds);
+    text += &fail_line(name, failure.seconds);
     text += &message(failure);
     if failure.kind != FailureKind::Check {
         text += &format!("    kind: {}\n", explained(failure));
@@ -36,7 +36,7 @@ pub fn is_to_be_written(failure: &Failure) -> bool {
 }
 
 /// The line by which Go says that a test has failed.
-pub fn headline(name: &str, seconds: f64) -> String {
+pub fn fail_line(name: &str, seconds: f64) -> String {
     format!("--- FAIL: {name} ({seconds:.2}s)\n")
 }
 

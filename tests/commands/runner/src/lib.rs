@@ -1,4 +1,4 @@
-//! Runs of suites' programs, from outside: which tests there are, one run in a process of its own, and what is to be believed of it.
+//! Runs of suites' programs, as their parent sees them: which tests there are, one run in a process of its own, and what is to be believed of it.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -6,13 +6,13 @@
 //! | `stale` | is a program still what its sources say? |
 //! | `build` | how does cargo make them? |
 //! | `select` | which tests does a pattern mean? |
-//! | `order` | what is a run told? |
+//! | `order` | what order does a run get? |
 //! | `child`, `source`, `family`, `pulse` | what did one process do, and what has it left? |
 //! | `verdict` | does that count as passed? |
-//! | `machine` | was it for want of something, and what mends it? |
+//! | `machine` | was it for want of something, and what fixes it? |
 //! | `workspace`, `seed` | where are we, and with which seed does one begin? |
 //! | `by_name` | how do cargo, nextest and an editor call an official test? |
-//! | `failure`, `words` | how is it told? |
+//! | `failure`, `words` | how is it printed? |
 //! | `replace` | may a result be written to this file? |
 //! | `usage`, `exit`, `output`, `signals`, `bar` | how does a command speak to people, and how does it end? |
 //!

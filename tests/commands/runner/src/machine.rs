@@ -1,4 +1,4 @@
-//! What the machine lacks: found in the words of an error, and the command that mends it.
+//! What the machine lacks: found in the words of an error, and the command that fixes it.
 //!
 //! A run that could not begin for want of something was not the code's fault. If it ran into the want later, it may have been: it may leak
 //! threads or files. So the machine is to blame then only if it gives less than any run may count on.
@@ -105,8 +105,8 @@ impl Lack {
         }
     }
 
-    /// A command that mends it, for the shell in which the tests were started.
-    pub fn mend(self) -> String {
+    /// A command that fixes it, for the shell in which the tests were started.
+    pub fn fix(self) -> String {
         // Where the limit is no small one, others use it up.
         let fewer = "end other programs, or fewer runs at the same time: JOBS=1";
         match self {
@@ -131,9 +131,9 @@ impl Lack {
         }
     }
 
-    /// What is missing and what mends it, in two lines.
-    fn told(self, error: &str) -> String {
-        format!("the machine lacks {}: {error}\nfix: {}", self.name(), self.mend())
+    /// What is missing and what fixes it, in two lines.
+    fn explained(self, error: &str) -> String {
+        format!("the machine lacks {}: {error}\nfix: {}", self.name(), self.fix())
     }
 }
 
@@ -177,10 +177,10 @@ pub(crate) fn largest_so_far() -> u64 {
     getrusage(UsageWho::RUSAGE_CHILDREN).map_or(0, |usage| u64::try_from(usage.max_rss()).unwrap_or(0) * unit)
 }
 
-/// What an error lacks and what mends it, if it comes of a lack.
+/// What an error lacks and what fixes it, if it comes of a lack.
 pub fn lack_of(error: &io::Error) -> Option<String> {
     let text = error.to_string();
-    Lack::shown_by(&text).map(|lack| lack.told(&text))
+    Lack::shown_by(&text).map(|lack| lack.explained(&text))
 }
 
 /// The same for a run whose failure has these words in it. `before_it_began`: nothing of the code under test had run.
@@ -188,10 +188,10 @@ pub(crate) fn lack_in(text: &str, before_it_began: bool) -> Option<String> {
     let lack = Lack::shown_by(text)?;
     let is_line = |line: &&str| Lack::shown_by(line).is_some();
     let line = text.lines().find(is_line).unwrap_or_default().trim();
-    (before_it_began || lack.is_scarce()).then(|| lack.told(line))
+    (before_it_began || lack.is_scarce()).then(|| lack.explained(line))
 }
 
-/// From now on, a panic for want of something says what is missing, and ends the process as a fault of the bench: tokio panics if it
+/// From now on, a panic for want of something says what is missing, and ends the process as a fault of the test framework: tokio panics if it
 /// cannot start its threads.
 pub fn explain_panics() {
     let usual = panic::take_hook();
@@ -199,7 +199,7 @@ pub fn explain_panics() {
         let text = info.payload_as_str().unwrap_or_default();
         match Lack::shown_by(text) {
             Some(lack) => {
-                note(&format!("error: {}", lack.told(text)));
+                note(&format!("error: {}", lack.explained(text)));
                 std::process::exit(HARNESS_FAULT.into());
             }
             None => usual(info),
@@ -217,7 +217,7 @@ mod tests {
             let error = io::Error::from_raw_os_error(error as i32);
             assert_eq!(Lack::shown_by(&format!("cannot do it: {error}; sorry")), Some(lack), "{error}");
             assert_eq!(Lack::shown_by(&format!("{error:?}")), Some(lack), "{error:?}");
-            assert!(lack_of(&error).is_some_and(|told| told.contains("\nfix: ")), "{error}");
+            assert!(lack_of(&error).is_some_and(|lack| lack.contains("\nfix: ")), "{error}");
         }
         assert_eq!(Lack::shown_by("memory allocation of 8 bytes failed"), Some(Lack::Memory));
         assert_eq!(Lack::shown_by("no such file (os error 2)"), None);
@@ -230,8 +230,8 @@ mod tests {
         let text = "panicked\n  accept: Too many open files (os error 24)\n";
         assert!(!Lack::Files.is_scarce(), "this machine gives few files");
         assert_eq!(lack_in(text, false), None);
-        let told = lack_in(text, true).expect("it is a lack");
-        assert!(told.starts_with("the machine lacks open files: accept: Too many"), "{told}");
-        assert!(told.contains("\nfix: ulimit -n 1024") || told.contains("prlimit"), "{told}");
+        let lack = lack_in(text, true).expect("it is a lack");
+        assert!(lack.starts_with("the machine lacks open files: accept: Too many"), "{lack}");
+        assert!(lack.contains("\nfix: ulimit -n 1024") || lack.contains("prlimit"), "{lack}");
     }
 }

@@ -17,8 +17,8 @@ pub(crate) struct Pulse {
 pub(crate) fn of(group: Pid) -> Pulse {
     let (mut pulse, mut ticks) = (Pulse::default(), 0);
     for process in folders(Path::new("/proc")) {
-        let Some(told) = told(&process).filter(|told| told.group == group.as_raw()) else { continue };
-        ticks += told.ticks;
+        let Some(stat) = stat(&process).filter(|stat| stat.group == group.as_raw()) else { continue };
+        ticks += stat.ticks;
         pulse.is_awake |= folders(&process.join("task")).iter().any(|thread| is_awake(thread));
     }
     let per_second = sysconf(SysconfVar::CLK_TCK).ok().flatten().unwrap_or(100);
@@ -35,22 +35,22 @@ fn folders(of: &Path) -> Vec<std::path::PathBuf> {
 }
 
 fn is_awake(thread: &Path) -> bool {
-    told(thread).is_some_and(|told| told.state == "R")
+    stat(thread).is_some_and(|stat| stat.state == "R")
 }
 
-/// What the kernel tells of a process or a thread.
-struct Told {
+/// What the kernel reports of a process or a thread.
+struct Stat {
     state: String,
     group: i32,
     ticks: u64,
 }
 
-fn told(folder: &Path) -> Option<Told> {
+fn stat(folder: &Path) -> Option<Stat> {
     let text = fs::read_to_string(folder.join("stat")).ok()?;
     // A name may have anything in it, this parenthesis too.
     let fields: Vec<&str> = text.rsplit_once(") ")?.1.split(' ').collect();
     let ticks = |field: usize| fields.get(field)?.parse::<u64>().ok();
-    Some(Told {
+    Some(Stat {
         state: (*fields.first()?).to_owned(),
         group: fields.get(2)?.parse().ok()?,
         ticks: ticks(11)? + ticks(12)?,

@@ -1,12 +1,12 @@
-//! Files that people name for results: what stands there already is replaced only if it is an earlier result.
+//! Files that people name for results: what is there already is replaced only if it is an earlier result.
 
 use std::{fs::File, io::Read, path::Path};
 
 /// What the first line of a trace begins with.
 pub const TRACE: &str = "{\"trace\":";
-/// What stands near the top of a page of `lab view`.
+/// The text near the top of a page of `lab view`.
 pub const VIEW_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Trace</title>";
-/// What stands near the top of a page about a history.
+/// The text near the top of a page about a history.
 pub const HISTORY_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Linearizability</title>";
 
 /// The mark of a result stands within so many bytes.
@@ -19,7 +19,7 @@ const TOP_BYTES: u64 = 1024;
 pub fn may_replace(file: &Path, mark: &str) -> Result<(), String> {
     let cannot = |error| format!("{} cannot be looked at: {error}", file.display());
     let is_regular = match file.metadata() {
-        // Whoever writes says what is wrong.
+        // The code that writes it says what is wrong.
         Err(_) => return Ok(()),
         Ok(found) => found.is_file(),
     };

@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_there_twice_can_be_told_apart_by_its_part() {
+    fn a_name_that_is_there_twice_can_be_distinguished_by_its_part() {
         means("4A/TestBasic", &["TestBasic"]);
         means("4a/TestBasic", &["TestBasic"]);
         // As `make test-4A TEST=4A/TestBasic` says it.

@@ -21,7 +21,7 @@ impl Signals {
         })
     }
 
-    /// Waits for one of them and returns the exit code that tells of it, as a shell would: 128 + number.
+    /// Waits for one of them and returns the exit code for it, as a shell would: 128 + number.
     pub async fn next(&mut self) -> u8 {
         tokio::select! {
             _ = self.interrupt.recv() => 130,

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_long_output_the_end_is_kept_and_the_loss_is_told() {
+    fn of_a_long_output_the_end_is_kept_and_the_loss_is_reported() {
         let mut tail = Tail::default();
         for _ in 0..10 {
             tail.push(&[b'a'; KEPT_BYTES_MAX / 4]);

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// A source file that is newer than `program`. Cargo has written beside it which files it was made from.
+/// A source file that is newer than `program`. Cargo has written next to it which files it was made from.
 pub(crate) fn newer_source(program: &Path) -> Option<PathBuf> {
     let built = fs::metadata(program).and_then(|file| file.modified()).ok()?;
     let list = fs::read_to_string(program.with_extension("d")).ok()?;

@@ -1,6 +1,6 @@
 //! The programs that have tests, and the catalogue of all of them.
 //!
-//! A suite's program is called after its crate, `raft-suite` and so on, and stands where this program stands. Whatever else ends in `-suite`
+//! A suite's program is called after its crate, `raft-suite` and so on, and is in the folder of this program. Whatever else ends in `-suite`
 //! there counts too: tests of one's own need no entry anywhere.
 
 use std::{
@@ -20,7 +20,7 @@ use protocol::{
 
 use crate::{exit::HARNESS_FAULT, machine, output::note, stale};
 
-/// Suites that stand elsewhere: a folder.
+/// Suites that are elsewhere: a folder.
 const ELSEWHERE: &str = "LAB_SUITES";
 
 /// The crate with the tests of a part; the foundation's for whatever is no part of a lab.
@@ -28,7 +28,7 @@ pub fn of_part(part: &str) -> &'static str {
     lab_of(part).suite
 }
 
-/// The crates with the tests that a pattern may mean: told by the part in front of a slash or at the end of a name; all of them, if it has none.
+/// The crates with the tests that a pattern may mean: by the part in front of a slash or at the end of a name; all of them, if it has none.
 pub fn of_pattern(pattern: &str) -> Vec<&'static str> {
     if is_my_test(pattern) {
         return vec![MY_TESTS];
@@ -91,7 +91,7 @@ impl Image {
     }
 }
 
-/// The suites beside this program, asked once per process.
+/// The suites next to this program, asked once per process.
 pub fn all() -> &'static [Suite] {
     static ALL: OnceLock<Vec<Suite>> = OnceLock::new();
     ALL.get_or_init(|| folder().map(|folder| in_folder(&folder)).unwrap_or_default())
@@ -118,10 +118,10 @@ pub fn of(case: &TestCase) -> Option<&'static Suite> {
     all().iter().find(|suite| suite.listing.tests.contains(case))
 }
 
-/// Where suites stand.
+/// Where suites are.
 ///
 /// # Errors
-/// If the system does not tell where this program is.
+/// If the system does not report where this program is.
 pub fn folder() -> io::Result<PathBuf> {
     if let Some(folder) = env::var_os(ELSEWHERE).filter(|folder| !folder.is_empty()) {
         return Ok(folder.into());
@@ -151,8 +151,8 @@ pub fn in_folder(folder: &Path) -> Vec<Suite> {
 /// A suite that is broken leaves the others; a machine that cannot even start it leaves none.
 fn complain(place: &Path, error: &str) {
     note(&format!("note: {} has no tests to offer: {error}", place.display()));
-    if let Some(told) = machine::lack_in(error, true) {
-        note(&format!("error: {told}"));
+    if let Some(lack) = machine::lack_in(error, true) {
+        note(&format!("error: {lack}"));
         std::process::exit(HARNESS_FAULT.into());
     }
 }
@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_tell_their_suites() {
+    fn patterns_select_their_suites() {
         assert_eq!(of_pattern("2"), ["raft-suite"]);
         assert_eq!(of_pattern("4"), ["shardctrler-suite", "shardkv-suite"]);
         assert_eq!(of_pattern("3a/TestBasic3A"), ["kvraft-suite"]);

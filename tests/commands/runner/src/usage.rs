@@ -1,4 +1,4 @@
-//! Reading a command line so that a mistake is answered with what would have been right.
+//! Reading a command line so that a wrong one is answered with what would have been right.
 
 use std::{env, time::Duration};
 

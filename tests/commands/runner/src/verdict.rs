@@ -93,7 +93,7 @@ impl Talk {
         }
     }
 
-    /// A failure found from outside: all that is known of the place is the section.
+    /// A failure that the parent has found: all that is known of the place is the section.
     fn failed(self, kind: FailureKind, message: String, spec: &RunSpec, wall: Duration) -> RunRecord {
         // Not `sum`, which makes -0 of nothing.
         let seconds = self.sections.iter().fold(0.0, |sum, section| sum + section.seconds);
@@ -111,11 +111,11 @@ pub(crate) fn judge(spec: &RunSpec, talk: Talk, exit: &Exit, printed: &str, wall
     if let Some(failure) = &mut record.failure {
         let before_it_began = failure.kind == FailureKind::Machine;
         let said = format!("{}\n{printed}", failure.message);
-        if let Some(told) = machine::lack_in(&said, before_it_began) {
-            failure.message = if before_it_began { told } else { format!("{told}\n{}", failure.message) };
+        if let Some(lack) = machine::lack_in(&said, before_it_began) {
+            failure.message = if before_it_began { lack } else { format!("{lack}\n{}", failure.message) };
             failure.kind = FailureKind::Machine;
         } else if before_it_began {
-            // Not for want of anything: so it is the bench.
+            // Not for want of anything: so it is the test framework.
             failure.kind = FailureKind::Harness;
         }
     }
@@ -129,16 +129,16 @@ fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunR
         let (kind, message) = silent(exit, wall);
         return talk.failed(kind, message, spec, wall);
     };
-    let trouble = match exit {
+    let problem = match exit {
         Exit::Ended(Ok(status)) if status.success() => None,
         Exit::Ended(Ok(status)) => Some((FailureKind::Died, format!("its process ended with {status}"))),
         Exit::Ended(Err(error)) => Some((FailureKind::Harness, format!("its end was not seen: {error}"))),
         Exit::OutOfMemory(held) => Some(out_of_memory(*held)),
         Exit::Killed => Some((FailureKind::Hang, "its process did not end and was killed".to_owned())),
     };
-    match trouble {
-        Some((kind, trouble)) if record.failure.is_none() => {
-            talk.failed(kind, format!("the test passed, but afterwards {trouble}"), spec, wall)
+    match problem {
+        Some((kind, problem)) if record.failure.is_none() => {
+            talk.failed(kind, format!("the test passed, but afterwards {problem}"), spec, wall)
         }
         _ => record,
     }
@@ -161,7 +161,7 @@ fn silent(exit: &Exit, wall: Duration) -> (FailureKind, String) {
     }
 }
 
-/// Who takes more than any run may count on has ended by his own doing; for who takes less, the machine has too little.
+/// A run that takes more than any may count on has ended by its own doing; for one that takes less, the machine has too little.
 fn out_of_memory(held: u64) -> (FailureKind, String) {
     let kind = if held < MEMORY_MIN { FailureKind::Machine } else { FailureKind::Died };
     (kind, format!("{KILLED_FOR_MEMORY}, when it held up to {} MB", held >> 20))
@@ -170,7 +170,7 @@ fn out_of_memory(held: u64) -> (FailureKind, String) {
 /// A run that never began.
 pub(crate) fn not_started(spec: &RunSpec, error: &io::Error) -> RunRecord {
     let (kind, message) = match machine::lack_of(error) {
-        Some(told) => (FailureKind::Machine, format!("the run could not be started; {told}")),
+        Some(lack) => (FailureKind::Machine, format!("the run could not be started; {lack}")),
         None => (FailureKind::Harness, format!("the run could not be started: {error}")),
     };
     Talk::default().failed(kind, message, spec, Duration::ZERO)
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_takes_little_is_not_to_blame_for_a_lack_of_memory() {
+    fn a_run_that_takes_little_is_not_to_blame_for_a_lack_of_memory() {
         assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN / 4)), Some(FailureKind::Machine));
         assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN * 4)), Some(FailureKind::Died));
     }

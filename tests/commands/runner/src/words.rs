@@ -1,4 +1,4 @@
-//! The words in which the course's own tests report, and ours beside them.
+//! The words in which the course's own tests report, and ours.
 
 use protocol::{Clock, Section};
 

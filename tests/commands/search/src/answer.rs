@@ -32,7 +32,7 @@ impl Answer {
     pub(crate) fn say(&self, as_json: bool) -> io::Result<()> {
         match &self.found {
             _ if as_json => line(&serde_json::to_string(self)?),
-            Some(account) => line(&account.told(self.runs)),
+            Some(account) => line(&account.report(self.runs)),
             None => line(&self.sentence),
         }
     }

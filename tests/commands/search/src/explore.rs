@@ -1,4 +1,4 @@
-//! `lab explore`: which worlds are meant, and what there is to say of them in the end.
+//! `lab explore`: which scenarios are meant, and what there is to say of them in the end.
 
 use std::{io, time::Instant};
 
@@ -12,12 +12,15 @@ use search::{Search, Wanted};
 
 use crate::{answer::Answer, cli, found::play};
 
-/// Explores, tells, and returns the exit code.
+/// Explores, reports, and returns the exit code.
 pub(crate) async fn explore(question: &cli::Explore) -> io::Result<u8> {
-    let worlds = worlds(&question.patterns);
+    let scenarios = scenarios(&question.patterns);
     let name = question.patterns.join(" ");
-    if worlds.is_empty() {
-        note(&format!("error: there is no world to explore for `{name}`\n  there are: {}", all_worlds()));
+    if scenarios.is_empty() {
+        note(&format!(
+            "error: there is no scenario to explore for `{name}`\n  there are: {}",
+            all_scenarios()
+        ));
         return Ok(NOTHING_MATCHED);
     }
     let started = Instant::now();
@@ -29,9 +32,9 @@ pub(crate) async fn explore(question: &cli::Explore) -> io::Result<u8> {
         jobs: question.jobs(),
         start: None,
     };
-    let with_suites = worlds.into_iter().filter_map(|case| Some((case, suites::of(&case)?)));
+    let with_suites = scenarios.into_iter().filter_map(|case| Some((case, suites::of(&case)?)));
     let mut search = Search::new(&wanted, with_suites);
-    let found = search.all_levels(|told| note(&told)).await?;
+    let found = search.all_levels(|text| note(&text)).await?;
     let account = match &found {
         Some((case, found)) => Some(play(case, question.seed, found, None).await?),
         None => None,
@@ -41,8 +44,8 @@ pub(crate) async fn explore(question: &cli::Explore) -> io::Result<u8> {
     Ok(if found.is_some() { FAILED } else { PASSED })
 }
 
-/// The worlds that any of these patterns means: by part, by lab, or by name.
-fn worlds(patterns: &[String]) -> Vec<TestCase> {
+/// The scenarios that any of these patterns means: by part, by lab, or by name.
+fn scenarios(patterns: &[String]) -> Vec<TestCase> {
     let means = |case: &TestCase, pattern: &String| {
         let is_lab = pattern.len() == 1 && case.part.starts_with(pattern);
         is_lab || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern
@@ -52,8 +55,8 @@ fn worlds(patterns: &[String]) -> Vec<TestCase> {
     suites::cases().into_iter().filter(is_meant).collect()
 }
 
-fn all_worlds() -> String {
-    let worlds = suites::cases().into_iter().filter(|case| case.kind == Kind::World);
-    let names: Vec<&str> = worlds.map(|case| case.name).collect();
+fn all_scenarios() -> String {
+    let scenarios = suites::cases().into_iter().filter(|case| case.kind == Kind::World);
+    let names: Vec<&str> = scenarios.map(|case| case.name).collect();
     if names.is_empty() { "none in this build".to_owned() } else { names.join(", ") }
 }

@@ -1,4 +1,4 @@
-//! A schedule that breaks something: played once more, kept, and told.
+//! A schedule that breaks something: played once more, kept, and reported.
 
 use std::{
     fs, io,
@@ -21,24 +21,27 @@ use trace::Trace;
 
 use crate::{shape::shape, summary::summary};
 
-/// All there is to tell of it.
+/// The report of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Account {
     part: &'static str,
     test: &'static str,
     seed: u64,
     /// The failure in a few lines.
-    headline: String,
-    /// What goes wrong, and nothing else does; also how long messages take on a healthy link, where that is said of few of them.
+    #[serde(rename = "headline")]
+    message: String,
+    /// All faults; also how long messages take on a healthy link, where that is said of few of them.
     decisions: Vec<String>,
-    /// Of how many messages the schedule says besides how long they take.
+    /// Of how many messages the schedule also says how long they take.
     delays: usize,
     /// The time was over before the faults had become as few as they can.
     pub(crate) is_unfinished: bool,
     /// Of the crashes and cuts that the test brings about, those that are not listed do not happen either.
-    without_accidents: bool,
+    #[serde(rename = "without_accidents")]
+    without_test_faults: bool,
     /// What comes of it.
-    story: Vec<String>,
+    #[serde(rename = "story")]
+    summary: Vec<String>,
     /// What is wrong with the key that the failure is about, as far as the events show it.
     cause: Vec<String>,
     events: PathBuf,
@@ -48,7 +51,7 @@ pub(crate) struct Account {
     otherwise: Option<String>,
 }
 
-/// Plays the schedule, and keeps it and its events beside those of other failures. Not if its events are there already, in `traced`.
+/// Plays the schedule, and keeps it and its events next to those of other failures. Not if its events are there already, in `traced`.
 ///
 /// # Errors
 /// If the files cannot be written.
@@ -60,34 +63,34 @@ pub(crate) async fn play(
 ) -> io::Result<Account> {
     let events = trace::folder().join(trace::file_name(case.part, case.name, seed, trace::SHRUNK));
     let schedule = events.with_extension("schedule");
-    let (replay, headline) = (replay_line(case, seed, &schedule), first_line(&found.failure.message));
+    let (replay, message) = (replay_line(case, seed, &schedule), first_line(&found.failure.message));
     spare_edited(&schedule, &events)?;
-    keep(&schedule, &format!("# {headline}\n# {replay}\n{}", found.schedule))?;
+    keep(&schedule, &format!("# {message}\n# {replay}\n{}", found.schedule))?;
     let (play, mode) = (Play::Schedule(schedule.clone()), TraceMode::File(events.clone()));
     let again = match traced {
         Some(trace) => fs::copy(trace, &events).map(|_| Some(found.failure.clone()))?,
         None => run(case, seed, play, mode, Limits::default()).await.record.failure,
     };
     let is_same = again.as_ref().is_some_and(|again| shape(again) == shape(&found.failure));
-    // Where it stands is known from outside only.
+    // Only the parent knows where it hangs.
     let is_known = is_same || found.failure.kind == FailureKind::Hang;
     let otherwise =
         again.map_or_else(|| "it passes".to_owned(), |again| first_line(&again.message).to_owned());
     let trace = Trace::read(&events).ok();
     let cause = trace.as_ref().map(trace::history::cause).unwrap_or_default();
-    // Whoever has found it has written it.
+    // The search that has found it has written it.
     let listed = Schedule::read(&found.schedule).unwrap_or_default();
     let (decisions, delays) = worth_reading(&listed);
     Ok(Account {
         part: case.part,
         test: case.name,
         seed,
-        headline: shortened(&found.failure.message),
+        message: shortened(&found.failure.message),
         decisions,
         delays,
         is_unfinished: false,
-        without_accidents: listed.only_listed_accidents(),
-        story: trace.as_ref().map(summary).unwrap_or_default(),
+        without_test_faults: listed.only_listed_faults(),
+        summary: trace.as_ref().map(summary).unwrap_or_default(),
         cause: cause.lines().map(str::to_owned).collect(),
         events,
         schedule,
@@ -98,7 +101,7 @@ pub(crate) async fn play(
 
 /// Does one run of a test.
 pub(crate) async fn run(case: &TestCase, seed: u64, play: Play, trace: TraceMode, limits: Limits) -> Ended {
-    let suite = suites::of(case).expect("whoever asks has it from a suite");
+    let suite = suites::of(case).expect("the caller has it from a suite");
     search::run(suite, case, seed, play, trace, limits).await
 }
 
@@ -127,7 +130,7 @@ fn spare_edited(schedule: &Path, events: &Path) -> io::Result<()> {
 
 impl Account {
     /// As people read it; `runs`: so many it took.
-    pub(crate) fn told(&self, runs: u64) -> String {
+    pub(crate) fn report(&self, runs: u64) -> String {
         let lines = |lines: &[String]| indented(&lines.join("\n"), 6);
         let decisions = match self.decisions.len() {
             0 => "without any fault".to_owned(),
@@ -136,13 +139,13 @@ impl Account {
         };
         let runs = if runs == 1 { "1 run".to_owned() } else { format!("{} runs", grouped(runs)) };
         let mut text = format!("--- FAIL: {} ({decisions}, {runs})\n", self.test);
-        text += &indented(&self.headline, 4);
+        text += &indented(&self.message, 4);
         if !self.decisions.is_empty() {
-            let accidents = if self.without_accidents { ", not even the test's own" } else { "" };
+            let own = if self.without_test_faults { ", not even the test's own" } else { "" };
             if self.is_unfinished {
                 text += "    the time is over, and not all of these may be needed:\n";
             } else {
-                text += &format!("    these decisions, and no other faults{accidents}:\n");
+                text += &format!("    these decisions, and no other faults{own}:\n");
             }
             let shown = self.decisions.len().min(SHOWN_MAX);
             text += &lines(&self.decisions[..shown]);
@@ -167,8 +170,8 @@ impl Account {
             text +=
                 &format!("    NOT DETERMINISTIC: played again, this schedule ends otherwise: {otherwise}\n");
         }
-        if !self.story.is_empty() {
-            text += &format!("    what then happens:\n{}", lines(&self.story));
+        if !self.summary.is_empty() {
+            text += &format!("    what then happens:\n{}", lines(&self.summary));
         }
         if !self.cause.is_empty() {
             text += &format!("    what is wrong:\n{}", lines(&self.cause));
@@ -194,7 +197,7 @@ fn worth_reading(schedule: &Schedule) -> (Vec<String>, usize) {
 /// Of a failure message, so many lines of so many characters.
 const MESSAGE: [usize; 2] = [5, 110];
 
-/// The message in a few short lines: a value stands behind the words that announce it.
+/// The message in a few short lines: a value follows the words that announce it.
 fn shortened(message: &str) -> String {
     let [lines_max, width] = MESSAGE;
     let mut lines: Vec<String> = Vec::new();
@@ -232,37 +235,37 @@ mod tests {
             part: "4B",
             test: "TestUnreliable2",
             seed: 1,
-            headline: "wrong value".to_owned(),
+            message: "wrong value".to_owned(),
             decisions: (0..14).map(|number| format!("get {number}: lost")).collect(),
             delays: 340,
             is_unfinished: true,
-            without_accidents: false,
-            story: Vec::new(),
+            without_test_faults: false,
+            summary: Vec::new(),
             cause: Vec::new(),
             events: "e.jsonl".into(),
             schedule: "e.schedule".into(),
             replay: "make test-4B".to_owned(),
             otherwise: None,
         };
-        let told = account.told(900);
+        let printed = account.report(900);
         for part in [
             "the time is over, and not all of these may be needed:",
             "… 4 more in the schedule",
             "the schedule says it of 340",
             "SECONDS=300; or make explore-4B",
         ] {
-            assert!(told.contains(part), "`{part}` is missing in {told}");
+            assert!(printed.contains(part), "`{part}` is missing in {printed}");
         }
-        assert!(told.lines().count() < 25 && !told.contains("no other faults"), "{told}");
+        assert!(printed.lines().count() < 25 && !printed.contains("no other faults"), "{printed}");
     }
 
     /// Goal: a wrong value is there with what it should be, however long both are. Method: the message of a read, and a short one.
     #[test]
     fn a_message_is_not_cut_before_what_it_announces() {
         let value = "x".repeat(500);
-        let told = shortened(&format!("Get(0): expected:\n{value}\nreceived:\n\nasked by client 0"));
-        let lines: Vec<&str> = told.lines().collect();
-        assert!(lines[0].starts_with("Get(0): expected: xxx") && lines[0].ends_with("x…"), "{told}");
+        let printed = shortened(&format!("Get(0): expected:\n{value}\nreceived:\n\nasked by client 0"));
+        let lines: Vec<&str> = printed.lines().collect();
+        assert!(lines[0].starts_with("Get(0): expected: xxx") && lines[0].ends_with("x…"), "{printed}");
         assert_eq!(lines[1..], ["received: ", "asked by client 0"]);
         assert_eq!(shortened("no leader"), "no leader");
     }

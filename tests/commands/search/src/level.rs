@@ -1,4 +1,4 @@
-//! All schedules of one world with so many faults, searched by several processes.
+//! All schedules of one scenario with so many faults, searched by several processes.
 
 use std::{
     fs, io,
@@ -52,8 +52,8 @@ impl Level<'_> {
         let folder = tempfile::tempdir()?;
         let started = Instant::now();
         if self.faults == 0 {
-            let calm = self.calm(&folder.path().join("calm")).await?;
-            return Ok(Outcome { took: started.elapsed(), ..calm });
+            let fault_free = self.fault_free(&folder.path().join("fault_free")).await?;
+            return Ok(Outcome { took: started.elapsed(), ..fault_free });
         }
         let shares = self.wanted.jobs as u64;
         let order = |share: u64| SearchOrder {
@@ -82,8 +82,8 @@ impl Level<'_> {
         Ok(Outcome { took: started.elapsed(), ..all })
     }
 
-    /// The one run in which nothing more goes wrong: one like any other, with a guard that says where it stands if it does not go on.
-    async fn calm(&self, file: &Path) -> io::Result<Outcome> {
+    /// The one run without a further fault: one like any other, with a guard that says where it hangs if it does not go on.
+    async fn fault_free(&self, file: &Path) -> io::Result<Outcome> {
         fs::write(file, "")?;
         let ended = self.run(Play::Schedule(file.to_owned()), Limits::default()).await;
         match ended.record.failure {

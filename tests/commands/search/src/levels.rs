@@ -1,4 +1,4 @@
-//! First no fault in any world, then one, then two.
+//! First no fault in any scenario, then one, then two.
 
 use std::{
     io,
@@ -15,7 +15,7 @@ const USUAL_RATE: f64 = 1000.0;
 /// So much of the time that is left is planned for: estimates are estimates.
 const PLANNED: f64 = 0.8;
 /// Of fewer schedules, most of the time is the start of the processes.
-const TELLING: u64 = 500;
+const SAMPLE_MIN: u64 = 500;
 
 /// What is searched for, and for how long.
 #[derive(Clone, Debug)]
@@ -43,8 +43,8 @@ struct Tried {
     is_whole: bool,
 }
 
-/// One world, and how many schedules it has with 0, 1, 2 … faults.
-struct World<'a> {
+/// One scenario, and how many schedules it has with 0, 1, 2 … faults.
+struct Scenario<'a> {
     case: TestCase,
     suite: &'a Suite,
     schedules: Vec<u64>,
@@ -60,10 +60,10 @@ fn expected(schedules: &[u64]) -> u64 {
     }
 }
 
-/// A search through some worlds.
+/// A search through some scenarios.
 pub struct Search<'a> {
     wanted: &'a Wanted,
-    worlds: Vec<World<'a>>,
+    scenarios: Vec<Scenario<'a>>,
     until: Instant,
     /// Schedules in a second, of all processes together.
     rate: f64,
@@ -74,34 +74,34 @@ pub struct Search<'a> {
 
 impl<'a> Search<'a> {
     /// Its time begins now. Each test comes with the program that has it.
-    pub fn new(wanted: &'a Wanted, worlds: impl IntoIterator<Item = (TestCase, &'a Suite)>) -> Self {
+    pub fn new(wanted: &'a Wanted, scenarios: impl IntoIterator<Item = (TestCase, &'a Suite)>) -> Self {
         // The run that a search begins in has been done.
         let known = wanted.start.as_ref().map(|_| Tried { tried: 1, there_are: 1, is_whole: true });
         let schedules: Vec<u64> = known.iter().map(|level| level.tried).collect();
-        let world = |(case, suite)| World { case, suite, schedules: schedules.clone() };
-        let worlds = worlds.into_iter().map(world).collect();
+        let scenario = |(case, suite)| Scenario { case, suite, schedules: schedules.clone() };
+        let scenarios = scenarios.into_iter().map(scenario).collect();
         let (until, rate) = (Instant::now() + wanted.time, USUAL_RATE * wanted.jobs as f64);
-        Search { wanted, worlds, until, rate, levels: known.into_iter().collect(), skipped: Vec::new() }
+        Search { wanted, scenarios, until, rate, levels: known.into_iter().collect(), skipped: Vec::new() }
     }
 
-    /// One number of faults after the other, until something is found or the time is over. `tell` hears of each that is done.
+    /// One number of faults after the other, until something is found or the time is over. `progress` hears of each that is done.
     ///
     /// # Errors
     /// If a process of the search cannot do its work, or files cannot be written.
     pub async fn all_levels(
         &mut self,
-        tell: impl Fn(String) + Send,
+        progress: impl Fn(String) + Send,
     ) -> io::Result<Option<(TestCase, Found)>> {
         for faults in self.levels.len()..=self.wanted.faults {
             let (started, mut tried) = (Instant::now(), Tried { is_whole: true, ..Tried::default() });
             let found = self.level(faults, &mut tried).await?;
             let (runs, took) = (tried.tried, started.elapsed().as_secs_f64());
-            let is_over = !tried.is_whole || self.worlds.is_empty();
+            let is_over = !tried.is_whole || self.scenarios.is_empty();
             self.levels.push(tried);
             if found.is_some() || is_over {
                 return Ok(found);
             }
-            tell(format!("{}: {} schedules in {took:.1} s", with(faults), grouped(runs)));
+            progress(format!("{}: {} schedules in {took:.1} s", with(faults), grouped(runs)));
         }
         Ok(None)
     }
@@ -123,11 +123,11 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// All worlds with so many faults. Each has its share of the time that is left.
+    /// All scenarios with so many faults. Each has its share of the time that is left.
     async fn level(&mut self, faults: usize, all: &mut Tried) -> io::Result<Option<(TestCase, Found)>> {
-        let (count, mut skipped) = (self.worlds.len(), Vec::new());
+        let (count, mut skipped) = (self.scenarios.len(), Vec::new());
         for place in 0..count {
-            let expected = expected(&self.worlds[place].schedules);
+            let expected = expected(&self.scenarios[place].schedules);
             let left = self.until.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 all.is_whole = false;
@@ -136,7 +136,7 @@ impl<'a> Search<'a> {
             }
             let time = left / (count - place) as u32;
             let part = self.part(expected, time);
-            let World { case, suite, .. } = self.worlds[place];
+            let Scenario { case, suite, .. } = self.scenarios[place];
             let outcome = Level { case, suite, wanted: self.wanted, faults, part, time }.search().await?;
             all.tried += outcome.tried;
             if let Some(found) = outcome.found {
@@ -147,16 +147,16 @@ impl<'a> Search<'a> {
                 self.skipped.push(why);
                 continue;
             }
-            if outcome.tried > TELLING {
+            if outcome.tried > SAMPLE_MIN {
                 self.rate = outcome.tried as f64 / outcome.took.as_secs_f64();
             }
             let is_whole = outcome.is_whole && part >= 1.0;
             let there_are = if is_whole { outcome.tried } else { expected.max(outcome.tried) };
             all.is_whole &= is_whole;
             all.there_are += there_are;
-            self.worlds[place].schedules.push(there_are);
+            self.scenarios[place].schedules.push(there_are);
         }
-        skipped.into_iter().rev().for_each(|place| drop(self.worlds.remove(place)));
+        skipped.into_iter().rev().for_each(|place| drop(self.scenarios.remove(place)));
         Ok(None)
     }
 

@@ -1,4 +1,4 @@
-//! The search of `lab explore`, for whoever else wants to search: `lab play` begins one in the middle of a run.
+//! The search of `lab explore`, for other programs: `lab play` begins one in the middle of a run.
 //!
 //! | file | its question |
 //! | --- | --- |

@@ -1,17 +1,17 @@
-//! `lab explore`: tries every schedule with few faults in small worlds, fewest first. `lab shrink`: makes of a failed run the smallest schedule that fails in
-//! the same way. Both end in a story that one can read.
+//! `lab explore`: tries every schedule with few faults in bounded scenarios, fewest first. `lab shrink`: makes of a failed run the smallest schedule that fails in
+//! the same way. Both end in an event summary.
 //!
 //! | file | its question |
 //! | --- | --- |
 //! | `cli` | what was asked for? |
-//! | `explore` | which worlds are meant, and was anything found? |
+//! | `explore` | which scenarios are meant, and was anything found? |
 //! | `shrink` | which decisions can go, so that the failure stays? |
 //! | `shape` | is that the same failure? |
 //! | `found` | what is left of a schedule that breaks something? |
 //! | `summary` | what happened, in the paper's words? |
-//! | `answer` | who is told: people, or a program? |
+//! | `answer` | for people, or for a program? |
 //!
-//! A program of its own, beside `lab`. Which schedules are tried, the library of this crate knows; how a search is done inside a run, the crate
+//! A program of its own, next to `lab`. Which schedules are tried, the library of this crate knows; how a search is done inside a run, the crate
 //! `simulator`; how a list becomes short, `protocol::schedule`. Start reading at `explore::explore`.
 
 mod answer;

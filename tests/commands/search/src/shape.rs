@@ -4,12 +4,14 @@ use protocol::Failure;
 
 /// What a failure has in common with others of the same cause: its kind, and its first line without what differs from run to run.
 ///
-/// A broken promise is known by its name: which servers broke it in which term is a matter of the run.
+/// A broken invariant is known by its name: which servers broke it in which term is a matter of the run.
 pub(crate) fn shape(failure: &Failure) -> String {
     let first = failure.message.lines().next().unwrap_or_default();
-    let promise =
-        first.split_once("): ").filter(|(promise, _)| promise.contains('§')).map(|(promise, _)| promise);
-    format!("{:?} {}", failure.kind, without_numbers(promise.unwrap_or(first)))
+    let invariant = first
+        .split_once("): ")
+        .filter(|(invariant, _)| invariant.contains('§'))
+        .map(|(invariant, _)| invariant);
+    format!("{:?} {}", failure.kind, without_numbers(invariant.unwrap_or(first)))
 }
 
 fn without_numbers(text: &str) -> String {

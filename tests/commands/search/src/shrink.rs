@@ -26,7 +26,7 @@ use crate::{
     shape::shape,
 };
 
-/// Shrinks, tells, and returns the exit code.
+/// Shrinks, reports, and returns the exit code.
 pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
     let cases = match select(&suites::cases(), std::slice::from_ref(&question.test), true) {
         Ok(cases) => cases,
@@ -46,7 +46,7 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
         return Ok(USAGE);
     };
     if case.real_clock {
-        note(&format!("error: {} lives by the real clock, where no run can be done again", case.name));
+        note(&format!("error: {} runs on the real clock, where no run can be done again", case.name));
         return Ok(USAGE);
     }
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
@@ -63,26 +63,26 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
     }
     let noted = Schedule::open(&noted)?;
     let until = started + question.seconds;
-    let bench =
-        Bench::new(question, case, folder.path(), (&noted, failure), (until, first.record.wall_seconds));
-    let smallest = bench.smallest(noted.decisions()).await?;
-    if smallest.is_none() && !bench.is_late() {
+    let shrinker =
+        Shrinker::new(question, case, folder.path(), (&noted, failure), (until, first.record.wall_seconds));
+    let smallest = shrinker.smallest(noted.decisions()).await?;
+    if smallest.is_none() && !shrinker.is_late() {
         note(
             "error: played by its own decisions, the run does not fail in the same way: the code under test escapes the seed",
         );
         return Ok(HARNESS_FAULT);
     }
-    // Without the time to do it again even once, the run itself has to tell what is wrong.
+    // Without the time to do it again even once, the run itself has to show what is wrong.
     let (schedule, traced) = smallest.map_or((noted.clone(), Some(&*events)), |smallest| (smallest, None));
-    let found = Found { schedule: schedule.to_string(), failure: bench.failure.clone() };
+    let found = Found { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
     let mut account = play(&case, question.seed, &found, traced).await?;
-    account.is_unfinished = bench.is_unfinished.get();
-    Answer::new(Some(account), bench.runs.get(), started.elapsed(), String::new()).say(question.json)?;
+    account.is_unfinished = shrinker.is_unfinished.get();
+    Answer::new(Some(account), shrinker.runs.get(), started.elapsed(), String::new()).say(question.json)?;
     Ok(FAILED)
 }
 
 /// Does the runs.
-struct Bench<'a> {
+struct Shrinker<'a> {
     case: TestCase,
     seed: u64,
     jobs: usize,
@@ -94,13 +94,13 @@ struct Bench<'a> {
     noted: &'a Schedule,
     failure: Failure,
     /// Whether the test's own crashes and cuts are decisions too.
-    with_accidents: bool,
+    with_test_faults: bool,
     runs: std::cell::Cell<u64>,
     /// The time was over before every fault had been tried.
     is_unfinished: std::cell::Cell<bool>,
 }
 
-impl<'a> Bench<'a> {
+impl<'a> Shrinker<'a> {
     fn new(
         question: &cli::Shrink,
         case: TestCase,
@@ -108,7 +108,7 @@ impl<'a> Bench<'a> {
         (noted, failure): (&'a Schedule, Failure),
         (until, wall_seconds): (Instant, f64),
     ) -> Self {
-        Bench {
+        Shrinker {
             case,
             seed: question.seed,
             jobs: question.jobs(),
@@ -116,7 +116,7 @@ impl<'a> Bench<'a> {
             wall_seconds,
             folder,
             noted,
-            with_accidents: holds_always(&failure) || noted.only_listed_accidents(),
+            with_test_faults: holds_always(&failure) || noted.only_listed_faults(),
             failure,
             runs: std::cell::Cell::new(1),
             // Until every fault has been tried.
@@ -129,12 +129,12 @@ impl<'a> Bench<'a> {
     }
 
     fn schedule(&self, decisions: &[Decision]) -> Schedule {
-        self.noted.with_decisions(decisions.to_vec()).with_only_listed_accidents(self.with_accidents)
+        self.noted.with_decisions(decisions.to_vec()).with_only_listed_faults(self.with_test_faults)
     }
 
     /// The smallest schedule that was found in time. None if not even the whole one fails alike.
     async fn smallest(&self, all: &[Decision]) -> io::Result<Option<Schedule>> {
-        let is_meant = |decision: &&Decision| self.with_accidents || decision.verb != Verb::Happens;
+        let is_meant = |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
         let all: Vec<Decision> = all.iter().filter(is_meant).cloned().collect();
         if self.is_late() || self.first_alike(std::slice::from_ref(&all)).await?.is_none() {
             return Ok(None);
@@ -186,9 +186,9 @@ impl<'a> Bench<'a> {
         Ok(kept)
     }
 
-    /// A candidate that has not failed by then will not fail in the same way any more: with less trouble some things take longer, but not much. Where time
+    /// A candidate that has not failed by then will not fail in the same way any more: with fewer faults some things take longer, but not much. Where time
     /// itself is what ran out, a candidate has as much of it. And none goes on when the time for all is over, or when it has taken far longer than the run: on a
-    /// calm network many clients do ten times as much, and that is no smaller run.
+    /// fault-free network many clients do ten times as much, and that is no smaller run.
     fn limits(&self) -> Limits {
         const LATER: f64 = 1.5;
         const AT_LEAST: f64 = 5.0;
@@ -217,7 +217,7 @@ impl<'a> Bench<'a> {
     }
 }
 
-/// Whether the failure is one whatever the test does: a broken promise, a panic, commands that differ. Others say what the test expected after what it had
+/// Whether the failure is one whatever the test does: a broken invariant, a panic, commands that differ. Others say what the test expected after what it had
 /// done to the servers, and mean nothing if it had not.
 fn holds_always(failure: &Failure) -> bool {
     failure.message.contains('§') || matches!(failure.kind, FailureKind::Panic | FailureKind::Apply)

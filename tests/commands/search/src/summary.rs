@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_schedule_does_is_told_when_it_happens() {
+    fn what_the_schedule_does_is_reported_when_it_happens() {
         let send = |t: u64, call: u64| json!({"t": t, "topic": "NET", "call": call, "from": "1", "to": "2", "method": "RaftService.request_vote", "bytes": 9, "event": "send"});
         let events = [
             send(1, 0),

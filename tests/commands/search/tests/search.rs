@@ -1,4 +1,4 @@
-//! `lab explore` and `lab shrink` as their users call them, on small worlds whose mistakes are known.
+//! `lab explore` and `lab shrink` as their users call them, on bounded scenarios whose bugs are known.
 
 use std::{fs, time::Duration};
 
@@ -9,27 +9,27 @@ use search::{Search, Wanted};
 
 /// Runs `lab`, checks how it ends, and returns all that it has printed.
 #[track_caller]
-fn told(lab: &Lab, code: i32, arguments: &[&str]) -> String {
+fn output_of(lab: &Lab, code: i32, arguments: &[&str]) -> String {
     let output = lab.run(arguments);
-    let told = text(&output.stdout) + &text(&output.stderr);
-    assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{told}");
-    told
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{printed}");
+    printed
 }
 
-/// What stands in front of a file's name in a line of a report.
+/// The words in front of a file's name in a line of a report.
 #[track_caller]
-fn file(told: &str, before: &str) -> String {
-    let line = told.lines().find_map(|line| line.trim().strip_prefix(before));
-    line.unwrap_or_else(|| panic!("no `{before}` in:\n{told}")).to_owned()
+fn file(printed: &str, before: &str) -> String {
+    let line = printed.lines().find_map(|line| line.trim().strip_prefix(before));
+    line.unwrap_or_else(|| panic!("no `{before}` in:\n{printed}")).to_owned()
 }
 
-/// Goal: the smallest schedule that breaks something is found, told, and can be played. Method: a counter that one lost answer deceives.
+/// Goal: the smallest schedule that breaks something is found, reported, and can be played. Method: a counter that one lost answer deceives.
 #[test]
 fn one_fault_is_found_and_can_be_played_again() {
     let lab = Lab::new();
-    let story = told(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
+    let report = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
     contains(
-        &story,
+        &report,
         &[
             "1 decision",
             "2 times asked to add, and it counts 3",
@@ -37,22 +37,22 @@ fn one_fault_is_found_and_can_be_played_again() {
         ],
     );
     contains(
-        &story,
+        &report,
         &[
             "the answer to Add from client to counter is lost",
             "TEST=TestWorldCounter SEED=1 ARGS='--schedule ",
         ],
     );
-    let schedule = file(&story, "schedule: ");
-    let played = told(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
+    let schedule = file(&report, "schedule: ");
+    let played = output_of(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
     contains(&played, &["it counts 3", "SEED=1 ARGS='--schedule "]);
     let edited = "# mine\n";
     fs::write(&schedule, edited).expect("it can be written");
-    let again = told(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
+    let again = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
     let (_, spared) = again.split_once("was edited, and is now ").expect("it says so");
     let spared = spared.lines().next().expect("a name");
     assert_eq!(fs::read_to_string(lab.folder.path().join(spared)).expect("it is there"), edited);
-    let trace = fs::read_to_string(file(&story, "events: ")).expect("it is there");
+    let trace = fs::read_to_string(file(&report, "events: ")).expect("it is there");
     contains(trace.lines().next().unwrap_or_default(), &["\"reply to add 1 from client to counter: lost\""]);
 }
 
@@ -65,7 +65,7 @@ fn a_schedule_can_be_written_by_hand() {
     let play = ["test", "TestWorldCounter", "--seed=1", "--schedule", file];
     fs::write(file, "# harmless\nadd 1 from client to counter: lost\nadd 9 from client to counter: lost\n")
         .expect("it can be written");
-    let passed = told(&lab, 0, &play);
+    let passed = output_of(&lab, 0, &play);
     contains(&passed, &["of the schedule, this never came about: add 9 from client to counter: lost"]);
     assert!(!passed.contains("add 1 from"), "{passed}");
     fs::write(file, "add 1 from client to counter: eaten").expect("it can be written");
@@ -91,7 +91,7 @@ fn a_schedule_is_read_however_it_is_saved() {
     let play = ["test", "TestWorldCounter", "--seed=1", "--schedule", file.to_str().expect("a plain name")];
     for (form, bytes) in saved("reply to add 1 from client to counter: Lost\n# that is all\n") {
         fs::write(&file, bytes).expect("it can be written");
-        let played = told(&lab, 1, &play);
+        let played = output_of(&lab, 1, &play);
         assert!(played.contains("it counts 3") && !played.contains("never came about"), "{form}: {played}");
     }
     fs::write(&file, vec![b'#'; 64_000_001]).expect("it can be written");
@@ -102,48 +102,48 @@ fn a_schedule_is_read_however_it_is_saved() {
 #[test]
 fn two_faults_are_found_where_one_is_not_enough() {
     let lab = Lab::new();
-    let all = told(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
+    let all = output_of(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
     // Three calls; of each the request is lost, late or doubled, soon or late, and the answer lost or late.
     contains(
         &all,
         &["TestWorldPatience: all 19 schedules with at most 1 fault tried, none breaks an invariant"],
     );
-    let story = told(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
-    contains(&story, &["2 decisions", "both answers are missing after the first"]);
+    let report = output_of(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
+    contains(&report, &["2 decisions", "both answers are missing after the first"]);
 }
 
-/// Goal: servers crash in a search, if their solution saves, and are cut off in any case. Method: moments with each of the perils; of a crash there is a short one and
+/// Goal: servers crash in a search, if their solution saves, and are cut off in any case. Method: moments with each kind of fault; of a crash there is a short one and
 /// a long one.
 #[test]
-fn servers_get_into_trouble() {
-    let all = told(&Lab::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
+fn servers_crash_and_are_cut_off() {
+    let all = output_of(&Lab::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
     contains(
         &all,
         &["TestWorldServers: all 5 schedules with at most 1 fault tried, none breaks an invariant"],
     );
 }
 
-/// Goal: nobody takes a scenario for tried that the solution cannot play. Method: one that is skipped, alone and beside another one.
+/// Goal: nobody takes a scenario for tried that the solution cannot play. Method: one that is skipped, alone and with another one.
 #[test]
 fn what_is_skipped_is_not_tried() {
     let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
-    let alone = told(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
+    let alone = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
     contains(&alone, &["TestWorldAbsent: no scenario fits this solution", skipped]);
-    let both = told(&Lab::new(), 0, &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"]);
+    let both = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"]);
     contains(&both, &["all 19 schedules with at most 1 fault tried, none breaks an invariant", skipped]);
 }
 
-/// Goal: what has just been said, to a world that is the same, is not tried again, nor what a test has done before; whoever doubts that can have all. Method:
+/// Goal: what has just been said, in a state that is the same, is not tried again, nor what a test has done before; a user who doubts that can have all. Method:
 /// three equal calls and one that is said to be nothing new.
 #[test]
 fn repetitions_are_tried_on_demand() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
-    let few = told(&Lab::new(), 0, &explore);
+    let few = output_of(&Lab::new(), 0, &explore);
     contains(
         &few,
         &["TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant"],
     );
-    let all = told(&Lab::new(), 0, &[&explore[..], &["--unreduced"]].concat());
+    let all = output_of(&Lab::new(), 0, &[&explore[..], &["--unreduced"]].concat());
     contains(&all, &["all 25 schedules"]);
 }
 
@@ -156,7 +156,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
     let of_suite = |suite: &suites::Suite| {
         suite.listing.tests.iter().find(|case| case.name == "TestWorldCounter").copied()
     };
-    let world = suites.iter().find_map(|suite| Some((of_suite(suite)?, suite))).expect("it is there");
+    let scenario = suites.iter().find_map(|suite| Some((of_suite(suite)?, suite))).expect("it is there");
     let file = folder.path().join("schedule");
     for (schedule, at_ms, found) in [
         ("", 0, "reply to add 1 from client to counter: lost\n"),
@@ -168,7 +168,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
         let start = Some(Start { schedule: file.clone(), at_ms });
         let time = Duration::from_secs(60);
         let wanted = Wanted { faults: 1, seed: 1, time, unreduced: false, jobs: 1, start };
-        let mut search = Search::new(&wanted, [world]);
+        let mut search = Search::new(&wanted, [scenario]);
         let ended = search.all_levels(|_| ()).await.expect("it can be done");
         let ended = ended.map(|(_, ended)| ended.schedule).unwrap_or_default();
         assert_eq!(ended, found, "`{schedule}`, from {at_ms} ms on: {}", search.sentence());
@@ -179,7 +179,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
 #[test]
 fn what_loops_is_found_too() {
     contains(
-        &told(&Lab::new(), 1, &["explore", "TestWorldLoop"]),
+        &output_of(&Lab::new(), 1, &["explore", "TestWorldLoop"]),
         &["1 decision", "a loop that never waits"],
     );
 }
@@ -188,10 +188,10 @@ fn what_loops_is_found_too() {
 #[test]
 fn a_failure_by_chance_shrinks_to_its_cause() {
     let lab = Lab::new();
-    let story = told(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
-    contains(&story, &["1 decision", ": lost\n", "times asked to add"]);
-    contains(&story, &["      reply to add "]);
-    let passes = told(&lab, 0, &["shrink", "TestCarelessCode", "--seed=1"]);
+    let report = output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
+    contains(&report, &["1 decision", ": lost\n", "times asked to add"]);
+    contains(&report, &["      reply to add "]);
+    let passes = output_of(&lab, 0, &["shrink", "TestCarelessCode", "--seed=1"]);
     contains(&passes, &["passes with SEED=1: there is nothing to shrink"]);
 }
 
@@ -199,18 +199,19 @@ fn a_failure_by_chance_shrinks_to_its_cause() {
 #[test]
 fn a_saved_test_keeps_its_servers_while_it_shrinks() {
     let lab = Lab::new();
-    let story = told(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
-    contains(&story, &["1 decision", ": lost\n", "one of five servers has no answer"]);
-    let smallest = fs::read_to_string(file(&story, "schedule: ")).expect("it is there");
+    let report = output_of(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
+    contains(&report, &["1 decision", ": lost\n", "one of five servers has no answer"]);
+    let smallest = fs::read_to_string(file(&report, "schedule: ")).expect("it is there");
     assert!(smallest.contains("servers: 5\n"), "{smallest}");
 }
 
-/// Goal: whoever comes back to a soak that has failed finds the cause, and not a seed only. Method: some seeds of the same.
+/// Goal: a user who comes back to a soak that has failed finds the cause, and not a seed only. Method: some seeds of the same.
 #[test]
 fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
-    let soaked = told(&Lab::new(), 1, &["test", "TestFixtureRepetition", "--runs=3", "--seed=1", "--jobs=1"]);
+    let soaked =
+        output_of(&Lab::new(), 1, &["test", "TestFixtureRepetition", "--runs=3", "--seed=1", "--jobs=1"]);
     let (_, cause) =
-        soaked.split_once("the smallest cause of the first failure, SEED=1:\n").expect("it is told");
+        soaked.split_once("the smallest cause of the first failure, SEED=1:\n").expect("it is printed");
     contains(
         cause,
         &["  --- FAIL: TestFixtureRepetition (1 decision, ", "reply to add ", "runs: 0 passed, 3 failed"],
@@ -221,21 +222,24 @@ fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
 #[test]
 fn the_page_of_a_run_is_that_of_its_smallest_cause() {
     let lab = Lab::new();
-    let trace = file(&told(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]), "events: ");
+    let trace = file(&output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]), "events: ");
     let page = |arguments: &[&str]| {
-        let told = told(&lab, 0, &[&["view", &trace], arguments].concat());
-        let page = told.lines().find(|line| line.ends_with(".html")).expect("it names the page");
+        let printed = output_of(&lab, 0, &[&["view", &trace], arguments].concat());
+        let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");
         page.ends_with("-shrunk.html")
     };
     assert!(!page(&[]), "there is one only");
-    told(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
+    output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
     assert!(page(&[]), "the small one says more");
     assert!(!page(&["--whole"]), "somebody wants all of it");
 }
 
 #[test]
 fn wrong_questions_are_refused() {
-    contains(&refused(4, &["explore", "9Z"]), &["there is no world to explore for `9Z`", "TestWorldCounter"]);
+    contains(
+        &refused(4, &["explore", "9Z"]),
+        &["there is no scenario to explore for `9Z`", "TestWorldCounter"],
+    );
     contains(&refused(4, &["shrink", "TestNothing", "--seed=1"]), &["no test matches `TestNothing`"]);
     contains(&refused(2, &["shrink", "TestWorldCounter"]), &["--seed"]);
     // Two labs have a `TestBasic`, so a name alone may not be enough.

@@ -65,7 +65,7 @@ pub fn load(page: &Path, directory: &Path, more: &[&str]) -> Option<(String, Str
         .stdout(file(&dom))
         .stderr(file(&log))
         .spawn()
-        .expect("a browser that just told its version");
+        .expect("a browser that just printed its version");
     let begin = Instant::now();
     let status = loop {
         if let Some(status) = child.try_wait().expect("a child of ours") {

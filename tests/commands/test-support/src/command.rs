@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use super::programs::lab;
 
-/// `lab` in a folder of its own, untouched by the environment of whoever runs the tests.
+/// `lab` in a folder of its own, untouched by the environment of the user who runs the tests.
 pub struct Lab {
     /// Where it is started.
     pub folder: TempDir,

@@ -9,7 +9,7 @@ fn known(server: &str, what: &str) -> String {
 
 /// Plays it on a page of `lab play 2A` that is as it was opened. Returns what the page says of the run.
 ///
-/// S1 is whoever leads first. S2 gets its entry, and both crash. S5 leads the others, has another entry for itself, and crashes. S1 and S2 are back,
+/// S1 is the first leader. S2 gets its entry, and both crash. S5 leads the others, has another entry for itself, and crashes. S1 and S2 are back,
 /// one of them leads, and the old entry reaches a majority: a leader that commits it by counting breaks an invariant.
 pub fn figure_8(stage: &mut Stage) -> String {
     stage.stands_still();

@@ -18,7 +18,7 @@ pub fn descendants(process: u32) -> Vec<u32> {
     found.split_off(1)
 }
 
-/// Waits until none of these processes lives any more.
+/// Waits until none of these processes is left.
 ///
 /// # Panics
 /// If one does so for half a minute.
@@ -28,7 +28,7 @@ pub fn all_end(processes: &[u32]) {
     eventually("nobody survives", || is_over().then_some(()));
 }
 
-/// Waits for what nobody tells us of.
+/// Waits for something that sends no notification.
 ///
 /// # Panics
 /// If it does not come within half a minute.

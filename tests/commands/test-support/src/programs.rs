@@ -10,7 +10,7 @@ use std::{
 use protocol::TestCase;
 use runner::{build, suites};
 
-/// Where the programs stand: `target/debug`. They are built before this returns.
+/// Where the programs are: `target/debug`. They are built before this returns.
 pub fn folder() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(|| {

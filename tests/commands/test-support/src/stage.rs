@@ -113,7 +113,7 @@ impl Stage {
         assert_eq!(is_shown, true, "never true: {condition}\n{}", self.text("body"));
     }
 
-    /// What stands in the first element of this kind.
+    /// The text of the first element of this kind.
     #[track_caller]
     pub fn text(&mut self, selector: &str) -> String {
         let text = self.visit.ask(&format!("document.querySelector({}).textContent", json!(selector)));

@@ -1,6 +1,6 @@
 //! A page in a browser that stays open, and is clicked on.
 //!
-//! The browser is told what to do over two pipes, as its developer tools tell it: JSON messages, each ended by a zero byte.
+//! The browser gets its commands over two pipes, as from its developer tools: JSON messages, each ended by a zero byte.
 
 use std::{
     collections::HashSet,
@@ -205,7 +205,7 @@ impl Visit {
         self.answer("Input.dispatchTouchEvent");
     }
 
-    /// Evaluates an expression in the page; of a promise, what it comes to.
+    /// Evaluates an expression in the page; of a `Promise`, what it comes to.
     #[track_caller]
     pub fn ask(&mut self, expression: &str) -> Value {
         let how = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });

@@ -27,7 +27,7 @@ const EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
 /// Watches the sources of a workspace.
 pub struct Saved {
     files: mpsc::UnboundedReceiver<PathBuf>,
-    /// When each file was last written and how long it was then, when it was last told of; `None`: it was gone.
+    /// When each file was last written and how long it was then, when it was last reported; `None`: it was gone.
     known: HashMap<PathBuf, Option<(SystemTime, u64)>>,
     /// Stops watching when dropped.
     _watcher: Watcher,
@@ -41,7 +41,7 @@ impl Saved {
     pub fn below(root: &Path) -> io::Result<Self> {
         let (sender, files) = mpsc::unbounded_channel();
         let base = root.to_owned();
-        let tell = move |result: DebounceEventResult| {
+        let on_change = move |result: DebounceEventResult| {
             for event in result.unwrap_or_default().iter().filter(|event| is_change(event.kind)) {
                 for path in event.paths.iter().filter(|path| is_source(&base, path)) {
                     // Nobody listens any more: the command is about to end.
@@ -49,8 +49,8 @@ impl Saved {
                 }
             }
         };
-        let mut watcher = new_debouncer(PAUSE, None, tell).map_err(told)?;
-        watcher.watch(root, RecursiveMode::NonRecursive).map_err(told)?;
+        let mut watcher = new_debouncer(PAUSE, None, on_change).map_err(io_error)?;
+        watcher.watch(root, RecursiveMode::NonRecursive).map_err(io_error)?;
         for folder in source_folders(root)? {
             watch_all(&mut watcher, &folder)?;
         }
@@ -75,7 +75,7 @@ impl Saved {
         }
     }
 
-    /// Whether this file changed since it was last told of. One save is several events (written, closed), and the pause can end
+    /// Whether this file changed since it was last reported. One save is several events (written, closed), and the pause can end
     /// between two of them: the second one must not start a round of its own.
     fn is_news(&mut self, file: &Path) -> bool {
         let state = fs::metadata(file).ok().and_then(|found| Some((found.modified().ok()?, found.len())));
@@ -83,7 +83,7 @@ impl Saved {
     }
 }
 
-fn told(error: notify::Error) -> io::Error {
+fn io_error(error: notify::Error) -> io::Error {
     io::Error::other(format!("cannot watch the sources: {error}"))
 }
 
@@ -95,7 +95,7 @@ fn watch_all(watcher: &mut Watcher, folder: &Path) -> io::Result<()> {
     if watcher.watch(folder, RecursiveMode::Recursive).is_ok() {
         return Ok(());
     }
-    watcher.watch(folder, RecursiveMode::NonRecursive).map_err(told)?;
+    watcher.watch(folder, RecursiveMode::NonRecursive).map_err(io_error)?;
     source_folders(folder)?.iter().try_for_each(|folder| watch_all(watcher, folder))
 }
 
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn sources_are_told_from_everything_else() {
+    fn sources_are_distinguished_from_everything_else() {
         let is = |path: &str| is_source(Path::new("/w"), Path::new(path));
         for source in
             ["/w/raft/src/rules.rs", "/w/Cargo.toml", "/w/tests/framework/linearizability/src/page.js"]

@@ -1,4 +1,4 @@
-//! Noticing that a source file was saved: for `lab watch`, and for whoever else wants to know.
+//! Detecting that a source file was saved: for `lab watch`, and for `lab play`.
 
 mod files;
 

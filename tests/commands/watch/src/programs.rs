@@ -16,10 +16,10 @@ use crate::cli;
 /// After all is green, before anybody has thought of the next line.
 const EXPLORE_SECONDS: &str = "10";
 
-/// So much can be told of a test, one thing after the other.
+/// So many hints has a test, one thing after the other.
 pub(super) const HINT_LEVELS: usize = 3;
 
-/// The `lab` beside this program, with suites from a folder.
+/// The `lab` next to this program, with suites from a folder.
 fn lab(folder: &Path) -> io::Result<Command> {
     let mut command = plain_lab()?;
     suites::elsewhere(&mut command, folder);
@@ -55,7 +55,7 @@ pub(super) async fn tests(folder: &Path, question: &cli::Watch) -> io::Result<Re
         .collect()))
 }
 
-/// Looks into small worlds for some seconds: what it has found, as text; nothing if that is nothing, or there are none.
+/// Looks into bounded scenarios for some seconds: what it has found, as text; nothing if that is nothing, or there are none.
 pub(super) async fn explore(root: &Path, folder: &Path, question: &cli::Watch) -> io::Result<Option<String>> {
     // Who watches one test wants to know of that test.
     let parts: Vec<&String> = question.patterns.iter().filter(|pattern| pattern.len() <= 2).collect();

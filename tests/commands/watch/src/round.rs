@@ -15,7 +15,7 @@ pub(super) struct Memory {
 
 impl Memory {
     /// The runs of a round, in order: first the one that failed, with the seed it failed with, so that the same failure
-    /// shows whether it is mended; then all tests in the course's order.
+    /// shows whether it is fixed; then all tests in the course's order.
     pub(super) fn round(&self, tests: &[String], seed: u64) -> Vec<Run> {
         let again = self.failing.iter().filter(|run| tests.contains(&run.test)).cloned();
         let all = tests.iter().map(|test| Run { test: test.clone(), seed });

@@ -1,4 +1,4 @@
-//! `lab watch` from outside.
+//! `lab watch` as a program.
 //!
 //! Goal: at every save it builds, runs what failed first, with its seed, and goes on. Method: the real command in a small
 //! workspace, with scripts in place of cargo and of `lab`; a source file says what they do.
@@ -128,7 +128,7 @@ impl Watched {
 
     fn end(mut self) -> Option<i32> {
         let process = Pid::from_raw(i32::try_from(self.child.id()).expect("process numbers are small"));
-        kill(process, Signal::SIGINT).expect("it still lives");
+        kill(process, Signal::SIGINT).expect("it is still alive");
         self.child.wait().expect("it ends").code()
     }
 }
@@ -138,13 +138,13 @@ fn script(file: &Path, text: &str) {
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
-/// The lines that tell of runs.
+/// The lines about runs.
 fn runs(text: &str) -> Vec<&str> {
     text.lines().filter(|line| line.starts_with("ok  ") || line.starts_with("FAIL  ")).collect()
 }
 
 #[test]
-fn what_failed_comes_first_until_it_is_mended() {
+fn what_failed_comes_first_until_it_is_fixed() {
     let watched = Watched::begin("labgob", "red");
     let first = watched.waiting(1);
     let [passed, failed] = runs(&first)[..] else { panic!("it goes on after a failure:\n{first}") };
@@ -185,21 +185,21 @@ fn enter_shows_a_hint() {
     enter();
     watched.says("2. what is usually broken");
     watched.save("raft/src/rules.rs", "green");
-    let told = watched.waiting(2);
-    let told = told.split("all green").nth(1).expect("nothing fails any more");
-    assert!(!told.contains("Enter"), "there is nothing to give a hint for:\n{told}");
+    let printed = watched.waiting(2);
+    let printed = printed.split("all green").nth(1).expect("nothing fails any more");
+    assert!(!printed.contains("Enter"), "there is nothing to give a hint for:\n{printed}");
     assert_eq!(watched.end(), Some(130));
 }
 
-/// Goal: after all is green, whoever watches a part hears of what can still go wrong in it. Method: a green part whose search meets a small world with a
-/// mistake in it.
+/// Goal: after all is green, a user who watches a part hears of faults that still break it. Method: a green part whose search meets a bounded scenario with a
+/// bug in it.
 #[test]
 fn after_green_it_explores() {
     let watched = Watched::begin("2A", "green");
-    let told = watched.waiting(1);
-    let (_, found) = told.split_once("all green: 3 of 3").expect("the tests come first");
+    let printed = watched.waiting(1);
+    let (_, found) = printed.split_once("all green: 3 of 3").expect("the tests come first");
     for part in ["but a bounded scenario fails", "--- FAIL: TestWorldCounter", "reply to add 1"] {
-        assert!(found.contains(part), "`{part}` is missing in:\n{told}");
+        assert!(found.contains(part), "`{part}` is missing in:\n{printed}");
     }
     assert_eq!(watched.end(), Some(130));
 }
@@ -230,7 +230,7 @@ fn debris_does_not_matter() {
         }
         if Uid::effective().is_root() {
             fs::set_permissions(root, Permissions::from_mode(0o755)).expect("it is ours");
-            // Whoever may read everything sees no closed folders.
+            // A user who may read everything sees no closed folders.
             command.uid(NOBODY);
         }
     });
@@ -239,9 +239,9 @@ fn debris_does_not_matter() {
         watched.save(debris, "x");
     }
     watched.save("raft/src/rules.rs", "broken");
-    let told = watched.waiting(2);
-    assert!(told.contains("saved: raft/src/rules.rs\n"), "{told}");
-    assert_eq!(told.matches("building").count(), 2, "{told}");
+    let printed = watched.waiting(2);
+    assert!(printed.contains("saved: raft/src/rules.rs\n"), "{printed}");
+    assert_eq!(printed.matches("building").count(), 2, "{printed}");
     assert_eq!(watched.end(), Some(130));
 }
 

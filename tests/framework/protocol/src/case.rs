@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Clock, course::lab_of};
 
-/// Where a test stands in the catalogue.
+/// Where a test is in the catalogue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
@@ -13,13 +13,13 @@ pub enum Kind {
     /// Ours, and belongs to its part like an official one: what those mean to find, but cannot on one thread. On the real clock, for about a second;
     /// so it is left out where runs are repeated.
     Threaded,
-    /// Ours, stricter or beside the official ones. Listed by `lab list --extra`.
+    /// Ours, in addition to the official ones. Listed by `lab list --extra`.
     Extra,
     /// A question of the lectures, played and checked: `lab scenario` shows it, and otherwise it is as [`Kind::Extra`].
     Scenario,
-    /// A small world that `lab explore` searches for what can go wrong in it. Run by its name, or with a schedule, it is a test like any other.
+    /// A bounded scenario that `lab explore` searches for faults that break it. Run by its name, or with a schedule, it is a test like any other.
     World,
-    /// Fixtures that fail on purpose, to test the bench itself. Run only by their exact name.
+    /// Fixtures that fail on purpose, to test the test framework itself. Run only by their exact name.
     Fixture,
 }
 
@@ -50,9 +50,9 @@ pub struct TestCase {
     pub title: &'static str,
     /// Official or ours.
     pub kind: Kind,
-    /// Lives in real time whatever is asked: its processes, sockets and files know no other.
+    /// Runs in real time whatever is asked: its processes, sockets and files know no other.
     pub real_clock: bool,
-    /// Takes less than a tenth of a second, and what it finds is told after a green part without being asked.
+    /// Takes less than a tenth of a second, and what it finds is reported after a green part without being asked.
     pub early: bool,
 }
 

@@ -4,11 +4,11 @@
 //! | --- | --- |
 //! | `case` | what is a test called, and where does it belong? |
 //! | [`course`] | which crates, programs and tests belong to which lab? |
-//! | `line` | how does that stand in a line? |
+//! | `line` | how is that written as a line? |
 //! | `listing` | which tests does a program have? |
 //! | `run` | what do the one who starts a run, and the run, say to each other? |
 //! | [`schedule`] | which faults does a run have, as a list? |
-//! | [`shell`] | how does a path stand in a command that is printed to be typed? |
+//! | [`shell`] | how is a path written in a command that is printed to be typed? |
 //!
 //! Two kinds of programs speak this language. A **suite** (`raft-suite` …) holds the tests of one lab together with the lab's code. Asked for
 //! with [`LIST_ARGUMENT`], it says which tests it has ([`Listing`]); with [`RUN_ARGUMENT`], it does one run. A
@@ -32,10 +32,10 @@ pub use run::{
     Start, TraceMode,
 };
 
-/// Stands in the failure of an isolated run whose server wanted a thread: it has one, for a run is a function of its seed.
+/// Part of the failure of an isolated run whose server wanted a thread: it has one, for a run is a function of its seed.
 pub const NO_THREADS: &str = "a server has one thread where it has a process of its own";
 
-/// The argument with which a suite does one run: standard input is then the socket to whoever has started it.
+/// The argument with which a suite does one run: standard input is then the socket to its parent.
 pub const RUN_ARGUMENT: &str = "__run";
 
 /// The argument with which a suite writes its [`Listing`].

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Kind, TestCase};
 
-/// Who speaks another version is told so, instead of being misunderstood.
+/// A program of another version is refused, instead of being misunderstood.
 const VERSION: u32 = 1;
 
 /// A suite's answer to [`LIST_ARGUMENT`](crate::LIST_ARGUMENT).
@@ -47,7 +47,7 @@ impl Listing {
         serde_json::to_string(self).expect("plain strings always encode")
     }
 
-    /// Reads an answer. The tests' texts are never freed: a catalogue is read once, and lives as long as its process.
+    /// Reads an answer. The tests' texts are never freed: a catalogue is read once, and is kept until its process ends.
     ///
     /// # Errors
     /// If it is none, or that of another version.

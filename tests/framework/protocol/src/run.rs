@@ -8,7 +8,7 @@ use std::{fmt::Display, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// Which clock a run lives by.
+/// Which clock a run uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Clock {
@@ -77,9 +77,9 @@ pub enum Play {
     /// Chance, by the seed.
     #[default]
     Chance,
-    /// Chance; and all that was not calm is written to this file, as a schedule.
+    /// Chance; and all faults are written to this file, as a schedule.
     Noted(PathBuf),
-    /// The schedule in this file. What it does not list is calm.
+    /// The schedule in this file. What it does not list is fault-free.
     Schedule(PathBuf),
     /// All schedules with so many faults, one after the other, beginning in the same run.
     Search(SearchOrder),
@@ -88,7 +88,7 @@ pub enum Play {
 /// The order for a search.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SearchOrder {
-    /// So much goes wrong in each schedule, no more and no less.
+    /// So many faults has each schedule, no more and no less.
     pub faults: usize,
     /// Which share of the schedules this process tries, from 0 …
     pub share: u64,
@@ -118,7 +118,7 @@ pub struct Start {
     pub at_ms: u64,
 }
 
-/// What a search tells.
+/// What a search reports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Searched {
@@ -194,7 +194,7 @@ impl Section {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FailureKind {
-    /// The tester found a broken promise.
+    /// The tester found a broken invariant.
     Check,
     /// A task of the code under test panicked.
     Panic,
@@ -212,7 +212,7 @@ pub enum FailureKind {
     Storm,
     /// The process ended without a valid record (abort, exit, stack overflow, kill). Set by the parent.
     Died,
-    /// The bench itself is at fault (for example: same seed, two different traces). Set by the parent.
+    /// The test framework itself is at fault (for example: same seed, two different traces). Set by the parent.
     Harness,
     /// The machine lacks what any run needs: threads, processes, open files, memory, disk. Says nothing of the code under test.
     Machine,
@@ -317,7 +317,7 @@ mod tests {
 
     /// Goal: the code under test answers for its own failures only, and only those of the guard may differ from run to run.
     #[test]
-    fn failures_are_told_apart_by_whose_they_are() {
+    fn failures_are_distinguished_by_whose_they_are() {
         use FailureKind::{
             Apply, Check, Deadlock, Died, Hang, Harness, Machine, Panic, Slow, Storm, TimeLimit,
         };

@@ -2,7 +2,7 @@
 
 use std::{env, path::Path};
 
-/// What a shell takes as it is, beside letters and digits. A `~` at the beginning it does not; letters of other scripts it does.
+/// What a shell takes as it is, other than letters and digits. A `~` at the beginning it does not; letters of other scripts it does.
 const PLAIN: &str = "/._-+:,@%";
 
 /// A value as one word for a shell; in quotes where it needs them.
@@ -22,16 +22,16 @@ pub fn path(path: &Path) -> String {
 }
 
 /// What a printed `make` line ends with if this is a run with another solution, in processes of their own, or on simulated disks; empty if not.
-/// `make RAFT=folder` tells its programs by the environment, and likewise the others.
+/// `make RAFT=folder` informs its programs by the environment, and likewise the others.
 #[must_use]
 pub fn other_solutions() -> String {
     variables(|name| env::var(name).ok())
 }
 
 fn variables(given: impl Fn(&str) -> Option<String>) -> String {
-    let told =
+    let variable =
         |name: &str| Some(format!(" {name}={}", word(&given(name).filter(|value| !value.is_empty())?)));
-    ["RAFT", "KVRAFT", "SHARDCTRLER", "SHARDKV", "ISOLATE", "DISK"].into_iter().filter_map(told).collect()
+    ["RAFT", "KVRAFT", "SHARDCTRLER", "SHARDKV", "ISOLATE", "DISK"].into_iter().filter_map(variable).collect()
 }
 
 #[cfg(test)]

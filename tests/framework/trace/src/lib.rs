@@ -82,18 +82,18 @@ impl Header {
     }
 }
 
-/// Where the traces of failed runs are kept, and the pages that belong to them: beside the other results of the build, if this is a
+/// Where the traces of failed runs are kept, and the pages that belong to them: next to the other results of the build, if this is a
 /// workspace.
 pub fn folder() -> PathBuf {
     if Path::new("Cargo.toml").exists() { PathBuf::from("target/lab") } else { env::temp_dir().join("lab") }
 }
 
-/// How the trace of a failed run is called there. `suffix` tells apart what would have the same name.
+/// How the trace of a failed run is called there. `suffix` distinguishes what would have the same name.
 pub fn file_name(part: &str, test: &str, seed: u64, suffix: &str) -> String {
     format!("{part}-{}-{seed}{suffix}.jsonl", test.replace(' ', "-"))
 }
 
-/// Where `lab shrink` keeps the events of the smallest cause of a run, beside those of the run.
+/// Where `lab shrink` keeps the events of the smallest cause of a run, next to those of the run.
 pub fn shrunk(trace: &Path) -> PathBuf {
     let name = trace.file_stem().unwrap_or_default().to_string_lossy();
     trace.with_file_name(format!("{name}{SHRUNK}.jsonl"))

@@ -54,11 +54,11 @@ fn temporary() -> Finding {
     match date_of_new_file(&folder) {
         Ok(_) => Finding::ok("temporary", format!("files can be made in {}", folder.display())),
         Err(error) => {
-            let mend = "export TMPDIR=/var/tmp";
+            let fix = "export TMPDIR=/var/tmp";
             Finding::missing(
                 "temporary",
                 format!("no file can be made in {}: {error}", folder.display()),
-                mend,
+                fix,
             )
         }
     }
@@ -75,7 +75,7 @@ fn processes() -> Finding {
 fn limit(what: &'static str, lack: Lack, resource: Resource, min: u64) -> Finding {
     match getrlimit(resource) {
         Ok((soft, _)) if lack.is_scarce() => {
-            Finding::missing(what, format!("only {soft} allowed, {min} needed"), lack.mend())
+            Finding::missing(what, format!("only {soft} allowed, {min} needed"), lack.fix())
         }
         Ok((soft, _)) => Finding::ok(what, format!("{} allowed", amount(soft))),
         Err(error) => Finding::optional(what, format!("the limit cannot be asked: {error}"), "ulimit -a"),

@@ -1,4 +1,4 @@
-//! `lab doctor`: can this machine build and run the labs, and if not, which one command mends it?
+//! `lab doctor`: can this machine build and run the labs, and if not, which one command fixes it?
 
 mod machine;
 mod programs;
@@ -20,8 +20,8 @@ struct Finding {
     what: &'static str,
     /// What was found, or what it would be good for.
     note: String,
-    /// The command that mends it.
-    mend: Option<String>,
+    /// The command that fixes it.
+    fix: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,15 +35,15 @@ enum State {
 
 impl Finding {
     fn ok(what: &'static str, note: impl Into<String>) -> Self {
-        Self { state: State::Ok, what, note: note.into(), mend: None }
+        Self { state: State::Ok, what, note: note.into(), fix: None }
     }
 
-    fn missing(what: &'static str, note: impl Into<String>, mend: impl Into<String>) -> Self {
-        Self { state: State::Missing, what, note: note.into(), mend: Some(mend.into()) }
+    fn missing(what: &'static str, note: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self { state: State::Missing, what, note: note.into(), fix: Some(fix.into()) }
     }
 
-    fn optional(what: &'static str, note: impl Into<String>, mend: impl Into<String>) -> Self {
-        Self { state: State::Optional, what, note: note.into(), mend: Some(mend.into()) }
+    fn optional(what: &'static str, note: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self { state: State::Optional, what, note: note.into(), fix: Some(fix.into()) }
     }
 
     /// The same without its weight: the labs can be done without it.
@@ -59,8 +59,8 @@ impl Finding {
             State::Optional => "optional",
         };
         let mut line = format!("{state:8}  {:12}  {}\n", self.what, self.note);
-        if let Some(mend) = &self.mend {
-            line += &format!("{:24}fix: {mend}\n", "");
+        if let Some(fix) = &self.fix {
+            line += &format!("{:24}fix: {fix}\n", "");
         }
         line
     }
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_thing_names_the_command_that_mends_it() {
+    fn a_missing_thing_names_the_command_that_fixes_it() {
         let line = Finding::missing("make", "not found", "apt install make").line();
         assert_eq!(
             line,

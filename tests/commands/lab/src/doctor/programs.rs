@@ -64,10 +64,10 @@ fn chromium() -> Finding {
     }
 }
 
-fn tool(what: &'static str, program: &str, purpose: &str, mend: &str) -> Finding {
+fn tool(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding {
     match said(Path::new(program)) {
         Some(version) => Finding::ok(what, version),
-        None => Finding::missing(what, format!("not found ({purpose})"), mend),
+        None => Finding::missing(what, format!("not found ({purpose})"), fix),
     }
 }
 

@@ -20,14 +20,14 @@ fn ground() -> Finding {
     let is_there = suites::all().iter().any(|suite| suite.name == suites::of_part("labrpc"));
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
     // Every suite has a test that needs nothing but the simulator: no need to build another one.
-    let (trial, what, mend) = if is_there {
+    let (trial, what, fix) = if is_there {
         (&trial[..], "labgob and labrpc pass", "make test-labrpc TEST=TestBasic SEED=1")
     } else {
         (&["TestCarelessCode", "--seed", "1"][..], "TestCarelessCode passes", "make test-sim SEED=1")
     };
     match lab_test(trial) {
         Ok(()) => Finding::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
-        Err(what) => Finding::missing("a test run", what, mend),
+        Err(what) => Finding::missing("a test run", what, fix),
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Hints are text, in `hints.txt`: for each official test its part, name and function in a line that begins with `#`, then a paragraph for each
 //! level. They stand apart from the tests, so that `lab hint 4B` answers in a build without any
-//! lab: whoever needs a hint may have code that does not compile.
+//! lab: a student who needs a hint may have code that does not compile.
 
 mod ours;
 mod text;
@@ -22,7 +22,7 @@ use runner::{
 
 use super::cli::{self, Level};
 
-/// What can be told about one official test.
+/// The hints for one official test.
 pub(super) struct Hint {
     /// As in the registry, and so are name and function: a test compares them.
     part: &'static str,
@@ -91,10 +91,10 @@ pub(super) fn show(question: &cli::Hint) -> io::Result<u8> {
         Ok(found) => found,
         Err(unmatched) => {
             let Some(goal) = goal(&question.patterns) else { return Ok(refuse(&unmatched)) };
-            return io::stdout().write_all(goal.told().as_bytes()).map(|()| PASSED);
+            return io::stdout().write_all(goal.text().as_bytes()).map(|()| PASSED);
         }
     };
-    let mut text: String = found.iter().filter_map(find).map(|hint| told(hint, question.level)).collect();
+    let mut text: String = found.iter().filter_map(find).map(|hint| text_of(hint, question.level)).collect();
     text += &text::next(&found, &question.patterns, question.level);
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
@@ -108,7 +108,7 @@ fn goal(patterns: &[String]) -> Option<ours::Goal> {
     ours::find(&workspace::find()?, pattern)
 }
 
-fn told(hint: &Hint, level: Level) -> String {
+fn text_of(hint: &Hint, level: Level) -> String {
     let mut text = format!("{} {}\n", hint.part, hint.name);
     for (index, (heading, words)) in HEADINGS.iter().zip(hint.levels).enumerate() {
         if level.includes(index + 1) {
@@ -129,7 +129,7 @@ fn refuse(unmatched: &Unmatched) -> u8 {
         note(&format!("error: there are hints for the course's tests only, and `{pattern}` is ours"));
         if let Some(case) = ours.first() {
             let function = case.function_name();
-            note(&format!("  its goal and method stand above `fn {function}` below tests"));
+            note(&format!("  its goal and method are above `fn {function}` below tests"));
         }
         return NOTHING_MATCHED;
     }
@@ -170,9 +170,9 @@ mod tests {
     #[test]
     fn levels_come_one_by_one_or_all() {
         let hint = &HINTS[0];
-        let one = told(hint, Level::One);
+        let one = text_of(hint, Level::One);
         assert!(one.contains("1. what it checks") && !one.contains("2. what"), "{one}");
-        let all = told(hint, Level::All);
+        let all = text_of(hint, Level::All);
         assert!(HEADINGS.iter().all(|heading| all.contains(heading)), "{all}");
     }
 }

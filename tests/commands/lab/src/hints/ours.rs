@@ -10,7 +10,7 @@ use std::{
 use regex_lite::{Regex, escape};
 use runner::workspace;
 
-/// What can be told about a test of ours.
+/// The hint for a test of ours.
 #[derive(Debug, PartialEq)]
 pub(super) struct Goal {
     part: String,
@@ -23,7 +23,7 @@ pub(super) struct Goal {
 
 impl Goal {
     /// As `lab hint` shows it.
-    pub(super) fn told(&self) -> String {
+    pub(super) fn text(&self) -> String {
         let Goal { part, name, function, file, words } = self;
         let words = super::text::wrapped(words);
         format!("{part} {name} (ours: one level only)\n{words}  in {}, fn {function}\n", file.display())
@@ -49,11 +49,11 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
         let group =
             |one, other| found.get(one).or_else(|| found.get(other)).map(|group| group.as_str().to_owned());
         let (name, function) = (group(2, 4)?, group(3, 5)?);
-        // Most lists stand beside their tests, some in another file of the crate.
+        // Most lists are in the file of their tests, some in another file of the crate.
         let crate_sources = list.ancestors().find(|folder| folder.ends_with("src"));
-        let beside =
+        let others =
             sources.iter().filter(|file| crate_sources.is_some_and(|folder| file.starts_with(folder)));
-        let (file, words) = std::iter::once(list).chain(beside).find_map(|file| {
+        let (file, words) = std::iter::once(list).chain(others).find_map(|file| {
             let words = documentation(&fs::read_to_string(file).ok()?, &function)?;
             Some((file.strip_prefix(root).unwrap_or(file).to_owned(), words))
         })?;
@@ -61,7 +61,7 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
     })
 }
 
-/// What stands above a function, as one paragraph.
+/// The comment above a function, as one paragraph.
 fn documentation(text: &str, function: &str) -> Option<String> {
     let above = &text[..text.find(&format!("async fn {function}("))?];
     let lines = above.lines().rev().skip_while(|line| !line.starts_with("///"));

@@ -33,7 +33,7 @@ impl<'a> Sheet<'a> {
         let width = question.width.unwrap_or(terminal);
         let column = width.saturating_sub(TIME_WIDTH) / servers.len().max(1);
         let fits = column >= COLUMN_MIN;
-        // A finding needs no columns; who wants some of a width of their own is told that it is too narrow.
+        // A finding needs no columns; a width that was asked for and is too narrow is an error.
         let list = question.list || (question.first_bad && question.width.is_none() && !fits);
         if !fits && !list {
             let needed = TIME_WIDTH + servers.len() * COLUMN_MIN;

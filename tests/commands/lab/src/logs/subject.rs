@@ -37,7 +37,7 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
     }
     write!(out, "{}", history.heading(subject))?;
     for line in &lines {
-        write!(out, "{}", line.told())?;
+        write!(out, "{}", line.printed())?;
     }
     write!(out, "{}", history.verdict(subject, None))?;
     Ok(exit::PASSED)
@@ -67,9 +67,9 @@ pub(super) fn first_bad(
         };
         writeln!(out, "            ⋮ {hidden} other lines ({option} shows them)")?;
     }
-    shortened(&before, BEFORE).iter().try_for_each(|line| write!(out, "{}", line.told()))?;
+    shortened(&before, BEFORE).iter().try_for_each(|line| write!(out, "{}", line.printed()))?;
     writeln!(out, "{}", sheet.marked(&format!(">>> {why} (line {})", trace.events[*bad].line)))?;
-    after.iter().take(super::AFTER).try_for_each(|line| write!(out, "{}", line.told()))?;
+    after.iter().take(super::AFTER).try_for_each(|line| write!(out, "{}", line.printed()))?;
     write!(out, "{}", history.verdict(&subject, concerned::read(trace, *bad)))?;
     Ok(Some(FOUND))
 }

@@ -1,7 +1,7 @@
-//! `lab scenario`: a question of the lectures, played, told and kept to look at.
+//! `lab scenario`: a question of the lectures, played, printed and kept to look at.
 //!
 //! The run is a test like any other, of kind [`Kind::Scenario`](protocol::Kind::Scenario). What it says of itself
-//! (`Sim::scene` of the simulator) stands in its trace, and is told from there.
+//! (`Sim::scene` of the simulator) is in its trace, and is printed from there.
 
 mod questions;
 
@@ -26,11 +26,11 @@ use trace::{Event, Trace, What, seconds};
 use self::questions::{QUESTIONS, Question};
 use super::{
     attempt::attempt,
-    bench::Bench,
-    cli,
+    cli, failure,
     plan::{Plan, Refusal},
     report::Outcome,
-    story, view,
+    session::Session,
+    view,
 };
 
 /// Plays the scenario that was asked for, or lists them all.
@@ -83,14 +83,14 @@ fn play(question: &'static Question, seed: u64, files: &Files) -> io::Result<u8>
     }
     let plan = match plan(question, seed, &files.trace) {
         Ok(plan) => plan,
-        Err(refusal) => return Ok(refusal.told()),
+        Err(refusal) => return Ok(refusal.print()),
     };
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-    let (told, code) = match runtime.block_on(run(plan))? {
-        Ok(played) => tell(question, &played, files),
+    let (text, code) = match runtime.block_on(run(plan))? {
+        Ok(played) => describe(question, &played, files),
         Err(signal) => return Ok(signal),
     };
-    io::stdout().write_all(told.as_bytes())?;
+    io::stdout().write_all(text.as_bytes())?;
     Ok(code)
 }
 
@@ -114,30 +114,30 @@ fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
 struct Played {
     outcome: Outcome,
     /// Its report, if it failed.
-    story: String,
+    report: String,
     seed: u64,
 }
 
 /// Does the only run of `plan`. A signal ends it, and gives the exit code.
 async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
     let mut signals = Signals::new()?;
-    let bench = Bench::new(plan)?;
-    let Some(job) = bench.plan.job(0) else { return Err(io::Error::other("a plan without a run")) };
+    let session = Session::new(plan)?;
+    let Some(job) = session.plan.job(0) else { return Err(io::Error::other("a plan without a run")) };
     tokio::select! {
-        outcome = attempt(&bench, &job, None) => {
-            let story = story::story(&job, &outcome);
-            Ok(Ok(Played { outcome, story, seed: job.seed }))
+        outcome = attempt(&session, &job, None) => {
+            let report = failure::report(&job, &outcome);
+            Ok(Ok(Played { outcome, report, seed: job.seed }))
         }
         code = signals.next() => Ok(Err(code)),
     }
 }
 
 /// The whole text, and how to end.
-fn tell(question: &Question, played: &Played, files: &Files) -> (String, u8) {
+fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8) {
     let trace = match Trace::read(&files.trace) {
         Ok(trace) => trace,
         Err(refusal) => {
-            let lost = format!("{}error: {}: {refusal}\n", played.story, files.trace.display());
+            let lost = format!("{}error: {}: {refusal}\n", played.report, files.trace.display());
             return (lost, HARNESS_FAULT);
         }
     };
@@ -151,7 +151,7 @@ fn tell(question: &Question, played: &Played, files: &Files) -> (String, u8) {
     text += &if code == PASSED {
         format!("Answer: {}\n\n", question.answer)
     } else {
-        format!("{}\n", played.story)
+        format!("{}\n", played.report)
     };
     match view::draw(&trace, &files.page, None) {
         Ok(()) => (text + &where_to_look(question, played.seed, files), code),

@@ -1,4 +1,4 @@
-//! What can be played: the questions of the lectures that the book answers, in its order.
+//! What can be played: the questions of the lectures that the documentation answers, in its order.
 
 /// A question and the run that answers it.
 #[derive(Debug)]
@@ -9,7 +9,7 @@ pub(super) struct Question {
     pub(super) test: &'static str,
     /// As it is asked.
     pub(super) question: &'static str,
-    /// In short; the book has the argument.
+    /// In short; the documentation has the argument.
     pub(super) answer: &'static str,
     /// The topics by which the trace shows it.
     pub(super) topics: &'static str,

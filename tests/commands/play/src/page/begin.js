@@ -27,7 +27,7 @@ buildStage();
 makeRoom();
 // `#t=1.2&span=0.5` has come near already.
 if (location.hash.includes("span=")) followLink(); else fit();
-if (answer.mistake) element("outcome").textContent = answer.mistake[1];
+if (answer.error) element("outcome").textContent = answer.error[1];
 else remember(played.chance ? `chance decides, by seed ${played.seed}` : order.lines.length ? "as it was opened" : "no faults", data, null);
 if (played.chance) element("empty").textContent = `Chance has decided ${played.chance} things. What you do comes on top: click on a server or on a message.`;
 introduce();

@@ -1,8 +1,8 @@
 // The schedule: a line for each fault, and for each call of a client. The run is done again by it, from its beginning.
 /**
  * @typedef {{ text: string, isOn: boolean }} Line
- * @typedef {{ failure: string | null, never: string[], mistake: [number, string] | null, milliseconds: number }} Answer What `program.rs` says of a run.
- * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, chance: number, story: Step, isSaved: boolean, moment?: number }}
+ * @typedef {{ failure: string | null, never: string[], error: [number, string] | null, milliseconds: number }} Answer What `program.rs` says of a run.
+ * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, chance: number, outline: Step, isSaved: boolean, moment?: number }}
  */
 const played = JSON.parse(element("played").textContent);
 /** @type {{ seed: string, lines: Line[] }} */
@@ -59,7 +59,7 @@ function showRun(page, about, at) {
   layLanes();
   // Mostly the same servers do something else. What shows them stays, and so does what has the focus.
   if (isAlike(before.lanes, data.lanes)) clearStage(); else buildStage();
-  // Whoever has come near stays there.
+  // A reader who has zoomed in stays there.
   if (isNear) showRange(looked[0], looked[1]); else fit();
   goToMoment(at());
 }
@@ -82,14 +82,14 @@ const change = (about, edit, at) => inTurn(() => {
   return run(lines, about, at);
 });
 
-// A new line, and on with the play: whoever did something wants to see what comes of it. But nothing moves by itself for readers who do not want that.
+// A new line, and on with the play: a reader who did something wants to see what comes of it. But nothing moves by itself for readers who do not want that.
 const isStill = window.matchMedia("(prefers-reduced-motion: reduce)");
 async function act(about, added = linesOf(about)) {
   closeActs();
   // A page without a server may not have had that very moment, and a step may come later.
   const at = () => ((isSaved || added.length > 1) && view.parted !== null ? view.parted - 1 : stage.now);
   await change(about, (lines) => lines.push(...added), at);
-  if (!answer.mistake && !isStill.matches) setPlaying(true);
+  if (!answer.error && !isStill.matches) setPlaying(true);
 }
 
 // How many servers there are is a line, too, where a test leaves it open.
@@ -133,9 +133,9 @@ function lineItem({ text, isOn }, place) {
   words.disabled = isSaved;
   box.disabled = away.disabled = isSaved && linesOf(played.schedule).some((one) => one.text === text);
   item.append(box, words, away);
-  const isNever = isOn && answer.never.includes(text), isWrong = answer.mistake?.[0] === place + 1;
+  const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.[0] === place + 1;
   item.className = [!isOn && "off", isNever && "never", isWrong && "wrong"].filter(Boolean).join(" ");
-  if (isWrong) item.append(line("small", answer.mistake[1]));
+  if (isWrong) item.append(line("small", answer.error[1]));
   if (isNever) item.append(line("small", "never came about in this run"));
   return item;
 }

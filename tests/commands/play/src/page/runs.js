@@ -31,7 +31,7 @@ async function fromPage(lines) {
   return { answer: found.news.answer, data: { ...found.news.data, ...said }, number: found.number };
 }
 
-// The run in which all this happens besides, whatever was wished for first; null: it is not on this page.
+// The run in which all this happens too, whatever was wished for first; null: it is not on this page.
 async function runAfter(number, news, wanted) {
   if (!wanted.length) return { number, news };
   const { first, lines, runs } = await followersOf(number);

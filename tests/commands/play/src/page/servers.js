@@ -23,12 +23,12 @@ function studyEvent(at) {
   if (lane < 0 && name.startsWith("link")) noteLink(at, fieldsOf(at).from, fieldsOf(at).to, name === "link cut");
   if (lane < 0 && name === "partition") notePartition(at);
   if (lane < 0) return;
-  // Who is connected anew reaches everybody.
+  // A server that is connected again reaches everybody.
   if (name === "connect") for (const other of data.lanes) noteLinks(at, data.lanes[lane].name, other.name, false);
   if (ev.state[at] >= 0) follow(lane, at);
   if (topic === "APPLY") applied[lane].push({ at, index: Number(fieldsOf(at)[name === "commands" ? "to" : "index"]) });
   if (topic === "SNAP") snapshot(lane, at);
-  // Who starts again begins to apply anew.
+  // A server that starts again applies from the start.
   if (topic === "CRASH") { applied[lane].push({ at, index: 0 }); if (name === "start") heard[lane].push(plain[at]); }
 }
 
@@ -39,20 +39,20 @@ const fieldsOf = (at) => Object.fromEntries(strings[ev.detail[at]].split("\n").f
 
 const latest = (list) => list[list.length - 1];
 
-// A trace tells the last entries of a log only. So what is kept of each moment is these, from the index `first` on; the ones before are those of earlier moments.
+// A trace has the last entries of a log only. So what is kept of each moment is these, from the index `first` on; the ones before are those of earlier moments.
 function follow(lane, at) {
-  const told = strings[data.states[ev.state[at]][4]], before = latest(logsAt[lane]);
-  if (before?.told === told) return;
-  const entries = told.split(" ").filter(Boolean).map((text) => text.split(":").map(Number)), first = entries[0]?.[0] ?? 1;
-  logsAt[lane].push({ at, told, first, terms: entries.map(([, term]) => term), length: first - 1 + entries.length, snapshot: before?.snapshot ?? 0 });
+  const tail = strings[data.states[ev.state[at]][4]], before = latest(logsAt[lane]);
+  if (before?.tail === tail) return;
+  const entries = tail.split(" ").filter(Boolean).map((text) => text.split(":").map(Number)), first = entries[0]?.[0] ?? 1;
+  logsAt[lane].push({ at, tail, first, terms: entries.map(([, term]) => term), length: first - 1 + entries.length, snapshot: before?.snapshot ?? 0 });
 }
 
 function snapshot(lane, at) {
-  const before = latest(logsAt[lane]) ?? { told: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
+  const before = latest(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
   logsAt[lane].push({ ...before, at, length: Math.max(before.length, index), snapshot: index });
 }
 
-// The term of an entry, as it was told last by then; null: never.
+// The term of an entry, as the last event by then has it; null: never.
 function termAt(lane, moment, index) {
   const list = logsAt[lane];
   for (let place = lastOf(list, moment); place >= 0; place--) if (index >= list[place].first) return list[place].terms[index - list[place].first] ?? null;
@@ -74,7 +74,7 @@ function serverAt(lane, moment) {
     applied: applied[lane][lastOf(applied[lane], moment)]?.index ?? 0, silence: moment - since };
 }
 
-// Of a server that tells nothing of itself, its messages say whether it leads: only leaders send entries.
+// Of a server that emits no events, its messages say whether it leads: only leaders send entries.
 const LEADS_FOR = 300000;
 function roleBySending(lane, moment) {
   const sends = (m) => messages.from[m] === lane && /append|heartbeat/i.test(strings[messages.method[m]]);
@@ -89,7 +89,7 @@ function noteLink(at, from, to, isCut) {
 }
 const noteLinks = (at, one, other, isCut) => { noteLink(at, one, other, isCut); noteLink(at, other, one, isCut); };
 
-// The sides are told by numbers. Of several groups nobody knows which one it is.
+// The sides are given by numbers. Of several groups nobody knows which one it is.
 function notePartition(at) {
   const groups = groupsOfServers(), { one, other } = fieldsOf(at);
   if (groups.length !== 1) return;

@@ -19,7 +19,7 @@ function groupsOfServers() {
   return names.map((name) => serverLanes().filter((lane) => data.lanes[lane].group === name));
 }
 
-// Each group has a ring of its own; clients stand in the corner.
+// Each group has a ring of its own; clients are in the corner.
 function layStage() {
   const groups = groupsOfServers(), columns = Math.ceil(Math.sqrt(groups.length));
   const rowsOfRings = Math.ceil(groups.length / columns), [w, h] = [WIDE / columns, TALL / rowsOfRings];
@@ -54,7 +54,7 @@ function buildStage() {
 
 // Without messages; and whatever else there is, is shown again.
 function clearStage() {
-  element("caption").classList.toggle("told", scenes.length > 0);
+  element("caption").classList.toggle("scene", scenes.length > 0);
   dots.forEach((dot) => dot.remove());
   dots = new Map();
   drawn = "";
@@ -139,7 +139,7 @@ function whereIs(m, moment) {
 
 const letterOf = (method) => (/submit/i.test(method) ? "C" : /vote/i.test(method) ? "V" : /append_entries|heartbeat/i.test(method) ? "A" : /snapshot/i.test(method) ? "S" : method.split(".").pop()[0].toUpperCase());
 
-// What a message says, as far as its kind and its size tell. Only with entries an append is long.
+// What a message says, as far as its kind and its size show it. Only with entries an append is long.
 function wordsIn(m, isReply) {
   const method = strings[messages.method[m]], isLong = messages.bytes[m] > 15;
   if (/vote/i.test(method)) return isReply ? "my vote" : "vote for me";
@@ -217,7 +217,7 @@ function showStage() {
   showLogs(known);
   showShards(now);
   showClients(now);
-  showStory(now);
+  showRecent(now);
 }
 
 // What a scenario says of itself: its text stays until the next one.
@@ -227,15 +227,15 @@ function sceneAt(now) {
 }
 
 // What servers did last, in words, the latest on top. A click goes there.
-const NOTABLE = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), STORY = 9;
+const NOTABLE = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
 const wordsOf = (at) => `${ev.lane[at] >= 0 ? `${nameOf(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
-function showStory(now) {
-  const told = [];
-  for (let at = now - 1; at >= 0 && told.length < STORY; at--) {
-    if (!isHop[at] && (NOTABLE.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]])) && ev.t[at] > 0) told.push(at);
+function showRecent(now) {
+  const recent = [];
+  for (let at = now - 1; at >= 0 && recent.length < RECENT_MAX; at--) {
+    if (!isHop[at] && (NOTABLE.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]])) && ev.t[at] > 0) recent.push(at);
   }
-  element("caption").replaceChildren(line("b", sceneAt(now)), told.length ? wordsOf(told[0]) : "");
-  element("story").replaceChildren(...told.map((at) => {
+  element("caption").replaceChildren(line("b", sceneAt(now)), recent.length ? wordsOf(recent[0]) : "");
+  element("recent").replaceChildren(...recent.map((at) => {
     const item = document.createElement("li"), button = line("button", wordsOf(at));
     button.prepend(line("span", seconds(ev.t[at])));
     button.addEventListener("click", () => goTo(at));

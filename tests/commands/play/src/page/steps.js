@@ -6,7 +6,7 @@ const sentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
 
 // The last step of which all lines are in the schedule.
 /** @type {(step?: Step) => Step} */
-function stepNow(step = played.story) {
+function stepNow(step = played.outline) {
   const isDone = (next) => linesOf(next.schedule).every(({ text }) => order.lines.some((one) => one.isOn && one.text === text));
   const next = step.next.find(isDone);
   return next ? stepNow(next) : step;
@@ -14,8 +14,8 @@ function stepNow(step = played.story) {
 
 function showSteps() {
   const step = stepNow(), [title, ...text] = sentences(step.text);
-  element("steps").hidden = !played.story.next.length;
-  element("step").replaceChildren(line("b", step === played.story ? "" : title), ` ${step === played.story ? "" : text.join(" ")}`);
+  element("steps").hidden = !played.outline.next.length;
+  element("step").replaceChildren(line("b", step === played.outline ? "" : title), ` ${step === played.outline ? "" : text.join(" ")}`);
   element("choices").replaceChildren(...step.next.map((next) => {
     const button = line("button", sentences(next.text)[0]);
     button.addEventListener("click", () => act(button.textContent, linesOf(next.schedule)));
@@ -23,9 +23,9 @@ function showSteps() {
   }));
 }
 
-// Whatever is shown is called so; without a story, by its test.
+// Whatever is shown is called so; without steps, by its test.
 function introduce() {
-  const [title, ...text] = sentences(played.story.text);
+  const [title, ...text] = sentences(played.outline.text);
   if (title) element("title").textContent = document.title = title.replace(/\.$/, "");
   element("about").textContent = text.join(" ");
 }

@@ -43,7 +43,7 @@ function goToMoment(moment) {
   showStage();
 }
 
-// The cursor is an element above the diagram, which need not be drawn anew for it.
+// The cursor is an element above the diagram, which need not be drawn again for it.
 function showCursor() {
   const left = view.cursor === null ? -1 : x(view.cursor), cursor = element("cursor");
   cursor.hidden = left < GUTTER || left > view.width;

@@ -87,8 +87,8 @@ element("save").addEventListener("click", () => download(scheduleName(), schedul
 element("save-page").addEventListener("click", () => download(`${played.test}.html`, savedPage(), "text/html"));
 element("save-all").addEventListener("click", async () => {
   element("kept").textContent = "Every fault is being tried …";
-  const told = await allRuns().then((runs) => { download(`${played.test}.html`, savedPage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
-  element("kept").textContent = told;
+  const reply = await allRuns().then((runs) => { download(`${played.test}.html`, savedPage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
+  element("kept").textContent = reply;
 });
 
 // All that somebody may want to try who has the page and no server.
@@ -107,8 +107,8 @@ element("save-test").addEventListener("click", () => {
 });
 naming.addEventListener("submit", async (event) => {
   event.preventDefault();
-  const response = await fetch("test", { method: "POST", body: bodyOf(order.lines, { name: testName.value }) }), told = await response.text();
-  element("kept").textContent = response.ok ? `Saved. It runs by: ${told}` : `Not saved: ${told}`;
+  const response = await fetch("test", { method: "POST", body: bodyOf(order.lines, { name: testName.value }) }), reply = await response.text();
+  element("kept").textContent = response.ok ? `Saved. It runs by: ${reply}` : `Not saved: ${reply}`;
   naming.hidden = response.ok;
 });
 
@@ -116,7 +116,7 @@ naming.addEventListener("submit", async (event) => {
 function savedPage(runs = "") {
   const copy = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)), safe = (value) => JSON.stringify(value).replaceAll("<", "\\u003c");
   copy.querySelector("#data").textContent = safe(data);
-  copy.querySelector("#played").textContent = safe({ ...played, schedule: textOf(order.lines), story: { ...stepNow(), next: [] }, answer, moment: stage.now, isSaved: true });
+  copy.querySelector("#played").textContent = safe({ ...played, schedule: textOf(order.lines), outline: { ...stepNow(), next: [] }, answer, moment: stage.now, isSaved: true });
   copy.querySelector("#runs").textContent = runs;
   for (const id of ["errors", "lines", "tries", "scene", "topics", "servers", "clients", "what", "searched"]) copy.querySelector(`#${id}`).replaceChildren();
   return `<!DOCTYPE html>\n${copy.outerHTML}`;

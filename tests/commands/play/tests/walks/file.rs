@@ -15,7 +15,7 @@ fn opened(file: &Path) -> Option<Stage> {
     Some(stage)
 }
 
-/// Goal: whoever has a browser and one file of a megabyte can crash the leader, lose a vote, do both, and go back; and sees what the code does. Method: the
+/// Goal: a reader who has a browser and one file of a megabyte can crash the leader, lose a vote, do both, and go back; and sees what the code does. Method: the
 /// events are those of `lab play` by the same schedule.
 #[test]
 fn two_faults_need_no_server() {

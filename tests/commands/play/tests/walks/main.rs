@@ -1,7 +1,7 @@
 //! The stage as people use it, in a real browser. Where none is installed, the tests say so on stderr and show nothing.
 //!
 //! Method: `lab play` serves the page, a browser opens it, and a mouse clicks on what is seen there. Nothing waits for a time: only for what the page shows.
-//! What needs a solution with a mistake in it is in `make check-zoo`, and source files are edited in a blank handout, by `make check-handout`.
+//! What needs a solution with a bug in it is in `make check-zoo`, and source files are edited in a blank handout, by `make check-handout`.
 
 mod file;
 mod fingers;
@@ -38,7 +38,7 @@ fn the_address_is_all_that_is_printed() {
     assert_eq!(rest, "");
 }
 
-/// Goal: whoever has read nothing gets with two clicks from `make play-2A` to a dead leader and another one that leads; and back with one.
+/// Goal: a user who has read nothing gets with two clicks from `make play-2A` to a dead leader and another one that leads; and back with one.
 #[test]
 fn two_clicks_to_another_leader() {
     let served = Served::new(&["2A"]);
@@ -177,17 +177,17 @@ fn a_search_says_what_it_has_tried() {
         stage.visit.ask("goToMoment(end.plain - 50000)");
         stage.visit.click("#find");
         stage.visit.wait_for("!finding && searched.textContent");
-        let told = stage.text("#searched");
+        let printed = stage.text("#searched");
         assert!(
-            told.contains(" schedules ") && told.ends_with("none breaks an invariant."),
-            "{part}: {told}"
+            printed.contains(" schedules ") && printed.ends_with("none breaks an invariant."),
+            "{part}: {printed}"
         );
         assert!(stage.holds("tries.length === 1"), "{part}");
         stage.is_well();
     });
 }
 
-/// Goal: nobody searches on for a reader who has seen enough, or has gone. Method: a click, the page loaded anew, and Ctrl-C, each while a search stands still.
+/// Goal: nobody searches on for a reader who has seen enough, or has gone. Method: a click, the page loaded again, and Ctrl-C, each while a search stands still.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_search_ends_with_who_wants_it() {

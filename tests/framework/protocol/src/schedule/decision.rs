@@ -5,11 +5,11 @@ use std::{fmt, time::Duration};
 /// What happens to a message, or to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Verb {
-    /// The message never arrives. Whoever waits for an answer is told that there is none.
+    /// The message never arrives. A caller that waits for an answer learns that there is none.
     Lost,
     /// It takes so long on a healthy link. Below a millisecond no time passes: thousandths of one count the rounds in which others go first.
     Takes,
-    /// It is held up so long besides.
+    /// It is held up so much longer.
     Waits,
     /// A copy of it arrives so much later. If the message itself is lost, the copy is the only one, and nobody waits for its answer.
     Again,
@@ -21,13 +21,13 @@ pub enum Verb {
     NewDisk,
     /// The server is cut off from all others for this time.
     Cut,
-    /// What the test itself does to a server or a link is done. See [`Schedule::only_listed_accidents`](crate::schedule::Schedule::only_listed_accidents).
+    /// What the test itself does to a server or a link is done. See [`Schedule::only_listed_faults`](crate::schedule::Schedule::only_listed_faults).
     Happens,
     /// The server crashes, and stays down.
     Down,
     /// The server starts again from its storage, whether it was down or not, and is connected.
     Restart,
-    /// The server, or the link, is cut until further notice.
+    /// The server, or the link, is cut until it is reconnected.
     Off,
     /// The server, or the link, is as it was before it was cut.
     Reconnect,
@@ -67,10 +67,10 @@ impl Verb {
     }
 }
 
-/// One decision that is not calm.
+/// One decision that differs from a fault-free run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Decision {
-    /// What it is about: a message, or a moment in the life of a server.
+    /// What it is about: a message, or a moment of a server.
     pub about: String,
     /// What happens.
     pub verb: Verb,
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_explained() {
+    fn errors_are_explained() {
         let why = |line: &str| Decision::read(line).expect_err("it is wrong");
         assert!(why("nonsense").contains("what it is about: what happens"));
         assert!(why("x: explodes").contains("`explodes` cannot happen; there are: `lost`, `takes 40 ms`"));

@@ -4,7 +4,7 @@ use std::{collections::HashMap, error::Error, fmt, io, path::Path, time::Duratio
 
 use crate::schedule::{Decision, Verb};
 
-/// The line that makes a test's own accidents decisions too.
+/// The line that makes a test's own faults decisions too.
 const ONLY_LISTED: &str = "accidents: as listed";
 /// Begins the line that says how many servers a test has that leaves it open.
 const SERVERS: &str = "servers: ";
@@ -14,52 +14,52 @@ const SERVERS_MAX: usize = 15;
 /// The largest file that is read, in bytes: ten times the longest schedule that a run notes down.
 pub const BYTES_MAX: u64 = 64_000_000;
 
-/// What is not calm in a run.
+/// What differs in a run from a fault-free one.
 #[derive(Clone, Debug, Default)]
 pub struct Schedule {
     decisions: Vec<Decision>,
     /// Where the decisions about something stand.
     places: HashMap<String, Vec<usize>>,
-    only_listed_accidents: bool,
+    only_listed_faults: bool,
     servers: Option<usize>,
 }
 
 /// What is wrong with a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct ParseError {
     /// The line, from 1.
     pub line: usize,
     /// What is wrong there, and what would be right.
     pub why: String,
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for ParseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "line {}: {}", self.line, self.why)
     }
 }
 
-impl Error for Mistake {}
+impl Error for ParseError {}
 
 impl Schedule {
-    /// A schedule of these decisions. The test's own accidents happen as ever.
+    /// A schedule of these decisions. The test's own faults happen as ever.
     pub fn new(decisions: Vec<Decision>) -> Self {
         let mut schedule = Schedule::default();
         decisions.into_iter().for_each(|decision| schedule.add(decision));
         schedule
     }
 
-    /// The same servers and accidents, with other decisions.
+    /// The same servers and faults of the test, with other decisions.
     #[must_use]
     pub fn with_decisions(&self, decisions: Vec<Decision>) -> Self {
         Schedule { servers: self.servers, ..Schedule::new(decisions) }
-            .with_only_listed_accidents(self.only_listed_accidents)
+            .with_only_listed_faults(self.only_listed_faults)
     }
 
     /// The same; of the crashes and cuts that the test itself brings about, only those happen that are listed.
     #[must_use]
-    pub fn with_only_listed_accidents(mut self, only: bool) -> Self {
-        self.only_listed_accidents = only;
+    pub fn with_only_listed_faults(mut self, only: bool) -> Self {
+        self.only_listed_faults = only;
         self
     }
 
@@ -75,21 +75,22 @@ impl Schedule {
     ///
     /// # Errors
     /// The first line that cannot be read, and why.
-    pub fn read(text: &str) -> Result<Self, Mistake> {
+    pub fn read(text: &str) -> Result<Self, ParseError> {
         let mut schedule = Schedule::default();
         for (index, line) in text.lines().enumerate() {
             match line.trim() {
                 "" => {}
                 comment if comment.starts_with('#') => {}
-                line if line.eq_ignore_ascii_case(ONLY_LISTED) => schedule.only_listed_accidents = true,
+                line if line.eq_ignore_ascii_case(ONLY_LISTED) => schedule.only_listed_faults = true,
                 line if line.to_ascii_lowercase().starts_with(SERVERS) => {
                     let servers = line[SERVERS.len()..].trim().parse().ok();
                     let servers = servers.filter(|servers| (1..=SERVERS_MAX).contains(servers));
                     let why = || format!("a group has 1 to {SERVERS_MAX} servers");
-                    schedule.servers = Some(servers.ok_or_else(|| Mistake { line: index + 1, why: why() })?);
+                    schedule.servers =
+                        Some(servers.ok_or_else(|| ParseError { line: index + 1, why: why() })?);
                 }
                 line => {
-                    schedule.add(Decision::read(line).map_err(|why| Mistake { line: index + 1, why })?);
+                    schedule.add(Decision::read(line).map_err(|why| ParseError { line: index + 1, why })?);
                 }
             }
         }
@@ -102,14 +103,14 @@ impl Schedule {
         self.decisions.push(decision);
     }
 
-    /// What is not calm, in the order in which it was added.
+    /// All decisions, in the order in which they were added.
     pub fn decisions(&self) -> &[Decision] {
         &self.decisions
     }
 
     /// Whether of the crashes and cuts that the test itself brings about only those happen that are listed.
-    pub fn only_listed_accidents(&self) -> bool {
-        self.only_listed_accidents
+    pub fn only_listed_faults(&self) -> bool {
+        self.only_listed_faults
     }
 
     /// How many servers a test has that leaves it open, if the schedule says so.
@@ -118,7 +119,7 @@ impl Schedule {
     }
 
     /// What the schedule says about something, if it says this: its place in the list, and the time.
-    pub fn told(&self, about: &str, verb: Verb) -> Option<(usize, Duration)> {
+    pub fn find(&self, about: &str, verb: Verb) -> Option<(usize, Duration)> {
         // An empty one is asked as often as a full one.
         if self.decisions.is_empty() {
             return None;
@@ -134,7 +135,7 @@ impl Schedule {
 impl fmt::Display for Schedule {
     /// As a file has it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.only_listed_accidents {
+        if self.only_listed_faults {
             writeln!(f, "{ONLY_LISTED}")?;
         }
         if let Some(servers) = self.servers {
@@ -153,24 +154,24 @@ mod tests {
         let text =
             "# by hand\n\naccidents: as listed\nx 1 from 0 to 1: lost\nx 1 from 0 to 1: again after 400 ms\n";
         let schedule = Schedule::read(text).expect("it is right");
-        assert_eq!(schedule.told("x 1 from 0 to 1", Verb::Again), Some((1, Duration::from_millis(400))));
-        assert_eq!(schedule.told("x 1 from 0 to 1", Verb::Waits), None);
-        assert_eq!(schedule.told("x 2 from 0 to 1", Verb::Lost), None);
+        assert_eq!(schedule.find("x 1 from 0 to 1", Verb::Again), Some((1, Duration::from_millis(400))));
+        assert_eq!(schedule.find("x 1 from 0 to 1", Verb::Waits), None);
+        assert_eq!(schedule.find("x 2 from 0 to 1", Verb::Lost), None);
         assert_eq!(schedule.to_string(), text.replace("# by hand\n\n", ""));
     }
 
     #[test]
     fn what_a_test_does_can_be_left_out() {
-        let schedule = Schedule::new(Vec::new()).with_only_listed_accidents(true);
+        let schedule = Schedule::new(Vec::new()).with_only_listed_faults(true);
         assert_eq!(schedule.to_string(), "accidents: as listed\n");
         let by_hand = Schedule::read("Accidents: as listed\nServers: 3").expect("it is right");
-        assert_eq!((by_hand.only_listed_accidents(), by_hand.servers()), (true, Some(3)));
+        assert_eq!((by_hand.only_listed_faults(), by_hand.servers()), (true, Some(3)));
     }
 
     #[test]
-    fn a_mistake_has_its_line() {
-        let mistake = Schedule::read("# fine\nx: lost\nx: eaten").expect_err("nobody eats messages");
-        assert_eq!(mistake.line, 3);
+    fn an_error_has_its_line() {
+        let error = Schedule::read("# fine\nx: lost\nx: eaten").expect_err("nobody eats messages");
+        assert_eq!(error.line, 3);
         let why = |text: &str| Schedule::read(text).expect_err("it is wrong").why;
         for servers in ["servers: 0", "servers: 16"] {
             assert_eq!(why(servers), "a group has 1 to 15 servers");

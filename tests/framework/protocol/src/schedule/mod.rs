@@ -1,7 +1,7 @@
 //! Schedules: what happens in a run where otherwise chance would decide.
 //!
-//! A run of a test is made of thousands of decisions: this message is lost, that server crashes after this save. Each has a *calm* value: the message
-//! arrives after the shortest normal time, nobody crashes, nobody is cut off. A [`Schedule`] lists the decisions that are not calm, a line for each:
+//! A run of a test is made of thousands of decisions: this message is lost, that server crashes after this save. Each has a *fault-free* value: the message
+//! arrives after the shortest normal time, nobody crashes, nobody is cut off. A [`Schedule`] lists the decisions that have another value, a line for each:
 //!
 //! ```text
 //! # Two servers ask for the same vote, and the voter forgets the first.
@@ -13,7 +13,7 @@
 //! A decision is named by what it is about, and not by a number that counts them all. So when one is taken out, or the code under test has changed a
 //! little, the names of the others still mean what they meant; and a schedule can be written by hand.
 //!
-//! This module must not know what a run is: whoever plays a schedule asks it ([`Schedule::told`]), and whoever shrinks one ([`Shrinking`]) says of each
+//! This module must not know what a run is: the simulator asks a schedule ([`Schedule::find`]), and `lab shrink` ([`Shrinking`]) says of each
 //! shorter list whether it will do. Start reading at [`Decision`].
 
 mod decision;
@@ -21,5 +21,5 @@ mod list;
 mod shrinking;
 
 pub use decision::{Decision, Verb};
-pub use list::{BYTES_MAX, Mistake, Schedule};
+pub use list::{BYTES_MAX, ParseError, Schedule};
 pub use shrinking::Shrinking;

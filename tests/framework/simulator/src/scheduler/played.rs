@@ -62,7 +62,7 @@ impl Played {
     }
 
     pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
-        let (place, time) = self.schedule.told(about, verb)?;
+        let (place, time) = self.schedule.find(about, verb)?;
         self.met.lock()[place] = true;
         Some(time)
     }
@@ -73,7 +73,7 @@ impl Played {
     }
 
     pub(super) fn may_inject(&self, about: &str) -> bool {
-        self.listed(about, Verb::Happens).is_some() || !self.schedule.only_listed_accidents()
+        self.listed(about, Verb::Happens).is_some() || !self.schedule.only_listed_faults()
     }
 
     pub(super) fn lines(&self) -> Vec<String> {

@@ -43,7 +43,7 @@ function drawMessage(pen, m, alpha) {
   // Nobody said who sent it: it comes from the edge of the lane.
   const from = messages.from[m] >= 0 ? middle(messages.from[m]) : laneTop[messages.to[m]];
   const colour = messageColour(m), chosen = view.selectedMessage === m;
-  // Whoever is down or cut off is called again and again.
+  // A server that is down or cut off is called again and again.
   const isVain = strings[messages.why[m]] === "undeliverable";
   pen.globalAlpha = chosen ? 1 : alpha * (isVain ? 0.4 : 1);
   const draws = (style, x0, y0, x1, y1, isLost) => arrow(pen, { style, x0, y0, x1, y1, isLost, m, width: chosen ? 2.6 : 1.2 });

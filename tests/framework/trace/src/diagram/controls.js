@@ -243,7 +243,7 @@ window.addEventListener("afterprint", onPaper(false));
 // So many events before the first wrong one are shown at first.
 const LAST_WORDS = 150;
 
-// What is wrong is the end of a story; what came last before it is a good beginning. The test may have noticed long after it.
+// What is wrong is an end; what came last before it is a good beginning. The test may have failed long after it.
 function showWrong() {
   // Where most of the time only repeats itself, nobody wants to see that first.
   const repeated = data.folds.reduce((sum, fold) => sum + plain[fold.to] - plain[fold.from], 0);

@@ -21,7 +21,7 @@ pub struct Said {
     pub(super) states: Once<State>,
 }
 
-/// Everything in the page besides [`Said`].
+/// Everything in the page other than [`Said`].
 #[derive(Serialize)]
 pub(super) struct Page {
     pub(super) part: String,
@@ -91,7 +91,7 @@ impl Page {
         // The two halves take as long, and somebody waits for both.
         let page = thread::scope(|scope| {
             let judged = scope.spawn(|| (judged(trace, &order), spans::spans(order.iter().copied(), &lanes)));
-            let page = Page::told(trace, &order, &lanes, said);
+            let page = Page::of_events(trace, &order, &lanes, said);
             let ((suspects, folds), spans) = judged.join().expect("no event is too odd to be looked at");
             Page { suspects, folds, spans, history, ..page }
         });
@@ -99,7 +99,7 @@ impl Page {
     }
 
     /// All but what is thought of it.
-    fn told(trace: &Trace, order: &[&Event], lanes: &Lanes, said: &mut Said) -> Page {
+    fn of_events(trace: &Trace, order: &[&Event], lanes: &Lanes, said: &mut Said) -> Page {
         let (topics, topic) = topics(order);
         Page {
             part: trace.header.part.clone(),

@@ -1,5 +1,5 @@
 const [chart, canvas, overview] = ["chart", "lanes", "overview"].map(element);
-// Sizes in CSS pixels. The gutter holds the names of the lanes, the axis stands above them.
+// Sizes in CSS pixels. The gutter holds the names of the lanes, the axis is above them.
 const GUTTER = window.innerWidth < 700 ? 62 : 130, AXIS = 40, MARK = 7, OVERVIEW = 46, BAR = 13;
 // More arrows than about this are not seen as arrows any more: then one stands for its neighbours.
 const ARROWS_MAX = 1500, CROWD = 500;

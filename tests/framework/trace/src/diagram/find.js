@@ -1,7 +1,7 @@
 // Going from event to event: the next one, the next suspect, the next that a search finds; on all servers, or on one.
 
 const isOnLane = (at) => view.lane === null || ev.lane[at] === view.lane;
-// Of servers that tell nothing of themselves, only their messages are there to go to.
+// Of servers that emit no events, only their messages are there to go to.
 const isSilent = () => data.states.length === 0;
 const isWanted = (at) => (!isHop[at] || isSilent()) && !isFolded(at) && topicShown[ev.topic[at]] && (ev.lane[at] < 0 || laneShown[ev.lane[at]]) && isOnLane(at);
 

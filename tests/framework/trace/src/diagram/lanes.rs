@@ -9,9 +9,9 @@ use crate::{Event, Name, Trace, row};
 /// One line of the diagram.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Lane {
-    /// What stands in front of it.
+    /// The text in front of it.
     pub(super) name: String,
-    /// Lanes of the same group stand together; empty where there is one group only.
+    /// Lanes of the same group are adjacent; empty where there is one group only.
     pub(super) group: String,
     /// `clients`, `server` or `shards`.
     pub(super) kind: &'static str,

@@ -52,7 +52,7 @@ pub fn page(trace: &Trace, history: Option<String>) -> serde_json::Result<String
     Ok(assemble(TEMPLATE, &[("/*STYLE*/", STYLE), ("/*DATA*/", &data), ("/*SCRIPT*/", SCRIPT)]))
 }
 
-/// What the page knows of a trace, as JSON that may stand in an HTML script element: without `<` there is no `</script>` and no `<!--`.
+/// What the page knows of a trace, as JSON that is safe in an HTML script element: without `<` there is no `</script>` and no `<!--`.
 ///
 /// # Errors
 /// If the trace cannot be encoded.

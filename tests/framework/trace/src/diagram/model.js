@@ -1,5 +1,5 @@
 "use strict";
-// Whatever goes wrong is shown on the page itself, for readers without a console and for the test.
+// Any error is shown on the page itself, for readers without a console and for the test.
 window.addEventListener("error", (event) => {
   document.getElementById("errors").textContent += `${event.message} (line ${event.lineno})\n`;
 });
@@ -8,7 +8,7 @@ window.addEventListener("unhandledrejection", (event) => {
   document.getElementById("errors").textContent += `${event.reason?.stack ?? event.reason}\n`;
 });
 
-/** An element of the page. What kind it is, whoever asks for it knows. @type {(id: string) => any} */
+/** An element of the page. What kind it is, the caller knows. @type {(id: string) => any} */
 const element = (id) => document.getElementById(id);
 
 /**
@@ -26,7 +26,7 @@ const element = (id) => document.getElementById(id);
  * @typedef {Record<"t" | "line", Float64Array> & { topic: Uint16Array, lane: Int16Array, state: Int32Array } & Record<"name" | "label" | "detail", number[]>} Columns
  */
 
-// All that is known of the run that is shown. `take` sets it, and sets it anew when another run takes its place.
+// All that is known of the run that is shown. `take` sets it, and sets it again when another run takes its place.
 /** @type {Run} */
 let data;
 /** @type {string[]} */
@@ -49,7 +49,7 @@ let folded;
 let foldOf;
 /** @type {Uint8Array} */
 let isHop;
-/** @type {number[][]} Events of each lane that tell a state, and those with a mark. */
+/** @type {number[][]} Events of each lane that have a state, and those with a mark. */
 let stated, shown;
 /** @type {number[]} */
 let rowOf;
@@ -94,10 +94,10 @@ function take(page) {
 }
 
 // The stations of messages by their places among all events.
-/** @type {(told: Messages) => Messages} */
-function placed(told) {
-  const send = [...sums(told.send)], later = (column) => column.map((far, m) => (far ? send[m] + far : -1));
-  return { ...told, send, deliver: later(told.deliver), reply: later(told.reply), back: later(told.back), lost: later(told.lost) };
+/** @type {(columns: Messages) => Messages} */
+function placed(columns) {
+  const send = [...sums(columns.send)], later = (column) => column.map((far, m) => (far ? send[m] + far : -1));
+  return { ...columns, send, deliver: later(columns.deliver), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost) };
 }
 
 // Columns hold differences, because those are short.

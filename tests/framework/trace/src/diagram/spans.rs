@@ -41,7 +41,7 @@ pub(super) fn spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &Lanes) 
     let (mut spans, mut open) = (Vec::new(), Open::default());
     for (at, event) in events.enumerate() {
         if event.topic() == "NET" && event.name() == "partition" {
-            // It says anew who can talk to whom.
+            // It replaces all earlier cuts.
             open.cut.drain().for_each(|(_, span): (usize, usize)| close(&mut spans, span, at));
         } else if let Some(lane) = event.text(Name::Server).and_then(|_| lanes.of(event)) {
             follow(&mut spans, &mut open, (at, lane), event);

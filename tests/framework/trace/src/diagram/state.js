@@ -1,6 +1,6 @@
-// The panel beside the diagram: what happened, and what every server knew at that moment.
+// The panel next to the diagram: what happened, and what every server knew at that moment.
 
-// The last event that tells a server's state, not after `position`.
+// The last event that has a server's state, not after `position`.
 function stateAt(lane, position) {
   const list = stated[lane], column = positions();
   const next = firstNot(list.length, (at) => column[list[at]] <= position);
@@ -56,11 +56,11 @@ function messageLines(m) {
   const name = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
   /** @type {[string, number[]][]} */
   const stations = [["sent", messages.send], ["delivered", messages.deliver], ["answered", messages.reply], ["returned", messages.back],
-    [`LOST (${strings[messages.why[m]]}); told to the caller`, messages.lost]];
-  const told = stations.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${seconds(ev.t[column[m]])}`);
+    [`LOST (${strings[messages.why[m]]}); reported to the caller`, messages.lost]];
+  const times = stations.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${seconds(ev.t[column[m]])}`);
   const answer = strings[messages.answer[m]] && `answer: ${strings[messages.answer[m]]}`;
   return [`${name(messages.from[m])} → ${name(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
-    `${messages.bytes[m]} bytes`, ...told].filter(Boolean);
+    `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
 }
 
 function eventLines(at) {

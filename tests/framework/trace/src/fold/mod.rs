@@ -1,4 +1,4 @@
-//! What only repeats is told once, with a count: heartbeats, failed elections, calls that nobody answers, and the start of all servers.
+//! What only repeats is shown once, with a count: heartbeats, failed elections, calls that nobody answers, and the start of all servers.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -19,7 +19,7 @@ use crate::{Event, row::Effect};
 /// Fewer events of the start than this are shown.
 const BOOT_MIN: usize = 3;
 
-/// What stands in one place.
+/// What is shown in one place.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Row {
     /// An event, by its index.

@@ -23,7 +23,7 @@ fn election(t: u64, candidate: u64, term: u64, behind_by: u64) -> [Value; 2] {
     ]
 }
 
-/// The indices in the order of the rows: every event stands there once.
+/// The indices in the order of the rows: every event is there once.
 fn indices(rows: &[Row]) -> Vec<usize> {
     rows.iter()
         .flat_map(|row| match row {
@@ -42,7 +42,7 @@ fn folds(rows: &[Row]) -> Vec<&Folded> {
         .collect()
 }
 
-/// Candidates that take turns are one story; one that fails for another reason is another.
+/// Candidates that take turns are one fold; one that fails for another reason is another.
 #[test]
 fn failed_elections_are_counted() {
     let list: Vec<Value> =
@@ -50,8 +50,8 @@ fn failed_elections_are_counted() {
     let rows = folded(&list);
     assert_eq!(indices(&rows), (0..20).collect::<Vec<_>>());
     let text = "2.100 s, 16 events that repeat earlier ones: 8 elections without a winner (candidates 0, 1; terms 3 to 10)";
-    let told: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
-    assert_eq!(told, [text]);
+    let folded_as: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
+    assert_eq!(folded_as, [text]);
     let other = [list.as_slice(), &election(9_000_000, 0, 11, 0)].concat();
     let rows = folded(&other);
     assert_eq!(rows.last(), Some(&Row::Event(21)), "the reason is new: {rows:?}");
@@ -84,7 +84,7 @@ fn heartbeats_are_counted() {
 
 /// After a step forward everything is new again, even if the step itself is not asked for.
 #[test]
-fn a_step_begins_anew() {
+fn a_step_begins_again() {
     let step = json!({"t": 5_000_000, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 3});
     let rounds = |from: u64| (from..from + 4).flat_map(|n| election(n * 300_000, 1, n, 1));
     let list: Vec<Value> = rounds(0).chain([step]).chain(rounds(20)).collect();
@@ -107,9 +107,9 @@ fn entries_that_nobody_commits_are_counted() {
     let shorter = json!({"t": 9_000_000, "topic": "LOG", "event": "stored", "server": "2", "from": 1, "last_log_index": 1});
     let list: Vec<Value> = (0..10).flat_map(round).chain([shorter]).collect();
     let rows = folded(&list);
-    let told: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
+    let folded_as: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
     assert_eq!(
-        told,
+        folded_as,
         ["4.000 s, 18 events that repeat earlier ones: 9 entries appended by 3, none committed"]
     );
     assert_eq!(rows.last(), Some(&Row::Event(20)), "{rows:?}");
@@ -152,6 +152,6 @@ fn the_start_is_one_line() {
     assert_eq!(folds(&rows)[0].text, "5 events: 0, 1 start, 1 not connected");
     assert_eq!(rows[1..], [5, 6, 7, 8, 9].map(Row::Event));
     let all = events(&["0", "1", "2"].map(|name| server(0, "TERM", "comes up", name)));
-    let told = super::rows(&all.iter().collect::<Vec<_>>(), &[], |_| true);
-    assert_eq!(folds(&told)[0].text, "3 events: 0, 1, 2 start");
+    let folded_as = super::rows(&all.iter().collect::<Vec<_>>(), &[], |_| true);
+    assert_eq!(folds(&folded_as)[0].text, "3 events: 0, 1, 2 start");
 }

@@ -50,7 +50,7 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
     match fields.what() {
         What::IsAnswered { client, output, .. } => {
             // The checker says more of an answer than the trace does.
-            let told = trace.events.iter().find_map(|later| match later.what() {
+            let checked = trace.events.iter().find_map(|later| match later.what() {
                 What::NotLinearizable { client: number, op, until, .. }
                     if until == fields.micros() && client == format!("client {number}") =>
                 {
@@ -58,8 +58,8 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
                 }
                 _ => None,
             });
-            let is_cut = told.map_or(output.chars().count() >= TAPE, |told| told.starts_with('…'));
-            Some(Read { text: told.unwrap_or(output), event, is_cut: [is_cut, false], repeated: None })
+            let is_cut = checked.map_or(output.chars().count() >= TAPE, |checked| checked.starts_with('…'));
+            Some(Read { text: checked.unwrap_or(output), event, is_cut: [is_cut, false], repeated: None })
         }
         What::Fails { why, .. } if is_about_a_value(why) => {
             let before = trace.events[..event].iter().rev().find_map(|earlier| match earlier.what() {

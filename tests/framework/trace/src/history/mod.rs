@@ -9,7 +9,7 @@
 //! | `verdict` | what is wrong, in a sentence? |
 //! | `silence` | why does nobody answer? |
 //!
-//! It needs no event of a solution: the test framework sees all of this from outside. This module must not know who asks. Start reading at
+//! It needs no event of a solution: the test framework sees all of this in the messages. This module must not know who asks. Start reading at
 //! [`way`].
 
 mod calls;
@@ -45,7 +45,7 @@ pub enum Subject {
 pub struct Line {
     /// When, on the clock of the run.
     pub micros: u64,
-    /// The event that says so, by its index: what happens at the same time stands in the order of the trace.
+    /// The event that says so, by its index: what happens at the same time keeps the order of the trace.
     pub event: usize,
     /// What happens.
     pub text: String,
@@ -55,7 +55,7 @@ pub struct Line {
 
 impl Line {
     /// As it is printed.
-    pub fn told(&self) -> String {
+    pub fn printed(&self) -> String {
         format!("{:>10.6}  {}\n", self.micros as f64 / 1e6, self.text)
     }
 }
@@ -118,7 +118,7 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Steps of a shard: as the framework sees them, and as the solution tells them.
+    /// Steps of a shard: as the framework sees them, and as the solution reports them.
     fn of_shard(&self, shard: u64) -> Vec<Line> {
         if !self.has_shards() {
             return Vec::new();
@@ -174,7 +174,7 @@ pub fn cause(trace: &Trace) -> String {
     found.unwrap_or_default()
 }
 
-/// Whether a solution tells something of this shard. That each request was served is said by the calls.
+/// Whether a solution reports something of this shard. That each request was served is said by the calls.
 fn is_step(event: &Event, shard: u64) -> bool {
     event.topic() == "SHARD"
         && event.number(Name::Shard) == Some(shard)

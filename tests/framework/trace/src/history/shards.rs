@@ -95,7 +95,7 @@ impl<'a> Shards<'a> {
         config.and_then(|(_, config)| config.owners.get(shard as usize).copied()).unwrap_or(0)
     }
 
-    /// What happens to a shard, as it is seen from outside.
+    /// What happens to a shard, as the messages show it.
     pub(super) fn lines(&self, shard: u64) -> Vec<Line> {
         let mut lines = Vec::new();
         let mut before = 0;

@@ -1,4 +1,4 @@
-//! What is said of a key, a shard and a client, on traces of Lab 4B whose mistakes are known.
+//! What is said of a key, a shard and a client, on traces of Lab 4B whose bugs are known.
 
 mod blame;
 mod causes;
@@ -47,7 +47,7 @@ fn carried(t: u64, from: &str, to: &str) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "carried", "server": from, "to": to, "shard": 8, "keys": "0", "bytes": 99})
 }
 
-/// A trace of these events. Their times are in milliseconds, so that each can be told from the others where it is said.
+/// A trace of these events. Their times are in milliseconds, so that each can be distinguished from the others where it is said.
 fn trace(events: &[Value]) -> Trace {
     let (part, test) = ("4B".into(), "TestMine".into());
     let header = Header { trace: VERSION, part, test, seed: 7, clock: Clock::Virtual, schedule: Vec::new() };
@@ -64,10 +64,10 @@ fn trace(events: &[Value]) -> Trace {
 }
 
 /// The history of a subject as it is printed.
-fn told(events: &[Value], subject: &Subject) -> String {
+fn printed(events: &[Value], subject: &Subject) -> String {
     let trace = trace(events);
     let history = History::new(&trace);
-    history.heading(subject) + &history.lines(subject).iter().map(Line::told).collect::<String>()
+    history.heading(subject) + &history.lines(subject).iter().map(Line::printed).collect::<String>()
 }
 
 /// What is said of the failure, which is the last event.
@@ -105,7 +105,7 @@ fn one_key_is_followed_through_all_groups() {
     events.extend(asks(51, 2, "client 3", "server-100-2", true));
     events.extend(asks(61, 3, "client 3", "server-101-0", true));
     events.push(answer(70, "client 3", "Get", "a"));
-    let said = told(&events, &Subject::Key("0".to_owned()));
+    let said = printed(&events, &Subject::Key("0".to_owned()));
     let expected = [
         "key '0' is in shard 8",
         "configuration 1 gives shard 8 to group 100",
@@ -120,16 +120,16 @@ fn one_key_is_followed_through_all_groups() {
     contains(&said, &expected);
     let places: Vec<_> = expected.iter().map(|line| said.find(line)).collect();
     assert!(places.is_sorted(), "in the order of time: {said}");
-    let shard = told(&events, &Subject::Shard(8));
+    let shard = printed(&events, &Subject::Shard(8));
     contains(&shard, &["is answered by server-100-0", "is answered by server-101-0"]);
-    let client = told(&events, &Subject::Client("client 3".to_owned()));
+    let client = printed(&events, &Subject::Client("client 3".to_owned()));
     contains(&client, &["put('0', 'a'), its call 1", "get('0'), its call 2"]);
-    assert_eq!(told(&events, &Subject::Client("client 9".to_owned())), "");
+    assert_eq!(printed(&events, &Subject::Client("client 9".to_owned())), "");
     let history = trace(&events);
     assert_eq!(History::new(&history).lines(&Subject::Key("80".to_owned())), [], "nobody uses it");
 }
 
-/// Goal: the three mistakes that are made most are said in a sentence. Method: the same beginning, and what comes of each.
+/// Goal: the three bugs that are made most are said in a sentence. Method: the same beginning, and what comes of each.
 #[test]
 fn what_is_wrong_is_said() {
     let failure = |t: u64, why: &str| json!({"t": t, "topic": "TEST", "event": "failure", "why": why, "file": "a.rs", "line": 1});
@@ -141,7 +141,7 @@ fn what_is_wrong_is_said() {
     );
     early.push(call(40, "client 4", "Get", ""));
     early.extend(asks(41, 2, "client 4", "server-101-0", true));
-    // Each group tells the configuration once more, when it takes it.
+    // Each group reports the configuration once more, when it takes it.
     early.extend([answer(60, "client 4", "Get", ""), configuration(60, 2, 101)]);
     early.extend([
         carried(60, "server-100-1", "server-101-0"),

@@ -49,7 +49,7 @@ impl History<'_> {
         sentences.iter().map(|sentence| format!("{sentence}\n")).collect()
     }
 
-    /// What stands in a value more often than clients have asked for.
+    /// What is in a value more often than clients have asked for.
     fn doubled(&self, key: &str, read: &Read<'_>) -> Option<String> {
         let written = self.written(key, self.reading(key, read.event)?.event);
         written.iter().find_map(|call| {
@@ -87,7 +87,7 @@ impl History<'_> {
         })
     }
 
-    /// What a client was told is there, and is not; and what may have taken it away, if `why` is not known yet.
+    /// A change that was confirmed to a client and is missing; and what may have taken it away, if `why` is not known yet.
     fn lost(&self, key: &str, read: Read<'_>, why: bool) -> Option<Vec<String>> {
         let Read { text, event, is_cut, .. } = read;
         let read = self.reading(key, event)?;
@@ -136,7 +136,7 @@ impl History<'_> {
         self.calls.iter().rfind(is_it)
     }
 
-    /// What may stand in a value that is read from the event `begin` on: all that was written since the last Put before it.
+    /// What may be in a value that is read from the event `begin` on: all that was written since the last Put before it.
     fn written(&self, key: &str, begin: usize) -> Vec<&Call<'_>> {
         let is_over = |call: &&Call<'_>| call.answer.as_ref().is_some_and(|answer| answer.event < begin);
         let puts = self.calls.iter().filter(|call| call.key == key && call.op == "Put").filter(is_over);

@@ -1,6 +1,6 @@
 //! Election Safety: at most one leader can be elected in a given term.
 //!
-//! From the interface (whoever says that it leads a term), and from events (elections, and the votes that lead to them).
+//! From the interface (a server that says that it leads a term), and from events (elections, and the votes that lead to them).
 
 use super::{
     Violation,

@@ -41,8 +41,8 @@ pub(super) struct State<'a> {
     pub(super) server: &'a str,
     pub(super) topic: &'a str,
     pub(super) what: What<'a>,
-    /// Which life of the server this is, if the event says so.
-    pub(super) life: Option<u64>,
+    /// Which incarnation of the server this is, if the event says so.
+    pub(super) incarnation: Option<u64>,
     pub(super) term: u64,
     pub(super) is_leader: bool,
     pub(super) voted_for: Option<u64>,
@@ -60,7 +60,7 @@ impl<'a> State<'a> {
             server,
             topic: event.text(Name::Topic)?,
             what: What::of(event),
-            life: event.number(Name::Life),
+            incarnation: event.number(Name::Life),
             term: event.number(Name::Term)?,
             is_leader: event.text(Name::Role) == Some("leader"),
             voted_for: event.number(Name::VotedFor),
@@ -80,7 +80,7 @@ impl<'a> State<'a> {
         self.log.split(' ').filter_map(entry)
     }
 
-    /// The same from this index on: what is new stands at the end, and the rest need not be read.
+    /// The same from this index on: what is new is at the end, and the rest need not be read.
     pub(super) fn tail_from(&self, first: u64) -> impl Iterator<Item = (u64, u64)> + 'a {
         let last = self.log.rsplit(' ').next().and_then(entry).map_or(0, |(index, _)| index);
         let start = match (last + 1).saturating_sub(first) {

@@ -1,6 +1,6 @@
 //! Exactly once: a client's command is carried out once, however often it is sent.
 //!
-//! From what clients ask for and read, so for any solution: many tests append `x client number y`. If it stands in a value more often
+//! From what clients ask for and read, so for any solution: many tests append `x client number y`. If it is in a value more often
 //! than clients have asked for it, a command was carried out twice.
 
 use super::{Violation, tables::Table, violation};
@@ -18,7 +18,7 @@ pub(super) struct ExactlyOnce {
 struct Key {
     /// How often clients have asked for each mark.
     asked: Table<String, u32>,
-    /// The longest value of late, and how often each mark stands in it. Values grow, so the next one mostly begins with it.
+    /// The longest value of late, and how often each mark is in it. Values grow, so the next one mostly begins with it.
     value: String,
     found: Table<String, u32>,
 }

@@ -118,7 +118,7 @@ impl Key {
     }
 }
 
-/// What stands in `value`, if that is all that `output` lacks.
+/// What is in `value`, if that is all that `output` lacks.
 fn missing<'a>(value: &'a str, output: &str) -> Option<&'a str> {
     let same = value.bytes().zip(output.bytes()).take_while(|(one, other)| one == other).count();
     let end = output.len() - same;

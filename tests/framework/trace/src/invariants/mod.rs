@@ -107,8 +107,8 @@ impl From<u64> for Seen {
 #[derive(Default)]
 pub struct Invariants {
     names: Names,
-    /// The present life of each server that tells: what an earlier one still does is seen by nobody.
-    lives: PerServer<u64>,
+    /// The present incarnation of each server that emits events: what an earlier one still does is seen by nobody.
+    incarnations: PerServer<u64>,
     election_safety: election_safety::ElectionSafety,
     leader_append_only: leader_append_only::LeaderAppendOnly,
     log_matching: log_matching::LogMatching,
@@ -195,7 +195,7 @@ impl Invariants {
         if What::of(event) != What::Crashes {
             return None;
         }
-        self.lives.insert(who.server, 0);
+        self.incarnations.insert(who.server, 0);
         self.persisted.crashed(&who, server, said)
     }
 
@@ -207,12 +207,12 @@ impl Invariants {
         self.snapshots.lost_power(&who);
     }
 
-    /// Whether the event is one of the present life. A crashed server may go on for a while, but cut off from network and storage.
+    /// Whether the event is one of the present incarnation. A crashed server may go on for a while, but cut off from network and storage.
     fn is_alive(&mut self, state: &State<'_>) -> bool {
-        let Some(life) = state.life else { return true };
+        let Some(incarnation) = state.incarnation else { return true };
         if state.what == What::ComesUp {
-            self.lives.insert(state.who.server, life);
+            self.incarnations.insert(state.who.server, incarnation);
         }
-        self.lives.get(state.who.server).copied().unwrap_or(0) == life
+        self.incarnations.get(state.who.server).copied().unwrap_or(0) == incarnation
     }
 }

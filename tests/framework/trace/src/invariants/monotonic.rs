@@ -1,4 +1,4 @@
-//! Terms and commit index never go back: a server's term for all its lives, its commit index within one.
+//! Terms and commit index never go back: a server's term for all its incarnations, its commit index within one.
 //!
 //! Terms from the interface and from events, commit indices from events.
 

@@ -37,7 +37,7 @@ struct Storage {
     durable: Saved,
     /// What was durable on a disk that has been replaced since. A leader that was elected by it, or has committed by it, has done so rightly.
     replaced: Option<Saved>,
-    /// What was being written when the power failed: it may have survived.
+    /// What was being written when the power failed: it may be on the disk.
     left: Vec<Saved>,
     /// What the server itself has, saved or not.
     held: Saved,
@@ -135,7 +135,7 @@ impl Persisted {
         violation!("server {server} crashes in term {term}, and has never saved anything")
     }
 
-    /// A server begins a life with what the last one has saved.
+    /// A server starts with what its last incarnation has saved.
     fn comes_up(&mut self, state: &State<'_>) -> Option<Violation> {
         let storage = self.storages.get_mut(state.who.server)?;
         let (saved, left) = (storage.durable(), std::mem::take(&mut storage.left));
@@ -145,8 +145,8 @@ impl Persisted {
             (term, voted_for, last.unwrap_or(saved.last_index))
                 == (saved.term, saved.voted_for, saved.last_index)
         };
-        if let Some(survived) = left.into_iter().find(is_it) {
-            storage.durable = survived;
+        if let Some(kept) = left.into_iter().find(is_it) {
+            storage.durable = kept;
             return None;
         }
         // Of one that never announces a save nothing is known.

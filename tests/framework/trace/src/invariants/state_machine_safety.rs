@@ -40,7 +40,7 @@ impl StateMachineSafety {
         committed.find_map(|(index, term)| self.commit(state, index, term))
     }
 
-    /// In its next life, a server counts from its snapshot again.
+    /// In its next incarnation, a server counts from its snapshot again.
     pub(super) fn crashed(&mut self, who: &Who) {
         self.compared.remove(who.server);
     }

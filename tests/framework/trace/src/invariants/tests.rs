@@ -173,10 +173,12 @@ fn terms_and_commit_index_never_go_back() {
 /// Goal: what a crashed server still does in memory counts for nothing. Method: its events go on, and then those of its next incarnation.
 #[test]
 fn a_crashed_server_is_not_heard() {
-    let up = |life: u64| raft(("TERM", "comes up"), "0", 2, "follower", 0, "", json!({"life": life}));
-    let of = |life: u64, candidate: u64| {
+    let up = |incarnation: u64| {
+        raft(("TERM", "comes up"), "0", 2, "follower", 0, "", json!({"life": incarnation}))
+    };
+    let of = |incarnation: u64, candidate: u64| {
         let mut vote = vote("0", candidate, 2, (0, 0), (0, 0));
-        vote["life"] = life.into();
+        vote["life"] = incarnation.into();
         vote
     };
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
@@ -266,7 +268,7 @@ fn clients(calls: &[(&str, &str, &str, &str)]) -> Vec<Value> {
     calls.iter().map(event).collect()
 }
 
-/// Goal: an old or foreign value is noticed at once, and nobody is accused while a write is under way. Method: reads after writes, beside them, and of a write that nobody answers.
+/// Goal: an old or foreign value is detected at once, and nobody is accused while a write is under way. Method: reads after writes, during them, and of a write that nobody answers.
 #[test]
 fn fresh_reads() {
     const RULE: &str = "Linearizability (Lab 3, §8)";
@@ -285,8 +287,8 @@ fn fresh_reads() {
     for reads in [[read("12"), read("3")].concat(), vec![call, ("a", "return", "Put", ""), answer]] {
         assert!(broken(&clients(&[&under_way[..], &reads].concat())).is_empty(), "{reads:?}");
     }
-    let beside = [written.clone(), vec![call, ("a", "call", "Put", "3"), ("a", "return", "Put", ""), answer]];
-    assert!(broken(&clients(&beside.concat())).is_empty(), "it began before");
+    let during = [written.clone(), vec![call, ("a", "call", "Put", "3"), ("a", "return", "Put", ""), answer]];
+    assert!(broken(&clients(&during.concat())).is_empty(), "it began before");
     let overlapping = [("a", "call", "Append", "x"), ("c", "call", "Append", "y")];
     let overlapped =
         [&overlapping[..], &[("c", "return", "Append", ""), ("a", "return", "Append", "")]].concat();
@@ -309,7 +311,7 @@ fn one_owner() {
     assert!(broken(&[served(100, 1, 100), other_shard]).is_empty());
 }
 
-/// Goal: no invariant is there for show. Method: a small run that breaks each. Every rule that stands in a file of this crate must have one.
+/// Goal: no invariant is there for show. Method: a small run that breaks each. Every rule that is in a file of this module must have one.
 #[test]
 fn every_invariant_can_be_broken() {
     let commit = |words, index: u64, entry_term: u64| {

@@ -58,7 +58,7 @@ pub(super) fn runs(test: &TestGrade) -> String {
 
 /// A run that failed.
 pub(super) fn run(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String {
-    let mut text = failure::told(&test.name, failure);
+    let mut text = failure::report_of(&test.name, failure);
     if !run.output.is_empty() {
         text += &format!("    printed:\n{}", indented(&run.output, 8));
     }

@@ -56,7 +56,7 @@ impl Scratch {
     pub(super) async fn build(&self, patch: &Patch, programs: &[&str]) -> Result<PathBuf, Stop> {
         self.put(&patch.changes(&self.reference).map_err(Stop::Refused)?)?;
         let (shared, own) = (build::target(&self.reference), self.reference.join(HERE).join("target"));
-        let built = build::beside(&self.copy, programs, &shared, &own).await?;
+        let built = build::of_copy(&self.copy, programs, &shared, &own).await?;
         built.ok_or_else(|| Stop::NoBuild(patch.name.clone()))
     }
 

@@ -131,7 +131,7 @@ fn of_equal_changes_the_repeated_one_is_named() {
     );
 }
 
-/// Goal: what may stand in the part of a value that nobody has told is not called missing. Method: pieces from its end, its beginning and its middle, in the words of a
+/// Goal: what may be in the part of a value that no event has is not called missing. Method: pieces from its end, its beginning and its middle, in the words of a
 /// failure.
 #[test]
 fn what_a_piece_of_a_value_leaves_out_is_not_missing() {
@@ -149,9 +149,9 @@ fn what_a_piece_of_a_value_leaves_out_is_not_missing() {
     contains(&said("ef…"), &["'ab' is missing"]);
 }
 
-/// Goal: where the checker tells more of an answer than the trace, that counts. Method: two answers at the same time, of which the trace has the end only.
+/// Goal: where the checker reports more of an answer than the trace, that counts. Method: two answers at the same time, of which the trace has the end only.
 #[test]
-fn an_answer_is_known_as_the_checker_tells_it() {
+fn an_answer_is_known_as_the_checker_reports_it() {
     let end = "-".repeat(40);
     let mut events = done(10, "client 3", APPEND, "0");
     events.extend(done(40, "client 4", ("Get", "", &end), "0"));
@@ -174,7 +174,7 @@ fn a_change_during_a_read_may_be_missing() {
     let mut other_key = [call(46, "client 5", "Get", ""), answer(47, "client 5", "Get", "")];
     other_key.iter_mut().for_each(|event| event["key"] = json!("9"));
     events.extend(other_key);
-    // Whoever waits at that time does so by chance.
+    // A client that waits at that time does so by chance.
     events.extend([call(48, "client 9", "Get", ""), answer(5_000, "client 4", "Get", "a")]);
     events.push(json!({"t": 5_000, "topic": "TEST", "event": "failure", "why": "get wrong value, key 0, wanted:\nab\n, got\na\n"}));
     assert_eq!(verdict(&events), "");

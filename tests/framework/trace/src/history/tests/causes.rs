@@ -1,4 +1,4 @@
-//! What may have led to a failure, beyond the three mistakes that are made most.
+//! What may have led to a failure, beyond the three bugs that are made most.
 
 use super::*;
 
@@ -6,8 +6,8 @@ fn failure(t: u64, why: &str) -> Value {
     json!({"t": t, "topic": "TEST", "event": "failure", "why": why, "file": "a.rs", "line": 1})
 }
 
-/// A server tells something of itself.
-fn tells(t: u64, server: &str, topic: &str, event: &str) -> Value {
+/// An event of a server.
+fn event_of(t: u64, server: &str, topic: &str, event: &str) -> Value {
     json!({"t": t, "topic": topic, "event": event, "server": server, "term": 2, "last_log_index": 1})
 }
 
@@ -28,8 +28,8 @@ fn what_changes_between_request_and_answer_is_said() {
 
     let deposed = |server: &str| {
         let [request, reply] = asks(11, 1, "client 3", "0", true);
-        let newer = tells(12, server, "TERM", "newer term seen");
-        let earlier = tells(5, "0", "TERM", "newer term seen");
+        let newer = event_of(12, server, "TERM", "newer term seen");
+        let earlier = event_of(5, "0", "TERM", "newer term seen");
         let written = [earlier, call(10, "client 3", "Append", "b"), request, newer, reply];
         verdict(&[&written[..], &[answer(20, "client 3", "Append", "")], &read_wrong(2, "1")].concat())
     };
@@ -42,10 +42,10 @@ fn what_changes_between_request_and_answer_is_said() {
 #[test]
 fn a_group_that_has_the_shard_and_refuses_is_explained() {
     let mut served = moved();
-    let crash = ["server-101-0", "server-101-1"].map(|server| tells(70, server, "CRASH", "crash"));
+    let crash = ["server-101-0", "server-101-1"].map(|server| event_of(70, server, "CRASH", "crash"));
     served.push(carried(40, "server-100-1", "server-101-0"));
     // What comes before the last answer does not count.
-    served.extend([&crash[..], &[tells(45, "server-101-1", "LEADER", "elected")]].concat());
+    served.extend([&crash[..], &[event_of(45, "server-101-1", "LEADER", "elected")]].concat());
     served.push(call(50, "client 3", "Append", "b"));
     served.extend(asks(51, 2, "client 3", "server-101-0", true));
     served.push(answer(60, "client 3", "Append", ""));
@@ -59,9 +59,9 @@ fn a_group_that_has_the_shard_and_refuses_is_explained() {
         &crashed,
         &["group 101 has served it until", "is all that it knows of its shards in the log or the snapshot?"],
     );
-    let changed = refused(&[tells(70, "server-101-1", "LEADER", "elected")]);
+    let changed = refused(&[event_of(70, "server-101-1", "LEADER", "elected")]);
     contains(&changed, &["server-101-1 leads since", "is every change of configuration in the log?"]);
-    let unchanged = ["server-101-0", "server-100-1"].map(|server| tells(70, server, "LEADER", "elected"));
+    let unchanged = ["server-101-0", "server-100-1"].map(|server| event_of(70, server, "LEADER", "elected"));
     let said = refused(&unchanged);
     assert!(said.ends_with("group 101 has served it until 0.060 s\n"), "nobody else leads the group: {said}");
 
@@ -76,7 +76,7 @@ fn a_group_that_has_the_shard_and_refuses_is_explained() {
     contains(&verdict(&partly), &[other]);
 }
 
-/// Goal: of a value that is known by its end only, it is said what is missing there, and nothing that may stand before. Method: two appends, of which the second is
+/// Goal: of a value that is known by its end only, it is said what is missing there, and nothing that may come before. Method: two appends, of which the second is
 /// missing; the first is there, or not.
 #[test]
 fn what_is_missing_in_the_end_of_a_value_is_found() {
@@ -97,7 +97,7 @@ fn what_is_missing_in_the_end_of_a_value_is_found() {
     assert_eq!(read("xy"), "");
 }
 
-/// Goal: Lab 3's failure about a value is about its key, and not about whoever waits. Method: its messages, while another client has an open call.
+/// Goal: Lab 3's failure about a value is about its key, and not about a client that waits. Method: its messages, while another client has an open call.
 #[test]
 fn a_wrong_value_of_lab_3_is_about_its_key() {
     let mut other = call(1, "client 9", "Get", "");
@@ -145,10 +145,10 @@ fn an_answer_counts_from_when_it_leaves_the_server() {
 fn a_server_that_never_replies_is_named() {
     let said = |is_replied: bool, server: &str| {
         let [request, reply] = asks(11, 1, "client 3", "0", true);
-        let newer = tells(17, server, "TERM", "newer term seen");
+        let newer = event_of(17, server, "TERM", "newer term seen");
         let end = failure(9_000, "test took longer than 120 seconds");
         let asked = if is_replied { vec![request, reply] } else { vec![request] };
-        let begin = [tells(5, "0", "TERM", "newer term seen"), call(10, "client 3", "Get", "")];
+        let begin = [event_of(5, "0", "TERM", "newer term seen"), call(10, "client 3", "Get", "")];
         verdict(&[&begin[..], &asked, &[newer, end]].concat())
     };
     let waits = "client 3 waits for get('0') since 0.010 s\n";
@@ -178,7 +178,7 @@ fn a_snapshot_from_the_leader_is_remembered() {
 
 /// Goal: who answers before an entry is committed is known by it. Method: the same lost change, with a commit between request and reply and without.
 #[test]
-fn an_answer_without_a_commit_is_noticed() {
+fn an_answer_without_a_commit_is_detected() {
     let commit = |t: u64| json!({"t": t, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 1, "entry_term": 1});
     let said = |at: usize, before: &[Value]| {
         let [request, reply] = asks(11, 1, "client 3", "0", true);
@@ -198,7 +198,7 @@ fn an_answer_without_a_commit_is_noticed() {
 
 /// Goal: what was there before the last Put is neither missing nor counted. Method: the same append before and after it, which is then there twice.
 #[test]
-fn a_put_begins_a_value_anew() {
+fn a_put_begins_a_value_again() {
     let written =
         |t: u64, op: &str, value: &str| [call(t, "client 1", op, value), answer(t + 5, "client 1", op, "")];
     let mut events = [
@@ -231,10 +231,10 @@ fn a_repetition_that_is_known_is_named() {
     events.push(failure(40, why));
     let said = verdict(&events);
     contains(&said, &["'x 1 0 y' is in the value 2 times", "has each attempt the same number"]);
-    assert!(!said.contains("missing"), "what is older stands before the end: {said}");
+    assert!(!said.contains("missing"), "what is older comes before the end: {said}");
 }
 
-/// Goal: an old value has its cause, also if an invariant notices it before the test does. Method: the words of that invariant.
+/// Goal: an old value has its cause, also if an invariant detects it before the test does. Method: the words of that invariant.
 #[test]
 fn what_an_old_value_lacks_is_named() {
     let mut events = vec![
@@ -252,7 +252,7 @@ fn what_an_old_value_lacks_is_named() {
 
 /// Goal: a shard that its group has forgotten before the next one had it is looked for where it was sent. Method: it is sent once, never served, and is to go on.
 #[test]
-fn a_shard_that_was_sent_and_never_served_is_noticed() {
+fn a_shard_that_was_sent_and_never_served_is_detected() {
     let mut events = moved();
     events.extend([
         carried(40, "server-100-1", "server-101-0"),
@@ -266,9 +266,9 @@ fn a_shard_that_was_sent_and_never_served_is_noticed() {
 
 /// Goal: it is thought of what a group forgets by a crash before it has sent a shard. Method: all its servers crash after the configuration, and nothing is sent.
 #[test]
-fn a_shard_that_a_crash_may_have_kept_back_is_noticed() {
+fn a_shard_that_a_crash_may_have_kept_back_is_detected() {
     let mut events = moved();
-    events.extend([0, 1].map(|server| tells(40, &format!("server-100-{server}"), "CRASH", "crash")));
+    events.extend([0, 1].map(|server| event_of(40, &format!("server-100-{server}"), "CRASH", "crash")));
     events.extend([call(60, "client 3", "Get", ""), failure(9_000, "test took longer than 120 seconds")]);
     contains(
         &verdict(&events),

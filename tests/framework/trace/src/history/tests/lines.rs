@@ -8,39 +8,39 @@ fn texts(events: &[Value], subject: &Subject) -> Vec<String> {
     History::new(&trace).lines(subject).into_iter().map(|line| line.text).collect()
 }
 
-/// Goal: it is told whom a client has asked in vain, also if nobody answers. Method: a refusal, a lost reply and an open request; what it asks the controller is none.
+/// Goal: the history shows which servers a client has asked in vain, also if nobody answers. Method: a refusal, a lost reply and an open request; what it asks the controller is none.
 #[test]
-fn what_a_client_has_asked_in_vain_is_told() {
+fn what_a_client_has_asked_in_vain_is_reported() {
     let mut events = vec![hears(2, "server-100-0", 1), call(10, "client 3", "Get", "")];
     events.extend(asks(11, 1, "client 3", "server-100-0", true));
     events.extend(asks(21, 2, "client 3", "ctrler0", true));
     events.extend(asks(31, 3, "client 3", "server-101-0", false));
     events.extend(asks(41, 4, "client 3", "server-101-1", true).into_iter().take(1));
-    let told = [
+    let expected = [
         "client 3 calls get('0'), its call 1",
         "client 3 asks group 100: 1 refused",
         "client 3 asks group 101 until 0.041 s: 1 without a reply, 1 still open",
     ];
-    assert_eq!(texts(&events, &Subject::Client("client 3".to_owned())), told);
+    assert_eq!(texts(&events, &Subject::Client("client 3".to_owned())), expected);
 }
 
-/// Goal: of a shard only what is new is told: each group that begins to answer, and what its servers say of this shard. Method: two answers of one group, and an event
+/// Goal: of a shard only what is new is shown: each group that begins to answer, and what its servers say of this shard. Method: two answers of one group, and an event
 /// of a solution for this shard and for another one.
 #[test]
-fn of_a_shard_only_what_is_new_is_told() {
+fn of_a_shard_only_what_is_new_is_reported() {
     let settled = |shard: u64| json!({"t": 50, "topic": "SHARD", "event": "frozen", "server": "server-100-0", "shard": shard, "why": "busy"});
     let mut events = moved();
     events.truncate(6);
     events.push(call(30, "client 4", "Get", ""));
     events.extend(asks(31, 2, "client 4", "server-100-1", true));
     events.extend([answer(40, "client 4", "Get", "a"), settled(8), settled(9)]);
-    let told = [
+    let expected = [
         "configuration 1 gives shard 8 to group 100",
         "server-100-0 is the first of its group to hear of configuration 1",
         "client 3 is answered by server-100-0: put('0')",
         "server-100-0: SHARD frozen shard=8 why=busy",
     ];
-    assert_eq!(texts(&events, &Subject::Shard(8)), told);
+    assert_eq!(texts(&events, &Subject::Shard(8)), expected);
 }
 
 /// Goal: the way to a failure ends there, and only runs with shards have one. Method: something happens after the failure; and the same without configurations.

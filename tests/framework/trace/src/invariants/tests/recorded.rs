@@ -64,9 +64,9 @@ fn a_disk_may_forget_a_vote() {
     assert!(after(crash).is_some_and(|found| found.1.contains("was in term 4 and is in 3")));
 }
 
-/// Goal: where threads have written events in another order than they happened, nobody is accused for it. Method: an election that is told before the vote for it.
+/// Goal: where threads have written events in another order than they happened, nobody is accused for it. Method: an election that is recorded before the vote for it.
 #[test]
-fn on_the_real_clock_votes_may_be_told_late() {
+fn on_the_real_clock_votes_may_be_recorded_late() {
     let saved = |term: u64| raft(("PERSIST", "saved"), "1", term, "follower", 0, "", json!({"voted_for": 0}));
     let events = [saved(3), elected("0", 4, 0, ""), saved(4)];
     assert!(found(&events).is_some_and(|found| found.1.contains("1 of 2 votes")));

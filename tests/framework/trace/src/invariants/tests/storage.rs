@@ -132,7 +132,7 @@ fn a_save_counts_when_its_disk_has_it() {
     );
 }
 
-/// A save that was not synced when the power failed may have survived, or not.
+/// A save that was not synced when the power failed may be on the disk, or not.
 #[test]
 fn what_was_under_way_to_a_disk_may_survive() {
     let comes_up = |term: u64| {
@@ -162,7 +162,7 @@ fn what_was_under_way_to_a_disk_may_survive() {
     assert_eq!(comes_up(5), PERSISTED, "a term that was never saved");
 }
 
-/// Goal: half of the servers are no majority, and those of another group do not count. Method: of four servers two or three vote for one of them, beside a group that
+/// Goal: half of the servers are no majority, and those of another group do not count. Method: of four servers two or three vote for one of them, and there is a group that
 /// does nothing.
 #[test]
 fn a_majority_is_more_than_half_of_the_own_group() {

@@ -17,10 +17,10 @@ fn servers_are_called_by_their_numbers() {
     assert!(!report.contains("(mod"), "{report}");
 }
 
-/// Goal: a command that does not get through is told with who has accepted it, for which index, and who has delivered it. Method: a
+/// Goal: a command that does not get through is reported with the server that has accepted it, its index, and the servers that have delivered it. Method: a
 /// leader that nobody hears.
 #[test]
-fn a_command_that_does_not_get_through_is_told_with_its_whereabouts() {
+fn a_command_that_does_not_get_through_is_reported_with_its_whereabouts() {
     contains(
         &report("TestFixtureAgreement2B"),
         &[
@@ -30,9 +30,9 @@ fn a_command_that_does_not_get_through_is_told_with_its_whereabouts() {
     );
 }
 
-/// Goal: a wrong index is told with what stands where. Method: a first command that is taken for the fifth.
+/// Goal: a wrong index is reported with what is at which index. Method: a first command that is taken for the fifth.
 #[test]
-fn a_wrong_index_is_told_with_what_stands_where() {
+fn a_wrong_index_is_reported_with_what_is_at_which_index() {
     contains(
         &report("TestFixtureIndex2B"),
         &[

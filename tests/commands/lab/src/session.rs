@@ -42,7 +42,7 @@ impl Drop for Scratch {
 }
 
 /// All that is needed to do a job.
-pub(crate) struct Bench {
+pub(crate) struct Session {
     pub(crate) plan: Plan,
     pub(crate) traces: Traces,
     /// For traces that are only compared.
@@ -50,7 +50,7 @@ pub(crate) struct Bench {
     pub(crate) hangs: Hangs,
 }
 
-impl Bench {
+impl Session {
     pub(crate) fn new(plan: Plan) -> io::Result<Self> {
         let scratch = if plan.check_determinism { Some(Scratch::new()?) } else { None };
         Ok(Self { plan, traces: Traces::new(), scratch, hangs: Hangs::default() })

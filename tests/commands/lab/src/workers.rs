@@ -20,10 +20,10 @@ use tokio::{runtime::Builder, sync::mpsc, task::JoinSet, time::Instant};
 
 use super::{
     attempt::attempt,
-    bench::Bench,
     beyond::{self, Beyond},
     plan::{Job, Plan},
     report::{Event, Reporter, Totals},
+    session::Session,
     smallest,
     writers::reporter,
 };
@@ -59,9 +59,9 @@ fn warning(plan: &Plan) -> Option<&'static str> {
         Clock::Real if std::thread::available_parallelism().is_ok_and(|cpus| cpus.get() == 1) => {
             Some("only one CPU, which may conceal locking bugs")
         }
-        Clock::Virtual if !plan.is_seedable() => {
-            Some("hash maps and rand::rng() do not follow the seed on this system; --check-determinism tells")
-        }
+        Clock::Virtual if !plan.is_seedable() => Some(
+            "hash maps and rand::rng() do not follow the seed on this system; --check-determinism shows it",
+        ),
         _ => None,
     }
 }
@@ -69,36 +69,37 @@ fn warning(plan: &Plan) -> Option<&'static str> {
 async fn conduct(plan: Plan) -> io::Result<u8> {
     // Before the first run: from here on Ctrl-C ends in `collect`, where the runs are ended as well.
     let mut signals = Signals::new()?;
-    let bench = Arc::new(Bench::new(plan)?);
-    let mut totals = Totals::new(&bench.plan);
-    let mut reporter = reporter(&bench.plan);
-    reporter.start(&bench.plan)?;
+    let session = Arc::new(Session::new(plan)?);
+    let mut totals = Totals::new(&session.plan);
+    let mut reporter = reporter(&session.plan);
+    reporter.start(&session.plan)?;
     let (events, receiver) = mpsc::channel(EVENTS_AHEAD_MAX);
-    let mut workers = start_workers(&bench, &events, reporter.wants_steps());
+    let mut workers = start_workers(&session, &events, reporter.wants_steps());
     drop(events);
-    let collected = collect(receiver, &bench.plan, &mut signals, reporter.as_mut(), &mut totals).await;
+    let collected = collect(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals).await;
     // Whatever still goes on is not wanted any more. Dropping a run kills its process group.
     workers.shutdown().await;
     let beyond = collected?;
-    totals.beyond = beyond.told(bench.plan.beyond.len(), totals.code() == PASSED);
-    let first = totals.first.filter(|_| bench.plan.is_soak() && totals.interrupted.is_none());
+    totals.beyond = beyond.report(session.plan.beyond.len(), totals.code() == PASSED);
+    let first = totals.first.filter(|_| session.plan.is_soak() && totals.interrupted.is_none());
     if let Some(job) = first {
-        totals.beyond = smallest::cause(&job, bench.plan.jobs.get(), &mut signals).await?;
+        totals.beyond = smallest::cause(&job, session.plan.jobs.get(), &mut signals).await?;
     }
     reporter.close(&totals)?;
     Ok(totals.code())
 }
 
-/// One worker per run at the same time; each takes the next job when it is through with one. What goes on beside the others has a worker of
+/// One worker per run at the same time; each takes the next job when it is through with one. What runs in addition to the others has a worker of
 /// its own.
-fn start_workers(bench: &Arc<Bench>, events: &mpsc::Sender<Event>, steps: bool) -> JoinSet<()> {
-    let (plan, next) = (&bench.plan, Arc::new(AtomicU64::new(0)));
-    let worker = || Worker { bench: Arc::clone(bench), events: events.clone(), steps };
+fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bool) -> JoinSet<()> {
+    let (plan, next) = (&session.plan, Arc::new(AtomicU64::new(0)));
+    let worker = || Worker { session: Arc::clone(session), events: events.clone(), steps };
     let workers = (plan.jobs.get() as u64).min(plan.len());
     let mut all: JoinSet<()> = (0..workers).map(|_| worker().work(Arc::clone(&next))).collect();
     if plan.runs == NonZeroU64::MIN {
-        let beside = (0..plan.len()).filter_map(|index| plan.job(index)).filter(|job| plan.is_beside(job));
-        for job in beside {
+        let additional =
+            (0..plan.len()).filter_map(|index| plan.job(index)).filter(|job| plan.is_additional(job));
+        for job in additional {
             let worker = worker();
             all.spawn(async move {
                 worker.run(job).await;
@@ -108,9 +109,9 @@ fn start_workers(bench: &Arc<Bench>, events: &mpsc::Sender<Event>, steps: bool) 
     all
 }
 
-/// Does runs, and tells of them.
+/// Does runs, and reports them.
 struct Worker {
-    bench: Arc<Bench>,
+    session: Arc<Session>,
     events: mpsc::Sender<Event>,
     steps: bool,
 }
@@ -118,8 +119,8 @@ struct Worker {
 impl Worker {
     /// Does one run after the other, until there is none or nobody listens.
     async fn work(self, next: Arc<AtomicU64>) {
-        while let Some(job) = self.bench.plan.job(next.fetch_add(1, Ordering::Relaxed)) {
-            if !self.bench.plan.is_beside(&job) && !self.run(job).await {
+        while let Some(job) = self.session.plan.job(next.fetch_add(1, Ordering::Relaxed)) {
+            if !self.session.plan.is_additional(&job) && !self.run(job).await {
                 break;
             }
         }
@@ -127,12 +128,12 @@ impl Worker {
 
     /// Does this run, and returns whether anybody listens.
     async fn run(&self, job: Job) -> bool {
-        let event = if self.bench.hangs.give_up(&job) {
+        let event = if self.session.hangs.give_up(&job) {
             Event::LeftOut(job)
         } else {
-            let steps = self.steps && self.bench.plan.is_asked(&job);
+            let steps = self.steps && self.session.plan.is_asked(&job);
             let live = steps.then(|| live(job.index, self.events.clone()));
-            Event::Finished(job, Box::new(attempt(&self.bench, &job, live.as_deref()).await))
+            Event::Finished(job, Box::new(attempt(&self.session, &job, live.as_deref()).await))
         };
         self.events.send(event).await.is_ok()
     }

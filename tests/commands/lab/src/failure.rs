@@ -1,20 +1,20 @@
-//! A failed run as people read it: the failure, what the bench knows besides, and how to go on.
+//! A failed run as people read it: the failure, what else the test framework knows, and how to go on.
 
 use protocol::FailureKind;
 use runner::{
-    failure::{headline, is_to_be_written, name, told},
+    failure::{fail_line, is_to_be_written, name, report_of},
     output::indented,
 };
 
 use super::{last_events, plan::Job, replay, report::Outcome};
 
-/// The whole story, beginning with Go's `--- FAIL` line. Empty for a run that passed.
-pub(super) fn story(job: &Job, outcome: &Outcome) -> String {
+/// The whole report, beginning with Go's `--- FAIL` line. Empty for a run that passed.
+pub(super) fn report(job: &Job, outcome: &Outcome) -> String {
     let mut text = String::new();
     match &outcome.record.failure {
-        Some(failure) => text += &told(job.case.name, failure),
+        Some(failure) => text += &report_of(job.case.name, failure),
         None if outcome.passed() => return text,
-        None => text += &headline(job.case.name, outcome.record.seconds),
+        None => text += &fail_line(job.case.name, outcome.record.seconds),
     }
     for note in &outcome.notes {
         text += &indented(note, 4);

@@ -1,4 +1,4 @@
-//! Commands that are programs of their own, beside this one: watching, and the staff's side.
+//! Commands that are programs of their own, next to this one: watching, and the staff's side.
 
 use std::{env, ffi::OsString, fs, io, os::unix::process::CommandExt, path::PathBuf, process::Command};
 
@@ -22,7 +22,7 @@ const PROGRAMS: [(&str, &str); 14] = [
     ("zoo", "lab-staff"),
 ];
 
-/// Where a program beside this one should be.
+/// Where a program next to this one should be.
 pub(crate) fn place(program: &str) -> io::Result<PathBuf> {
     Ok(env::current_exe()?.with_file_name(program))
 }
