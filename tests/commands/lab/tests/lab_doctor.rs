@@ -118,13 +118,13 @@ fn what_only_some_need_does_not_keep_anybody_from_beginning() {
 #[test]
 fn limits_and_folders_are_examined() {
     let lab = Lab::new();
-    let script = "ulimit -n 200; exec \"$0\" doctor";
+    let script = "ulimit -n 512; ulimit -S -n 200; exec \"$0\" doctor";
     let mut command = Command::new("/bin/sh");
     command.args(["-c", script]).arg(rig::lab()).current_dir(lab.folder.path());
     let output = command.env("TMPDIR", "/not/there").output().expect("a shell can be started");
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    expect_line(&text, "missing", "open files", "ulimit -n 1024");
+    expect_line(&text, "missing", "open files", "ulimit -n 512");
     contains(judged(&text, "open files").0, &["only 200 allowed, 256 needed"]);
     expect_line(&text, "missing", "temporary", "export TMPDIR=/var/tmp");
 }

@@ -6,7 +6,7 @@
 use std::{
     env, fs, io,
     panic::{self, PanicHookInfo},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 use nix::{
@@ -20,14 +20,8 @@ use nix::{
 
 use crate::{exit::HARNESS_FAULT, output::note};
 
-/// Open files that anybody may count on. A run holds a few dozen at most; Lab 1 and many runs at a time need more.
-pub const FILES_MIN: u64 = 256;
-/// Processes and threads, those of the user's other programs among them: workers of Lab 1, compiler processes, runs.
-pub const PROCESSES_MIN: u64 = 128;
 /// Bytes of memory of one process.
 pub(crate) const MEMORY_MIN: u64 = 1 << 30;
-/// Bytes of the largest file that a process may write.
-const FILE_BYTES_MIN: u64 = 64 << 20;
 /// Free bytes where files are made.
 const DISK_MIN: u64 = 64 << 20;
 
@@ -42,6 +36,49 @@ pub enum Lack {
     Memory,
     /// Room on the disk, or the right to use it.
     Disk,
+}
+
+/// A limit that the system sets to a process.
+pub struct Limit {
+    lack: Lack,
+    resource: Resource,
+    /// What any run may count on.
+    pub needed: u64,
+    /// What a fix proposes. `None`: no limit.
+    proposed: Option<u64>,
+    /// Its option of `ulimit`, and of `prlimit`.
+    options: [&'static str; 2],
+}
+
+/// All limits that runs depend on. A run holds a few dozen files at most; Lab 1 and many runs at a time need more. The user's other programs count among
+/// the processes.
+#[rustfmt::skip]
+static LIMITS: [Limit; 5] = [
+    Limit { lack: Lack::Files, resource: Resource::RLIMIT_NOFILE, needed: 256, proposed: Some(1024), options: ["-n", "nofile"] },
+    Limit { lack: Lack::Processes, resource: Resource::RLIMIT_NPROC, needed: 128, proposed: Some(1024), options: ["-u", "nproc"] },
+    Limit { lack: Lack::Memory, resource: Resource::RLIMIT_AS, needed: MEMORY_MIN, proposed: None, options: ["-v", "as"] },
+    Limit { lack: Lack::Memory, resource: Resource::RLIMIT_DATA, needed: MEMORY_MIN, proposed: None, options: ["-d", "data"] },
+    Limit { lack: Lack::Disk, resource: Resource::RLIMIT_FSIZE, needed: 64 << 20, proposed: None, options: ["-f", "fsize"] },
+];
+
+impl Limit {
+    /// How much this process may have; `u64::MAX` for any amount.
+    pub fn allowed(&self) -> u64 {
+        getrlimit(self.resource).map_or(u64::MAX, |(soft, _)| soft)
+    }
+
+    /// How a shell raises it: by itself if the hard limit suffices, or else with root's help.
+    fn raise(&self, hard: u64, is_root: bool) -> String {
+        let [short, long] = self.options;
+        let within = |proposed: u64| if hard < self.needed { proposed } else { proposed.min(hard) };
+        let proposed = self.proposed.map(within);
+        let text = proposed.map_or_else(|| "unlimited".to_owned(), |proposed| proposed.to_string());
+        if is_root || proposed.unwrap_or(u64::MAX) <= hard {
+            format!("ulimit {short} {text}")
+        } else {
+            format!("sudo prlimit --pid $$ --{long}={text}")
+        }
+    }
 }
 
 /// Numbers of errors, as the standard library writes them.
@@ -82,16 +119,22 @@ impl Lack {
         Some(if is_memory { Self::Memory } else { lack })
     }
 
+    /// The limits on it.
+    pub fn limits(self) -> impl Iterator<Item = &'static Limit> {
+        LIMITS.iter().filter(move |limit| limit.lack == self)
+    }
+
+    fn low_limit(self) -> Option<&'static Limit> {
+        self.limits().find(|limit| limit.allowed() < limit.needed)
+    }
+
     /// Whether this machine gives less of it than any run may count on.
     pub fn is_scarce(self) -> bool {
         match self {
             // Nobody counts root's.
-            Self::Processes => !geteuid().is_root() && below(Resource::RLIMIT_NPROC, PROCESSES_MIN),
-            Self::Files => below(Resource::RLIMIT_NOFILE, FILES_MIN),
-            Self::Memory => [Resource::RLIMIT_AS, Resource::RLIMIT_DATA]
-                .into_iter()
-                .any(|resource| below(resource, MEMORY_MIN)),
-            Self::Disk => below(Resource::RLIMIT_FSIZE, FILE_BYTES_MIN) || full().is_some(),
+            Self::Processes if geteuid().is_root() => false,
+            Self::Disk if full().is_some() => true,
+            _ => self.low_limit().is_some(),
         }
     }
 
@@ -107,28 +150,18 @@ impl Lack {
 
     /// A command that fixes it, for the shell in which the tests were started.
     pub fn fix(self) -> String {
-        // Where the limit is no small one, others use it up.
-        let fewer = "end other programs, or fewer runs at the same time: JOBS=1";
-        match self {
-            Self::Processes if below(Resource::RLIMIT_NPROC, PROCESSES_MIN) => {
-                raise(Resource::RLIMIT_NPROC, "-u", "nproc", Some(8 * PROCESSES_MIN))
-            }
-            Self::Files => raise(Resource::RLIMIT_NOFILE, "-n", "nofile", Some(4 * FILES_MIN)),
-            Self::Memory if below(Resource::RLIMIT_AS, MEMORY_MIN) => {
-                raise(Resource::RLIMIT_AS, "-v", "as", None)
-            }
-            Self::Memory if below(Resource::RLIMIT_DATA, MEMORY_MIN) => {
-                raise(Resource::RLIMIT_DATA, "-d", "data", None)
-            }
-            Self::Disk if below(Resource::RLIMIT_FSIZE, FILE_BYTES_MIN) => {
-                raise(Resource::RLIMIT_FSIZE, "-f", "fsize", None)
-            }
-            Self::Disk if full().is_some_and(|folder| folder == env::temp_dir()) => {
-                "export TMPDIR=/var/tmp".to_owned()
-            }
-            Self::Disk => "cargo clean".to_owned(),
-            Self::Processes | Self::Memory => fewer.to_owned(),
+        // The limit on files is one process's own, so raising it helps even if it is not low.
+        let limit = if self == Self::Files { self.limits().next() } else { self.low_limit() };
+        if let Some(limit) = limit {
+            let hard = getrlimit(limit.resource).map_or(u64::MAX, |(_, hard)| hard);
+            return limit.raise(hard, geteuid().is_root());
         }
+        let fix = match self {
+            Self::Disk if full().is_some_and(|folder| folder == env::temp_dir()) => "export TMPDIR=/var/tmp",
+            Self::Disk => "cargo clean",
+            _ => "end other programs, or fewer runs at the same time: JOBS=1",
+        };
+        fix.to_owned()
     }
 
     /// What is missing and what fixes it, in two lines.
@@ -137,30 +170,19 @@ impl Lack {
     }
 }
 
-fn below(resource: Resource, least: u64) -> bool {
-    getrlimit(resource).is_ok_and(|(soft, _)| soft < least)
-}
-
-/// How a shell raises a limit: by itself, as far as it may, or with root's help. `None`: without a limit.
-fn raise(resource: Resource, option: &str, name: &str, wanted: Option<u64>) -> String {
-    let most = getrlimit(resource).map_or(u64::MAX, |(_, hard)| hard);
-    let wanted_text = wanted.map_or_else(|| "unlimited".to_owned(), |wanted| wanted.to_string());
-    if geteuid().is_root() || wanted.unwrap_or(u64::MAX) <= most {
-        format!("ulimit {option} {wanted_text}")
-    } else {
-        format!("sudo prlimit --pid $$ --{name}={wanted_text}")
-    }
+/// The free bytes on the volume of a folder.
+///
+/// # Errors
+/// If the system does not report them.
+pub fn free_bytes(folder: &Path) -> io::Result<f64> {
+    let volume = statvfs(folder)?;
+    // Systems differ in the width of these numbers.
+    Ok(volume.blocks_available() as f64 * volume.fragment_size() as f64)
 }
 
 /// A folder without room, of those where files are made.
 fn full() -> Option<PathBuf> {
-    let has_no_room = |folder: &PathBuf| {
-        statvfs(folder).is_ok_and(|volume| {
-            // Systems differ in the width of these numbers.
-            let free = volume.blocks_available() as f64 * volume.fragment_size() as f64;
-            free < DISK_MIN as f64
-        })
-    };
+    let has_no_room = |folder: &PathBuf| free_bytes(folder).is_ok_and(|free| free < DISK_MIN as f64);
     [env::temp_dir(), PathBuf::from(".")].into_iter().find(has_no_room)
 }
 
@@ -222,6 +244,16 @@ mod tests {
         assert_eq!(Lack::shown_by("memory allocation of 8 bytes failed"), Some(Lack::Memory));
         assert_eq!(Lack::shown_by("no such file (os error 2)"), None);
         assert_eq!(Lack::shown_by("index 11 of 12"), None);
+    }
+
+    /// Goal: the command that is proposed can be typed, and asks for root only where that is needed.
+    #[test]
+    fn a_fix_keeps_within_the_hard_limit() {
+        let files = Lack::Files.limits().next().expect("there is one");
+        let fixes =
+            ["ulimit -n 1024", "ulimit -n 512", "ulimit -n 256", "sudo prlimit --pid $$ --nofile=1024"];
+        assert_eq!([4096, 512, 256, 255].map(|hard| files.raise(hard, false)), fixes);
+        assert_eq!(files.raise(255, true), "ulimit -n 1024");
     }
 
     /// Of a machine that has everything, a leak of the code's is the code's.

@@ -7,11 +7,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use nix::sys::{
-    resource::{Resource, getrlimit},
-    statvfs::statvfs,
-};
-use runner::machine::{FILES_MIN, Lack, PROCESSES_MIN};
+use runner::machine::{Lack, free_bytes};
 
 use super::Finding;
 
@@ -20,16 +16,14 @@ const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 const DISK_MIN: f64 = 6.0 * GIB;
 
 pub(super) fn all() -> Vec<Finding> {
-    vec![disk(), temporary(), files(), processes(), clock()]
+    vec![disk(), temporary(), limit("open files", Lack::Files), limit("processes", Lack::Processes), clock()]
 }
 
 fn disk() -> Finding {
     let folder = nearest_existing(&target());
     let place = folder.display();
-    match statvfs(&folder) {
-        Ok(volume) => {
-            // Systems differ in the width of these numbers.
-            let free = volume.blocks_available() as f64 * volume.fragment_size() as f64;
+    match free_bytes(&folder) {
+        Ok(free) => {
             let note = format!("{:.1} GiB free in {place}", free / GIB);
             if free >= DISK_MIN {
                 Finding::ok("disk", note)
@@ -64,26 +58,14 @@ fn temporary() -> Finding {
     }
 }
 
-fn files() -> Finding {
-    limit("open files", Lack::Files, Resource::RLIMIT_NOFILE, FILES_MIN)
-}
-
-fn processes() -> Finding {
-    limit("processes", Lack::Processes, Resource::RLIMIT_NPROC, PROCESSES_MIN)
-}
-
-fn limit(what: &'static str, lack: Lack, resource: Resource, min: u64) -> Finding {
-    match getrlimit(resource) {
-        Ok((soft, _)) if lack.is_scarce() => {
-            Finding::missing(what, format!("only {soft} allowed, {min} needed"), lack.fix())
+fn limit(what: &'static str, lack: Lack) -> Finding {
+    match lack.limits().next().map_or((u64::MAX, 0), |limit| (limit.allowed(), limit.needed)) {
+        (u64::MAX, _) => Finding::ok(what, "any number allowed"),
+        (allowed, needed) if lack.is_scarce() => {
+            Finding::missing(what, format!("only {allowed} allowed, {needed} needed"), lack.fix())
         }
-        Ok((soft, _)) => Finding::ok(what, format!("{} allowed", amount(soft))),
-        Err(error) => Finding::optional(what, format!("the limit cannot be asked: {error}"), "ulimit -a"),
+        (allowed, _) => Finding::ok(what, format!("{allowed} allowed")),
     }
-}
-
-fn amount(limit: u64) -> String {
-    if limit == u64::MAX { "any number".to_owned() } else { limit.to_string() }
 }
 
 /// Two faults that make people doubt their code: a clock that jumps or stands still, and files that are written in the
