@@ -6,7 +6,7 @@ function firstMoment() {
   if (data.suspects.length) return plain[data.suspects[0].at];
   // What the schedule says first has happened, or else somebody leads; and a message is on its way.
   const said = order.lines.map(({ text }) => / at (\d+) ms: /.exec(text)).find(Boolean);
-  const begin = ev.t.findIndex((time, at) => (said ? time >= Number(said[1]) * 1000 : topicOf(at) === "LEADER"));
+  const begin = ev.t.findIndex((time, at) => (said ? time >= Number(said[1]) * 1000 : isElection(at)));
   const m = begin < 0 ? -1 : messages.send.findIndex((at, one) => at >= begin && messages.deliver[one] >= 0);
   return m < 0 ? 0 : (plain[messages.send[m]] + plain[messages.deliver[m]]) / 2;
 }

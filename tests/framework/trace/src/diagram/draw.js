@@ -247,7 +247,7 @@ function drawMark(pen, at) {
   if (!isClients) {
     pen.fillStyle = hue(topic);
     pen.beginPath();
-    if (topic === "LEADER") star(pen, left, y, 8); else pen.arc(left, y, topic === "PERSIST" || topic === "APPLY" ? 2.2 : 3.6, 0, 7);
+    if (isElection(at)) star(pen, left, y, 8); else pen.arc(left, y, topic === "PERSIST" || topic === "APPLY" ? 2.2 : 3.6, 0, 7);
     pen.fill();
     marksDrawn.push({ x: left, y, at });
   }

@@ -22,7 +22,7 @@ function stepAround(direction, isGoal) {
   return false;
 }
 
-const nextElection = () => step(1, (at) => topicOf(at) === "LEADER");
+const nextElection = () => step(1, isElection);
 const nextSuspect = (direction) => stepAround(direction, (at) => suspectAt.has(at));
 const showFailure = () => { if (data.failure !== null) goTo(data.failure); };
 

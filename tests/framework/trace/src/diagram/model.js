@@ -200,3 +200,4 @@ function placeOfTime(time) {
 }
 const seconds = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
 const topicOf = (at) => data.topics[ev.topic[at]];
+const isElection = (at) => topicOf(at) === "LEADER" && strings[data.states[ev.state[at]]?.[1]] !== "follower";
