@@ -1,21 +1,7 @@
 //! Events for the log viewer and the checks: what happened, where, in which term and role. The test framework adds the time.
 //!
 //! After every step, [`Events::trace_changes`] compares the server with what it was before, so the code of the rules needs few events.
-//!
-//! | topic | event | its own fields |
-//! | --- | --- | --- |
-//! | TERM | `comes up`, `newer term seen` | |
-//! | TIMER | `election timeout` | |
-//! | VOTE | `candidate` | |
-//! | VOTE | `asked for a vote` | `candidate`, `candidate_term`, `candidate_last_index`, `candidate_last_term`, `last_index`, `last_term`, `vote_granted`, and of a refusal `why` |
-//! | LEADER | `elected` | `last_log_index` |
-//! | LOG | `appended as leader` | `index` |
-//! | LOG | `stored` | `from`, `last_log_index` |
-//! | LOG | `append refused` | `prev`, `at` |
-//! | COMMIT | `by majority`, `by leader` | `index`, `entry_term` |
-//! | PERSIST | `saved` | `from`, `entries`, `last_log_index` |
-//! | APPLY | `commands` | `from`, `to` |
-//! | APPLY, SNAP | `snapshot`, `taken by the service`, `installed from the leader` | `index` |
+//! `docs/src/trace.md` lists all events and their fields.
 
 use crate::{
     Index, Term,
@@ -105,6 +91,16 @@ fn report_role(core: &Core, before: Events) {
         Role::Follower => {}
         Role::Candidate { .. } => trace!(core, "VOTE", "candidate"),
         Role::Leader(_) => trace!(core, "LEADER", last_log_index = core.log.last_index(), "elected"),
+    }
+    if before.role == "leader" {
+        let vote = core.voted_for.map(|candidate| format!(", in which it votes for {candidate}"));
+        let why = format!(
+            "its term {} is older than {}{}",
+            before.term,
+            core.current_term,
+            vote.unwrap_or_default()
+        );
+        trace!(core, "LEADER", why, "steps down");
     }
 }
 

@@ -33,6 +33,9 @@ events! {
         /// A server leads its term, with a log up to there.
         Leads { last_log_index: u64 } = "elected", label: "leads term {term}",
             weight: Leadership, sentence: "{server} leads term {term}";
+        /// A leader has become a follower.
+        StepsDown { why: &'a str } = "steps down", label: "steps down: {why}",
+            weight: Leadership, sentence: "{server} steps down: {why}";
     }
     "TERM", label: "term {term}" => {
         /// A server has started, from its storage or with nothing.
