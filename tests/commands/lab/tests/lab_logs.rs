@@ -206,3 +206,18 @@ fn a_refused_vote_says_why() {
     let page = fs::read_to_string(folder.path().join("trace.html")).expect("the page is there");
     assert!(page.contains("no vote for 2: its term 4 is older than 5"), "the page says so too");
 }
+
+/// Goal: a leader that steps down says why, in the columns and on the page. Method: a real run in which a leader is cut off and comes back.
+#[test]
+fn a_leader_that_steps_down_says_why() {
+    let lab = rig::Lab::new();
+    let run = lab.run(&["test", "TestReElection2A", "--seed=1", "--trace=run.jsonl"]);
+    assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
+    let leaders = stdout(&lab.run(&["logs", "run.jsonl", "--topic=leader", "--list"]));
+    let why = "its term 1 is older than 2";
+    assert!(leaders.contains(&format!("0: LEADER T2 steps down why={why}\n")), "{leaders}");
+    assert!(leaders.matches("steps down").count() < leaders.matches("elected").count(), "{leaders}");
+    assert_eq!(lab.run(&["view", "run.jsonl"]).status.code(), Some(0));
+    let page = fs::read_to_string(lab.folder.path().join("run.html")).expect("the page is there");
+    assert!(page.contains(&format!("steps down: {why}")), "the page says so too");
+}
