@@ -39,7 +39,7 @@ pub(crate) async fn explore(question: &cli::Explore) -> io::Result<u8> {
         Some((case, found)) => Some(play(case, question.seed, found, None).await?),
         None => None,
     };
-    let sentence = format!("{name}: {}", search.sentence());
+    let sentence = if found.is_some() { String::new() } else { format!("{name}: {}", search.sentence()) };
     Answer::new(account, search.runs(), started.elapsed(), sentence).say(question.json)?;
     Ok(if found.is_some() { FAILED } else { PASSED })
 }

@@ -54,6 +54,8 @@ fn one_fault_is_found_and_can_be_played_again() {
     assert_eq!(fs::read_to_string(lab.folder.path().join(spared)).expect("it is there"), edited);
     let trace = fs::read_to_string(file(&report, "events: ")).expect("it is there");
     contains(trace.lines().next().unwrap_or_default(), &["\"reply to add 1 from client to counter: lost\""]);
+    let json = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1", "--json"]);
+    contains(&json, &["\"headline\":", "\"story\":[", "\"without_accidents\":", "\"sentence\":\"\""]);
 }
 
 /// Goal: a schedule is a file that people write. Method: another decision does no harm, one that never comes about is named, and a slip is refused.
