@@ -4,7 +4,7 @@
 //! of its topic, which also holds for events that a solution adds. Columns after `if` replace the others where the condition holds.
 //! In a text, `{field}` is the value of a field, and `[…]` is left out unless the event has all fields in it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::{
     Event, Name,
@@ -217,11 +217,9 @@ fn failure(event: &Event) -> Option<String> {
 }
 
 fn elections(events: &[&Event]) -> Vec<String> {
-    let terms: BTreeSet<u64> = events.iter().map(|event| event.number(Name::Term).unwrap_or(0)).collect();
-    let terms = match (terms.first(), terms.last()) {
-        (Some(first), Some(last)) if first < last => format!("terms {first} to {last}"),
-        (first, _) => format!("term {}", first.unwrap_or(&0)),
-    };
+    let terms = || events.iter().map(|event| event.number(Name::Term).unwrap_or(0));
+    let (first, last) = (terms().min().unwrap_or(0), terms().max().unwrap_or(0));
+    let terms = if first == last { format!("term {first}") } else { format!("terms {first} to {last}") };
     let names: Vec<&str> = grouped(events, Event::server).into_keys().collect();
     let (count, s) = (events.len(), |count| if count == 1 { "" } else { "s" });
     vec![format!(
@@ -250,7 +248,10 @@ fn requests(events: &[&Event]) -> Vec<String> {
     by_method.collect()
 }
 
-fn grouped<'a>(events: &[&'a Event], key: fn(&Event) -> &str) -> BTreeMap<&'a str, Vec<&'a Event>> {
+pub(crate) fn grouped<'a>(
+    events: &[&'a Event],
+    key: fn(&Event) -> &str,
+) -> BTreeMap<&'a str, Vec<&'a Event>> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
     events.iter().for_each(|event| groups.entry(key(event)).or_default().push(*event));
     groups

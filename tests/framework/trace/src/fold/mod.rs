@@ -100,7 +100,8 @@ impl Folding {
             return;
         }
         let repeated = std::mem::take(&mut self.repeated);
-        if let Some(text) = tally::repeated(repeated.iter().map(|&index| events[index]).collect()) {
+        if let Some(text) = tally::repeated(&repeated.iter().map(|&index| events[index]).collect::<Vec<_>>())
+        {
             self.rows.push(Row::Folded(Folded { text, events: repeated }));
         } else {
             self.rows.extend(repeated.into_iter().map(Row::Event));

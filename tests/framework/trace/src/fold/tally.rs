@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Event, Name, TOPICS, seconds};
+use crate::{Event, Name, TOPICS, seconds, table::grouped};
 
 /// Fewer repetitions than this are shown.
 const REPEATED_MIN: usize = 3;
@@ -11,20 +11,23 @@ const REPEATED_MIN: usize = 3;
 const MICROS_MIN: u64 = 200_000;
 
 /// One line for events that repeat earlier ones. `None`: they are too few or too brief for a reader to have to scroll through them.
-pub(super) fn repeated(mut events: Vec<&Event>) -> Option<String> {
+pub(super) fn repeated(events: &[&Event]) -> Option<String> {
     let micros = events.last()?.micros().saturating_sub(events[0].micros());
-    let mut counts: BTreeMap<_, usize> = BTreeMap::new();
-    for event in &events {
-        *counts.entry([event.topic(), event.name(), event.server(), event.method()]).or_default() += 1;
-    }
-    if micros < MICROS_MIN || counts.values().all(|&count| count < REPEATED_MIN) {
+    if micros < MICROS_MIN {
         return None;
     }
-    let row =
-        |event: &Event| (TOPICS.iter().position(|topic| *topic == event.topic()), event.name().to_owned());
-    events.sort_by_cached_key(|event| row(event));
-    let of_rows = events.chunk_by(|one, other| (one.topic(), one.name()) == (other.topic(), other.name()));
-    let parts: Vec<String> = of_rows.flat_map(|events| events[0].row().tally.0(events)).collect();
+    let alike = [Event::topic, Event::name, Event::server, Event::method]
+        .into_iter()
+        .fold(vec![events.to_vec()], |groups, key| {
+            groups.iter().flat_map(|events| grouped(events, key).into_values()).collect()
+        });
+    alike.iter().find(|events| events.len() >= REPEATED_MIN)?;
+    let by_topic = grouped(events, Event::topic);
+    let of_rows = TOPICS
+        .iter()
+        .filter_map(|topic| by_topic.get(topic))
+        .flat_map(|events| grouped(events, Event::name).into_values());
+    let parts: Vec<String> = of_rows.flat_map(|events| events[0].row().tally.0(&events)).collect();
     let colon = if parts.is_empty() { "" } else { ": " };
     Some(format!(
         "{}, {} events that repeat earlier ones{colon}{}",

@@ -62,11 +62,18 @@ impl Line {
 
 /// So many of these lines: the last ones, of which up to one half is kept for steps of the shard, however long ago they were.
 pub fn shortened<'a>(lines: &[&'a Line], most: usize) -> Vec<&'a Line> {
-    let steps = lines.iter().rev().filter(|line| line.is_step).take(most / 2);
-    let mut kept: Vec<&Line> = steps.copied().collect();
-    let others = lines.iter().rev().filter(|line| !line.is_step).take(most - kept.len());
-    kept.extend(others.copied());
-    kept.sort();
+    let steps = lines.iter().filter(|line| line.is_step).count().min(most / 2);
+    let mut room = [most - steps, steps];
+    let mut kept: Vec<&Line> = lines
+        .iter()
+        .rev()
+        .copied()
+        .filter(|line| {
+            let room = &mut room[usize::from(line.is_step)];
+            room.checked_sub(1).map(|less| *room = less).is_some()
+        })
+        .collect();
+    kept.reverse();
     kept
 }
 

@@ -1,9 +1,6 @@
 //! Whose a shard is by each configuration, which group has heard of it, and which messages have brought its contents.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::Range,
-};
+use std::{collections::BTreeMap, ops::Range};
 
 use super::Line;
 use crate::{Trace, What, gid_of};
@@ -254,7 +251,9 @@ impl<'a> Shards<'a> {
     /// Groups that have heard of a later configuration, and never of one that moves this shard: they do not know where it is.
     pub(super) fn skipped(&self, shard: u64) -> Vec<String> {
         let moves = self.moves(shard);
-        let groups: BTreeSet<u64> = moves.iter().flat_map(|step| [step.from, step.to]).collect();
+        let mut groups: Vec<u64> = moves.iter().flat_map(|step| [step.from, step.to]).collect();
+        groups.sort_unstable();
+        groups.dedup();
         let skipped = groups.into_iter().filter_map(|gid| {
             let heard = |num: u64| self.heard.contains_key(&(gid, num));
             let newest = *self.configurations.keys().rfind(|&&num| heard(num))?;
