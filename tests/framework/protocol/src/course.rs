@@ -136,4 +136,11 @@ mod tests {
         let packages = ["labrpc", "labgob", "2D", "4B"].map(package);
         assert_eq!(packages, ["6.824/labrpc", "6.824/labgob", "6.824/raft", "6.824/shardkv"]);
     }
+
+    /// Goal: `make test-sim` ends with `ok` and a folder that is there.
+    #[test]
+    fn the_package_of_the_foundation_is_its_folder() {
+        let workspace = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
+        assert!(workspace.join(package("sim")).join("Cargo.toml").is_file(), "{}", package("sim"));
+    }
 }
