@@ -87,7 +87,7 @@ pub(crate) struct Progress {
     pub(crate) next_index: Index,
     /// Highest log entry known to be replicated on it.
     pub(crate) match_index: Index,
-    /// Sequence number of the latest request to it, until that ends. New entries wait for the reply or the next heartbeat.
+    /// `seq` of the latest request to it, until that is answered or fails. New entries wait for this, or for a heartbeat.
     pub(crate) in_flight: Option<u64>,
     /// When its next heartbeat is due.
     pub(crate) heartbeat_due: Time,
@@ -235,7 +235,7 @@ impl Core {
         self
     }
 
-    /// The log as it was in `term` is saved up to `index`, so a leader counts itself up to there.
+    /// A save that began in `term` is on the disk, up to `index`. A leader may raise its own `match_index` to that.
     pub fn saved(&mut self, term: Term, index: Index) {
         if self.durable.is_some_and(|durable| durable < (term, index)) {
             self.durable = Some((term, index));

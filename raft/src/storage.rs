@@ -1,4 +1,4 @@
-//! Between the core's values and the persister's bytes, which `labgob`, the labs' encoder, makes. Record `i` of the storage is log entry `i`.
+//! Encodes the core's state with `labgob`, and decodes it. The persister stores a head, and a byte string (record) for each log entry.
 
 use std::ops::Range;
 
@@ -12,7 +12,7 @@ use crate::{
     state::Saved,
 };
 
-/// What is stored begins with these names: they never change. The head is term and vote, and where the log begins.
+/// Each stored value begins with one of these type tags: changing them makes old data unreadable.
 const HEAD: Tag = Tag::new("raft::ready::Head");
 const ENTRY: Tag = Tag::new("raft::log::Entry");
 
@@ -21,6 +21,7 @@ const ENTRY: Tag = Tag::new("raft::log::Entry");
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
+    // In the labs this is saved on return; only a disk finishes later.
     persister.save_later(Change {
         head: HEAD.encode(&head).expect("a head can be encoded").into(),
         // Stored entries outside this range are dropped.

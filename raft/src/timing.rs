@@ -1,4 +1,4 @@
-//! When requests are sent, and how large they are. Wide ranges work (§5.6): broadcast time ≪ election timeout ≪ time between failures.
+//! When requests are sent, and how large they are. Exact values matter little, if (§5.6) broadcast time ≪ election timeout ≪ time between failures.
 
 use std::{ops::Range, time::Duration};
 
@@ -21,7 +21,7 @@ pub const APPEND_BYTES_MAX: usize = 256 * 1024;
 /// One AppendEntries carries at most this many entries.
 pub const APPEND_ENTRIES_MAX: usize = 4096;
 
-/// … and at most this many until the follower has accepted one: what does not match would be sent in vain.
+/// The limit until the leader knows where the follower's log matches its own: a refused request wastes its entries.
 pub const PROBE_ENTRIES_MAX: usize = 64;
 
 impl LeaderState {
