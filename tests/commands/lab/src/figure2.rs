@@ -1,6 +1,11 @@
 //! Figure 2 as a map of what is done: each sentence, and what the runs have shown of it.
 
-use std::io::{self, Write};
+mod page;
+
+use std::{
+    fs,
+    io::{self, Write},
+};
 
 use protocol::Sentence;
 use runner::bar::Bar;
@@ -8,7 +13,7 @@ use runner::bar::Bar;
 use super::{
     failure::replay_line,
     plan::{Job, Plan},
-    progress,
+    progress, replay,
     report::{Outcome, Reporter, Totals},
 };
 
@@ -22,8 +27,35 @@ pub(super) struct Figure2<W> {
 /// A sentence of the figure.
 struct Row {
     sentence: Sentence,
-    /// The first run that broke it: what it said, and how to repeat it.
-    broken: Option<[String; 2]>,
+    /// The first run that broke it.
+    broken: Option<Run>,
+}
+
+/// A failed run.
+struct Run {
+    message: String,
+    /// The command that repeats it.
+    replay: String,
+    /// The command that shows it in the browser, if it can be repeated there.
+    stage: Option<String>,
+}
+
+/// What all runs together have shown of a sentence.
+enum State<'a> {
+    /// So many times.
+    Kept(u32),
+    Broken(&'a Run),
+    NotMet,
+}
+
+impl Row {
+    fn state(&self) -> State<'_> {
+        match (&self.broken, self.sentence.kept) {
+            (Some(run), _) => State::Broken(run),
+            (None, 0) => State::NotMet,
+            (None, times) => State::Kept(times),
+        }
+    }
 }
 
 impl<W: Write> Figure2<W> {
@@ -50,8 +82,11 @@ impl<W: Write> Reporter for Figure2<W> {
         for (row, sentence) in self.rows.iter_mut().zip(sentences) {
             row.sentence.kept += sentence.kept;
             if let Some(failure) = outcome.record.failure.as_ref().filter(|_| sentence.broken) {
-                let said = failure.message.lines().next().unwrap_or_default().to_owned();
-                row.broken.get_or_insert_with(|| [said, replay_line(job, &outcome)]);
+                row.broken.get_or_insert_with(|| Run {
+                    message: failure.message.lines().next().unwrap_or_default().to_owned(),
+                    replay: replay_line(job, &outcome),
+                    stage: replay::stage(job, outcome.record.clock, failure),
+                });
             }
         }
         Ok(())
@@ -64,6 +99,7 @@ impl<W: Write> Reporter for Figure2<W> {
     fn close(&mut self, totals: &Totals) -> io::Result<()> {
         self.bar.clear();
         self.out.write_all(table(&self.rows).as_bytes())?;
+        self.out.write_all(save_page(&self.rows).as_bytes())?;
         self.out.write_all(totals.closing().as_bytes())?;
         self.out.flush()
     }
@@ -71,43 +107,80 @@ impl<W: Write> Reporter for Figure2<W> {
 
 fn table(rows: &[Row]) -> String {
     let mut text = "    kept  sentence\n".to_owned();
-    for Row { sentence: Sentence { place, says, kept, .. }, broken } in rows {
-        let times = match (broken, kept) {
-            (Some(_), _) => "BROKEN".to_owned(),
-            (None, 0) => "not met".to_owned(),
-            (None, kept) => kept.to_string(),
+    for row in rows {
+        let (times, details) = match row.state() {
+            State::Kept(times) => (times.to_string(), String::new()),
+            State::NotMet => ("not met".to_owned(), String::new()),
+            State::Broken(run) => {
+                ("BROKEN".to_owned(), format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay))
+            }
         };
-        text += &format!("{times:>8}  {says} ({place})\n");
-        text.extend(broken.iter().flatten().map(|line| format!("{:10}{line}\n", "")));
+        text += &format!("{times:>8}  {} ({})\n{details}", row.sentence.says, row.sentence.place);
     }
-    let count = |is_it: fn(&&Row) -> bool| rows.iter().filter(is_it).count();
-    let broken = count(|row| row.broken.is_some());
-    let kept = count(|row| row.broken.is_none() && row.sentence.kept > 0);
-    text + &format!(
-        "{kept} of {} sentences kept, {broken} broken, {} not met\n",
+    text + &count(rows) + "\n"
+}
+
+fn count(rows: &[Row]) -> String {
+    let broken = rows.iter().filter(|row| matches!(row.state(), State::Broken(_))).count();
+    let kept = rows.iter().filter(|row| matches!(row.state(), State::Kept(_))).count();
+    format!(
+        "{kept} of {} sentences kept, {broken} broken, {} not met",
         rows.len(),
         rows.len() - kept - broken
     )
+}
+
+/// Writes the page next to the traces. Returns a line that says where it is, or why it is not.
+fn save_page(rows: &[Row]) -> String {
+    let file = trace::folder().join("figure2.html");
+    match fs::create_dir_all(trace::folder()).and_then(|()| fs::write(&file, page::page(rows, &count(rows))))
+    {
+        Ok(()) => format!("page: {}\n", file.display()),
+        Err(error) => format!("no page: {}: {error}\n", file.display()),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn rows() -> [Row; 3] {
+        let row = |says: &str, place: &str, kept, broken| Row {
+            sentence: Sentence {
+                place: format!("Figure 2, {place}"),
+                says: says.into(),
+                kept,
+                broken: false,
+            },
+            broken,
+        };
+        let (message, replay) = ("server 1 has <one>".into(), "make test-2B".into());
+        [
+            row("one vote", "RequestVote 2", 12, None),
+            row("no gap", "Leaders", 3, Some(Run { message, replay, stage: Some("make play".into()) })),
+            row("a snapshot", "Leaders", 0, None),
+        ]
+    }
+
     /// Goal: a glance says what is done, what is wrong, and what no run has asked for.
     #[test]
     fn each_sentence_has_its_state() {
-        let row = |says: &str, kept, broken: Option<[&str; 2]>| Row {
-            sentence: Sentence { place: "Figure 2, Leaders".into(), says: says.into(), kept, broken: false },
-            broken: broken.map(|lines| lines.map(str::to_owned)),
-        };
-        let rows = [
-            row("one vote", 12, None),
-            row("no gap", 3, Some(["server 1 has one", "make test-2B"])),
-            row("a snapshot", 0, None),
-        ];
-        let expected = "    kept  sentence\n      12  one vote (Figure 2, Leaders)\n  BROKEN  no gap (Figure 2, Leaders)\n          server 1 has one\n          \
+        let expected = "    kept  sentence\n      12  one vote (Figure 2, RequestVote 2)\n  BROKEN  no gap (Figure 2, Leaders)\n          server 1 has <one>\n          \
                         make test-2B\n not met  a snapshot (Figure 2, Leaders)\n1 of 3 sentences kept, 1 broken, 1 not met\n";
-        assert_eq!(table(&rows), expected);
+        assert_eq!(table(&rows()), expected);
+    }
+
+    /// Goal: the page says the same box by box, leads to the stage, and shows a student's text as text.
+    #[test]
+    fn the_page_has_a_colour_for_each_state() {
+        let page = page::page(&rows(), "");
+        let parts = [
+            "<h2>RequestVote</h2>\n<p class=\"kept\">one vote<small><b>kept 12 ×",
+            "<h2>Leaders</h2>\n<p class=\"broken\">no gap",
+            "<q>server 1 has &lt;one&gt;</q><code>make play</code></p>\n<p class=\"unmet\">a snapshot",
+        ];
+        for part in parts {
+            assert!(page.contains(part), "{part} is missing in\n{page}");
+        }
     }
 }

@@ -35,6 +35,17 @@ fn a_pass_ends_with_0_and_the_line_for_scripts() {
 }
 
 #[test]
+fn figure_2_is_printed_and_written_as_a_page() {
+    let lab = Lab::new();
+    let output = lab.run(&["test", "--figure2", "TestInitialElection2A", "--seed", "1"]);
+    let printed = text(&output.stdout);
+    let count = printed.lines().find(|line| line.contains(" sentences kept, 0 broken, ")).expect("a count");
+    let file = printed.lines().find_map(|line| line.strip_prefix("page: ")).expect("a page is named");
+    let page = fs::read_to_string(file).expect("it is there");
+    contains(&page, &[count, "<h2>RequestVote</h2>", "class=\"kept\"", "class=\"unmet\""]);
+}
+
+#[test]
 fn a_failure_ends_with_1_and_prints_its_place_its_seed_and_how_to_replay_it() {
     let text = expect(1, &["test", "TestFixtureCheck", "--seed", "42"]);
     let replay = "    replay: make test-sim TEST=TestFixtureCheck SEED=42\n";

@@ -1,0 +1,58 @@
+//! The map as a page: a box for each box of the figures, and in it each sentence in green, red or grey.
+
+use html_escape::encode_text;
+
+use super::{Row, State};
+
+const HEAD: &str = r#"<!DOCTYPE html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<link rel="icon" href="data:,">
+<title>Figure 2</title>
+<style>
+:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif; }
+body { max-width: 72rem; margin: 1rem auto; padding: 0 1rem; }
+main { columns: 26rem; }
+section { break-inside: avoid; display: flow-root; }
+h2 { font-size: 1.1rem; margin: 0.8rem 0 0.3rem; }
+p { margin: 0.25rem 0; padding: 0.3rem 0.6rem; border-left: 0.4rem solid; overflow-wrap: anywhere; }
+small, code, q { display: block; }
+code { user-select: all; }
+.kept { border-color: #2a9d4a; background: #2a9d4a22; }
+.broken { border-color: #d33; background: #dd333333; }
+.unmet { border-color: #888; background: #88888822; }
+</style>
+"#;
+
+/// The whole page. `count` is the line that sums the rows up.
+pub(super) fn page(rows: &[Row], count: &str) -> String {
+    let mut page = format!("{HEAD}<h1>{count}</h1>\n<main>\n");
+    for rows in rows.chunk_by(|a, b| heading(a) == heading(b)) {
+        let sentences: String = rows.iter().map(sentence).collect();
+        page += &format!("<section>\n<h2>{}</h2>\n{sentences}</section>\n", encode_text(heading(&rows[0])));
+    }
+    page + "</main>\n"
+}
+
+/// The box of a sentence: `RequestVote` of `Figure 2, RequestVote 2; §5.2`.
+fn heading(row: &Row) -> &str {
+    let place = &row.sentence.place;
+    let place = place.split_once(", ").map_or(place.as_str(), |(_figure, rest)| rest);
+    place.split(|letter: char| !letter.is_alphabetic() && letter != ' ').next().unwrap_or_default().trim_end()
+}
+
+fn sentence(row: &Row) -> String {
+    let (class, state, details) = match row.state() {
+        State::Kept(times) => ("kept", format!("kept {times} ×"), String::new()),
+        State::NotMet => ("unmet", "not met".to_owned(), String::new()),
+        State::Broken(run) => {
+            let command = run.stage.as_ref().unwrap_or(&run.replay);
+            let details =
+                format!("<q>{}</q><code>{}</code>", encode_text(&run.message), encode_text(command));
+            ("broken", "broken".to_owned(), details)
+        }
+    };
+    let (says, place) = (encode_text(&row.sentence.says), encode_text(&row.sentence.place));
+    format!("<p class=\"{class}\">{says}<small><b>{state}</b> · {place}</small>{details}</p>\n")
+}
