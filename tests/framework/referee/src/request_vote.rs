@@ -144,6 +144,7 @@ fn refused(
         && before.term.term < term
         && !has_reason
         && !is_behind
+        && !may_hide_entries(voter, last)
     {
         let (voter, candidate) = (group.name(call.to).to_owned(), group.name(call.from).to_owned());
         let why = || {
@@ -153,6 +154,12 @@ fn refused(
         };
         group.suspicions.note(call.to, at, Rule::FreeVote, why);
     }
+}
+
+/// Whether a voter's log may be ahead of `last` by entries that no message has shown: a leader has some before it sends them.
+fn may_hide_entries(voter: &Server, last: Place) -> bool {
+    let Some(end) = voter.end_max else { return voter.log.by > 0 };
+    voter.log.by > last.term && voter.log.last().is_none_or(|known| known.index < end)
 }
 
 /// What a voter had shown before that forbids the vote it has just refused.

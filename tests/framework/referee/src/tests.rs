@@ -376,6 +376,22 @@ fn a_failure_is_explained() {
             run.vote(0, 2, 3, false);
             run.vote(0, 2, 4, false);
         }),
+        // A leader may have saved entries that it has not sent before its crash.
+        (None, 500, |run| {
+            run.elect(1, 1, (0, 0));
+            run.send(1, 2, &append(1, (0, 0), &[], 0), true);
+            run.crash(1);
+            run.vote(0, 1, 3, false);
+            run.vote(0, 1, 4, false);
+            run.vote(0, 2, 4, false);
+        }),
+        // Of a follower, all is known.
+        (Some(Rule::FreeVote), 500, |run| {
+            run.elect(1, 1, (0, 0));
+            run.send(1, 2, &append(1, (0, 0), &[], 0), true);
+            run.vote(0, 2, 3, false);
+            run.vote(0, 2, 4, false);
+        }),
         (Some(Rule::PutOff), 500, |run| {
             run.elect(0, 1, (0, 0));
             run.send(0, 1, &append(1, (0, 0), &[], 0), true);
