@@ -13,7 +13,7 @@ $(filter-out play-2 play-3 play-4,$(WITH_SERVERS:%=play-%)): play-%:
 
 #= When a test fails
 
-## play           The same with the run of a test
+## play           The run of a test on the stage, in the browser
 #  TEST=TestFigure8Unreliable2C SEED=4711  SCHEDULE=file
 play:
 	@test -n $(call quoted,$(value TEST)) || { \

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Failure, FailureKind, Kind, Section, TestCase};
+use protocol::{Clock, Failure, FailureKind, Kind, Section, TestCase, shell::other_solutions};
 use runner::{select, suites};
 
 use super::{
@@ -119,7 +119,7 @@ impl Beyond {
         for Found { case, seed, message, .. } in &self.failed {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
             let name = select::pattern(case, []);
-            text += &format!("    make test-{} TEST={name} SEED={seed}\n", case.part);
+            text += &format!("    make test-{} TEST={name} SEED={seed}{}\n", case.part, other_solutions());
         }
         text
     }

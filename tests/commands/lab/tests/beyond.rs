@@ -33,7 +33,8 @@ fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
     fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
     let lab = Lab::new();
     let mut command = lab.command(&["test", part, "--seed", "1"]);
-    let output = command.env("LAB_SUITES", folder.path()).output().expect("lab can be started");
+    let output =
+        command.env("LAB_SUITES", folder.path()).env("RAFT", "mine").output().expect("lab can be started");
     (output.status.code(), text(&output.stdout))
 }
 
@@ -49,7 +50,7 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
             "beyond the course: not passed, of ",
             "no official point is lost",
             "  2A TestAbsentNewerTermInAppendReply2A: ",
-            "    make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1\n",
+            "    make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1 RAFT=mine\n",
         ],
     );
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");

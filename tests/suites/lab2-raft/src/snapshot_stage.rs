@@ -83,7 +83,7 @@ impl Config {
     pub(super) fn must_have_played(&self, scenes: usize) {
         if scenes == 0 {
             self.sim()
-                .skip("this solution does not behave as most do, so no scene of this test could be played");
+                .skip("this run has not come to the situation that the test is about; another seed may");
         }
     }
 

@@ -76,7 +76,7 @@ impl History<'_> {
             };
             let crashed = self.crashed(gid, call.event, read.event);
             let crashed =
-                crashed.map(|crashed| format!("\n{crashed}: is the session table in the snapshot?"));
+                crashed.map(|crashed| format!("\n{crashed}: does the session table come back, from the log or the snapshot?"));
             let operation = table::operation(call.op, key, value);
             Some(format!(
                 "'{value}' is in the value {count} times: {operation} is call {} of {}{asked}{}",

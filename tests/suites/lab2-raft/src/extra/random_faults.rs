@@ -67,7 +67,7 @@ async fn faulty_network_2b(sim: Sim) {
     run(sim, NETWORK).await;
 }
 
-/// Goal: what was answered was saved. Method: the same, and servers crash between any two of their saves, and come back soon. Error: something is
+/// Goal: what was answered was saved. Method: messages are lost, doubled and late; servers crash between any two of their saves, and come back soon. Error: something is
 /// answered before it is saved, or not saved at all.
 async fn faulty_crashes_2c(sim: Sim) {
     let mix = Mix { crash: 50, pause_ms: 150, ..NETWORK };

@@ -126,7 +126,7 @@ fn of_equal_changes_the_repeated_one_is_named() {
         &verdict(&events),
         &[
             "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was repeated",
-            "all servers have crashed by 0.035 s: is the session table in the snapshot?",
+            "all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
         ],
     );
 }
