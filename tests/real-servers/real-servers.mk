@@ -94,18 +94,9 @@ bench-engines:
 	@CARGO_TARGET_DIR=$(call quoted,$(BUILT)/engines) cargo run --release \
 		--manifest-path=tests/real-servers/storage-engines/Cargo.toml -- $(ARGS)
 
-# The first release is the base: whatever programs have used since then is still there. In a copy of it, solutions and empty ones that have the names of our
-# crates are no crates any more: the tool would not know which one is meant.
-## check-compat   Public interfaces compared with an earlier commit (cargo install cargo-semver-checks)
-#  BASE=commit
-check-compat: EARLIER = $(call quoted,$(BUILT)/earlier)
+# The latest release has all that the first one has.
+## check-compat   Public interfaces compared with an earlier commit, by cargo-semver-checks
+#  BASE=commit (default: the latest release)
 check-compat:
 	@$(ours_only)
-	@cargo semver-checks --version >/dev/null 2>&1 || { \
-		echo 'cargo-semver-checks is missing: cargo install --locked cargo-semver-checks' >&2; exit 2; }
-	@rm -rf $(EARLIER) && mkdir -p $(EARLIER)
-	@git archive --output=$(EARLIER)/all.tar $(call quoted,$(or $(value BASE),d9b76f1)) && tar -xf $(EARLIER)/all.tar -C $(EARLIER)
-	@cd $(EARLIER) && members=$$(cargo metadata --no-deps --format-version 1 | grep -o '"manifest_path":"[^"]*"' | cut -d '"' -f 4) && \
-		find "$$PWD/tests" -name Cargo.toml | grep -vxF "$$members" | xargs -d '\n' rm
-	cargo semver-checks --release-type minor --baseline-root $(EARLIER) \
-		$(addprefix -p ,labgob labrpc raft kvraft shardctrler shardkv mapreduce linearizability)
+	@tests/real-servers/compatibility/interfaces.sh $(call quoted,$(BUILT)/compat) $(call quoted,$(or $(value BASE),c895a2b))

@@ -125,6 +125,8 @@ impl Place {
         command.env("CARGO_NET_OFFLINE", "true").env("CARGO_TERM_COLOR", "never");
         // It is built to be looked at, and not to run for long.
         command.env("CARGO_PROFILE_DEV_DEBUG", "none").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
+        // Each handout differs a little from the one before, so it pays to keep what the compiler knows, also in CI.
+        command.env("CARGO_INCREMENTAL", "1");
         // Whoever asks for backtraces gets long reports.
         for name in
             ["RUST_BACKTRACE", "MAKEFLAGS", "MFLAGS", "MAKELEVEL", "LAB_SEED", "LAB_RUNS", "LAB_CLOCK"]
