@@ -1,8 +1,8 @@
 //! Programs as people write them, each with its client's defaults: every command does what Redis does, and nothing is
 //! lost when leaders are killed.
 //!
-//! With `REDIS_CLIENTS_MINUTES=10` leaders are killed for so long, one every five seconds, and followers stand still
-//! now and then.
+//! With `REDIS_CLIENTS_MINUTES=10` ten leaders are killed for each of these minutes, not only one, and followers stand
+//! still now and then.
 
 mod languages;
 
@@ -23,6 +23,7 @@ use crate::rig::{Group, host, printed};
 
 /// Between two deaths of a leader.
 const KILL_INTERVAL: Duration = Duration::from_secs(5);
+const DEATHS_PER_MINUTE: usize = 10;
 /// How long a follower stands still: longer than the shortest time-out of a client.
 const STILL: Duration = Duration::from_secs(7);
 /// After so many deaths one does.
@@ -145,9 +146,8 @@ fn urls(addresses: &[String]) -> Vec<String> {
 }
 
 fn leaders_die(group: &mut Group, mut programs: Vec<Program>, own: Option<usize>) {
-    let minutes: u64 =
+    let minutes: usize =
         env::var("REDIS_CLIENTS_MINUTES").map_or(0, |minutes| minutes.parse().expect("a number"));
-    let end = Instant::now() + Duration::from_secs(60 * minutes);
     let mut faults = Vec::new();
     programs.iter_mut().for_each(Program::goes_on);
     for deaths in 1.. {
@@ -158,7 +158,7 @@ fn leaders_die(group: &mut Group, mut programs: Vec<Program>, own: Option<usize>
         group.restart(leader);
         faults.extend(own.is_none_or(|own| own == leader).then(|| (since, Instant::now())));
         programs.iter_mut().for_each(Program::goes_on);
-        if Instant::now() >= end {
+        if deaths >= minutes * DEATHS_PER_MINUTE {
             break;
         }
         if deaths % DEATHS_EACH == 0 {
