@@ -108,6 +108,7 @@ fn silence(test: &mut TestGrade) {
             failure.file.clear();
             failure.step.clear();
             failure.servers.clear();
+            failure.places.clear();
         }
     }
 }

@@ -51,11 +51,14 @@ fn what_is_for_staff_stays_there() {
     let mut grade = mixed();
     for test in &mut grade.tests {
         test.visibility = Visibility::Hidden;
+        let failures = test.runs.iter_mut().filter_map(|run| run.failure.as_mut());
+        failures.for_each(|failure| failure.places.push("called from hidden_test.rs:7".to_owned()));
     }
     grade.visibility = Visibility::AfterDueDate;
     for (name, text) in all(&grade) {
         let knows = name == "results.json";
         assert_eq!(text.contains("no <leader>"), knows, "{name}: {text}");
+        assert!(knows || !text.contains("hidden_test.rs"), "{name}: {text}");
         assert_eq!(text.contains("was edited"), knows, "{name}: {text}");
     }
     let results: Value = serde_json::from_str(&report(&grade, "results.json")).expect("JSON");
