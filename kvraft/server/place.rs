@@ -64,7 +64,10 @@ impl Place {
         };
         let persister = match &settings.data {
             Some(folder) => {
-                Persister::open(folder, &format!("{} of cluster {}", name(me), settings.cluster))?
+                let opened =
+                    Persister::open(folder, &format!("{} of cluster {}", name(me), settings.cluster));
+                // Its message includes its causes, which would be printed once more.
+                opened.map_err(|error| anyhow::anyhow!("{error}"))?
             }
             None => {
                 tracing::warn!("no --data: this server forgets everything when it ends");
@@ -152,7 +155,7 @@ impl Place {
         }
         tracing::info!("{} listens at {}", self.name, self.listener.address());
         let mut terminate = signal(SignalKind::terminate())?;
-        let told_to_end = async {
+        let asked_to_end = async {
             tokio::select! {
                 _ = terminate.recv() => {}
                 interrupted = tokio::signal::ctrl_c() => interrupted?,
@@ -162,7 +165,7 @@ impl Place {
         };
         tokio::select! {
             () = self.listener.serve(services) => {}
-            ended = told_to_end => ended?,
+            ended = asked_to_end => ended?,
             error = self.persister.failure() => anyhow::bail!("the disk has failed, and nothing is certain there: {error}"),
         }
         tracing::info!("ends");

@@ -32,6 +32,7 @@ fn refused(arguments: &[&str], code: i32, words: &str) {
         Command::new(env!("CARGO_BIN_EXE_kvserver")).args(arguments).output().expect("it can be started");
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(text.contains(words), "{arguments:?}: {text}");
+    assert!(text.lines().all(|line| line.matches(words).count() < 2), "it is said twice: {text}");
     assert_eq!(output.status.code(), Some(code), "{text}");
     assert!(!text.contains("panicked"), "{text}");
 }
