@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn an_index_given_anew_ends_the_waits_from_there_on() {
+    fn an_index_given_again_ends_the_waits_from_there_on() {
         let (mut waiting, mut receivers) = three();
         let mut replaced = waiting.wait((5, 4), entry("51"), None);
         assert_eq!(answers(&mut receivers), [None, Some(Err(NotLeader)), Some(Err(NotLeader))]);

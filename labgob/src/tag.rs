@@ -270,7 +270,7 @@ mod tests {
         }
     }
 
-    /// The hash itself is arithmetic and must not change by accident; only the names are the compiler's.
+    /// The hash itself is arithmetic and must not change unnoticed; only the names are the compiler's.
     #[test]
     fn the_hash_is_fixed() {
         assert_eq!(of_name("raft::rpc::RequestVoteArgs"), 1_147_532_130);

@@ -1,4 +1,4 @@
-//! Goal: the format does not change by accident. What a server saved before the change must be readable after it.
+//! Goal: the format does not change unnoticed. What a server saved before the change must be readable after it.
 //! Method: bytes written down by hand. Tags are cut off: they depend on the compiler's spelling of names.
 
 use std::collections::BTreeMap;

@@ -187,7 +187,7 @@ async fn requests_of_one_connection_do_not_wait_for_each_other() {
 /// Goal: strangers push out strangers, and not the servers of a cluster. Method: a call that is under way while so many
 /// come that the first of them has to go.
 #[tokio::test]
-async fn whoever_has_greeted_stays() {
+async fn a_peer_that_has_greeted_stays() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
@@ -211,7 +211,7 @@ async fn whoever_has_greeted_stays() {
 /// Goal: a program that sends what cannot be read is dropped at once. Method: greet as the server does, then claim a
 /// message that is longer than any, or send one that means nothing.
 #[tokio::test]
-async fn whoever_cannot_be_understood_is_dropped() {
+async fn a_peer_that_cannot_be_understood_is_dropped() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &Counter::default());
     for said in [&[0xFF; 4][..], &[0, 0, 0, 2, 0xFF, 0xFF]] {

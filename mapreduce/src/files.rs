@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn results_are_for_whoever_may_read_other_files() {
+    fn results_have_the_permissions_of_other_files() {
         let folder = tempfile::tempdir().unwrap();
         let [result, other] = ["mr-out-1", "other"].map(|name| folder.path().join(name));
         Pending::create(folder.path(), result.clone()).unwrap().publish().unwrap();

@@ -268,7 +268,7 @@ mod tests {
 
     /// What two requests have in common does not make them one: each has its kind, and its index.
     #[test]
-    fn a_piece_of_another_request_begins_anew() {
+    fn a_piece_of_another_request_begins_again() {
         let mut incoming = Incoming::default();
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
         assert_eq!(payload(incoming.take(entry(2, 10, 2, "cd", true))), None, "that was a snapshot");

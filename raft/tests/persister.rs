@@ -48,7 +48,7 @@ fn new_storage_is_empty() {
 
 /// The course's way: the whole state at once; the snapshot stays.
 #[test]
-fn a_whole_state_is_saved_beside_the_snapshot() {
+fn a_whole_state_is_saved_next_to_the_snapshot() {
     let persister = Persister::new();
     persister.save_state_and_snapshot(b"first", b"snapshot");
     persister.save_raft_state(b"second!");

@@ -87,7 +87,7 @@ fn somebody_must_be_named() {
 }
 
 #[test]
-fn a_move_moves_one_shard_and_the_next_join_divides_anew() {
+fn a_move_moves_one_shard_and_the_next_join_divides_again() {
     let mut ctrler = two_groups();
     for shard in 0..N_SHARDS {
         let before = newest(&mut ctrler);

@@ -72,7 +72,7 @@ fn shards_arrive_one_by_one() {
 }
 
 #[test]
-fn the_giver_keeps_the_contents_until_it_is_told_to_delete() {
+fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
     let (mut a, mut b) = two();
     a.apply(append(1, 1, KEY, "x"));
     let bytes = a.bytes();

@@ -69,25 +69,25 @@ impl Groups {
         }
     }
 
-    fn advance_hand_over(&mut self, taker: usize) {
-        let ids: Vec<HandOver> = self.groups[taker].arrivals().keys().copied().collect();
+    fn advance_hand_over(&mut self, destination: usize) {
+        let ids: Vec<HandOver> = self.groups[destination].arrivals().keys().copied().collect();
         if let Some(&id) = ids.choose(&mut self.rng) {
-            self.advance(taker, id);
+            self.advance(destination, id);
         }
     }
 
-    /// Does the next step of a hand-over, if the giver has got so far.
-    fn advance(&mut self, taker: usize, id: HandOver) {
-        let arrival = self.groups[taker].arrivals()[&id].clone();
-        let giver = (0..GROUPS).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
-        let giver = giver.expect("the giver is one of us");
+    /// Does the next step of a hand-over, if the source has got so far.
+    fn advance(&mut self, destination: usize, id: HandOver) {
+        let arrival = self.groups[destination].arrivals()[&id].clone();
+        let source = (0..GROUPS).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
+        let source = source.expect("the source is one of us");
         if !arrival.installed {
-            if let Some(contents) = pull(&self.groups[giver], id) {
-                self.send(taker, Command::Install { id, contents });
+            if let Some(contents) = pull(&self.groups[source], id) {
+                self.send(destination, Command::Install { id, contents });
             }
         } else {
-            self.send(giver, Command::Delete(id));
-            self.send(taker, Command::Settle(id));
+            self.send(source, Command::Delete(id));
+            self.send(destination, Command::Settle(id));
         }
     }
 

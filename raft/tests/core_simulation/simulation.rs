@@ -140,7 +140,7 @@ impl Simulation {
         }
     }
 
-    /// Mends everything; then every server must soon have applied everything, old and new.
+    /// Ends all faults; then every server must soon have applied everything, old and new.
     pub(crate) fn run_without_faults_until_all_agree(&mut self) {
         self.side.fill(0);
         self.events.retain(|_, event| !matches!(event, Event::Crash(_)));

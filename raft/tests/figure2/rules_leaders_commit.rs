@@ -97,7 +97,7 @@ fn catching_up_with_older_entries_commits_nothing() {
 
 /// §5.3: followers learn of it from the next message.
 #[test]
-fn followers_are_told_what_is_committed() {
+fn followers_learn_what_is_committed() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
     for message in send(&mut leader, NOON + HEARTBEAT_INTERVAL) {
         assert_eq!(append_of(&message).leader_commit, 1);
@@ -106,7 +106,7 @@ fn followers_are_told_what_is_committed() {
 
 /// §5.3: … which comes soon, and once, if nothing else is to be sent.
 #[test]
-fn followers_are_told_soon_what_is_committed() {
+fn followers_learn_soon_what_is_committed() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
     assert!(send(&mut leader, NOON).is_empty());
     let soon = NOON + COMMIT_NOTICE_DELAY;

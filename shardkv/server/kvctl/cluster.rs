@@ -163,15 +163,15 @@ async fn follow(name: String, mut command: Command, end: CancellationToken) -> a
         server.with_context(|| format!("{:?} cannot be started", command.as_std().get_program()))?;
     let pid = Pid::from_raw(server.id().context("it has just been started")?.cast_signed());
     let mut lines = BufReader::new(server.stderr.take().context("it is piped")?).lines();
-    let mut is_told = false;
+    let mut is_signalled = false;
     loop {
         tokio::select! {
             line = lines.next_line() => match line? {
                 Some(line) => println!("{name:12} {line}"),
                 None => break,
             },
-            () = end.cancelled(), if !is_told => {
-                is_told = true;
+            () = end.cancelled(), if !is_signalled => {
+                is_signalled = true;
                 // It may have ended already.
                 kill(pid, Signal::SIGTERM).ok();
             }

@@ -8,7 +8,7 @@ use crate::rig::{Group, Server, certificates, host, kvctl, of, printed};
 
 /// Goal: `kvctl` says what it lacks. Method: ask nobody, and somebody who is not there.
 #[test]
-fn who_asks_nobody_is_told_so() {
+fn a_missing_address_is_named() {
     let nobody = &*format!("{}:1", host());
     for (arguments, code, words) in [
         (&["get", "k"][..], 2, "--servers"),
@@ -27,7 +27,7 @@ fn who_asks_nobody_is_told_so() {
 
 /// Goal: `kvctl` says why nobody answers, at once. Method: all kinds of wrong servers, and more time than a test has.
 #[test]
-fn who_is_not_answered_is_told_why() {
+fn the_reason_for_no_answer_is_named() {
     let host = host();
     let [ours, theirs] = certificates(&host);
     let (ours, theirs) = (of(&ours, &host), of(&theirs, &host));

@@ -144,7 +144,7 @@ fn a_transaction_is_done_whole_or_not_at_all() {
 /// Goal: a client that repeats a command when its connection is lost does no harm if its server was stopped. Method:
 /// end one while a client appends; the command that it got no answer to was never begun.
 #[test]
-fn a_server_that_is_told_to_end_answers_what_it_has_begun() {
+fn a_server_that_is_asked_to_end_answers_what_it_has_begun() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
     for id in 0..3 {
         let (mut client, mut other) = (connect(&group.redis(id)), connect(&group.redis((id + 1) % 3)));

@@ -172,7 +172,7 @@ fn a_certificate_names_its_authority() {
 
 /// Goal: servers of two clusters do not mix. Method: a client of another one.
 #[test]
-fn another_cluster_is_another_world() {
+fn another_cluster_is_refused() {
     let host = host();
     let address = format!("{host}:7000");
     let mut server = Server::start(program("kvserver").args(["--id", "0", "--peers", &address]));

@@ -104,8 +104,8 @@ fn shards_come_back_from_a_group_that_never_answered() {
     lab.join_unasked(4, &format!("{}:1", lab.host));
     lab.ask(&["leave", "4"]);
     // Group 1 still has to hear of these changes, which takes some questions.
-    let is_told = (0..100).any(|_| lab.status().contains("for group 4, which does not answer"));
-    assert!(is_told, "{}", lab.status());
+    let is_reported = (0..100).any(|_| lab.status().contains("for group 4, which does not answer"));
+    assert!(is_reported, "{}", lab.status());
     let follower = (lab.first.leader() + 1) % 3;
     lab.first.servers[follower].kill();
     lab.refuses(&["leave", "1", "--abandon"], 2, "group 1 answers");

@@ -283,7 +283,7 @@ async fn a_command_is_for_the_client_as_it_was_then() {
 /// Goal: who has a server end knows that all was answered that was begun, and that nothing else is: clients would
 /// repeat it. Method: a client that does not read its answer at once, and then goes on to ask.
 #[tokio::test(start_paused = true)]
-async fn whoever_ends_a_server_waits_for_its_answers_and_holds_up_commands() {
+async fn a_shutdown_waits_for_answers_and_holds_up_commands() {
     let times = Arc::new(Mutex::new([Duration::ZERO].into()));
     let store = Slow::<false> { times, term: Some(1), ..Slow::default() };
     let (door, (mut client, server)) = (door(store.clone()), duplex(16));

@@ -72,7 +72,7 @@ fn a_state_of_many_pieces_is_stored_whole() {
 
 /// A log that has become mostly history is replaced by a short one, and goes on. So is the next one.
 #[test]
-fn a_log_that_has_become_long_is_begun_anew() {
+fn a_log_that_has_become_long_is_begun_again() {
     let folder = folder();
     let persister = open(folder.path());
     let record = Bytes::from(vec![7; 9 * MB]);
@@ -98,7 +98,7 @@ fn a_log_that_has_become_long_is_begun_anew() {
 
 /// However large the state is, a byte of it is written once more for each byte that was saved, at most.
 #[test]
-fn a_large_state_is_not_written_anew_with_each_save() {
+fn a_large_state_is_not_written_again_with_each_save() {
     let first = 1000 * MB as u64;
     let is_long = |history: u64| journal::is_mostly_history(first + history, first);
     assert!(!is_long(first) && is_long(first + 65 * MB as u64));

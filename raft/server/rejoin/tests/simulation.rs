@@ -88,7 +88,7 @@ pub(super) struct Simulation {
     /// Events to come, by time; the number keeps events of the same time apart.
     events: BTreeMap<(Time, u64), Event>,
     event_count: u64,
-    is_calm: bool,
+    is_fault_free: bool,
     /// A server with an old copy, which has not heard from all others yet: they run.
     restored: Option<ServerId>,
     leaders: BTreeMap<Term, (ServerId, u32)>,
@@ -115,7 +115,7 @@ impl Simulation {
             side: vec![0; servers],
             events: BTreeMap::new(),
             event_count: 0,
-            is_calm: false,
+            is_fault_free: false,
             restored: None,
             leaders: BTreeMap::new(),
             committed: Vec::new(),
@@ -137,7 +137,7 @@ impl Simulation {
 
     /// Nothing goes wrong any more: then every server must soon have everything, old and new.
     pub(super) fn run_without_faults(&mut self) {
-        self.is_calm = true;
+        self.is_fault_free = true;
         self.all_run();
         let before = self.committed.len();
         self.run(Time::from_secs(10));
@@ -157,7 +157,7 @@ impl Simulation {
     }
 
     fn happens(&mut self, per_thousand: u32) -> bool {
-        !self.is_calm && self.restored.is_none() && self.rng.random_ratio(per_thousand, 1000)
+        !self.is_fault_free && self.restored.is_none() && self.rng.random_ratio(per_thousand, 1000)
     }
 
     /// The next thing to happen: the next event, or a timer that runs out before it.
@@ -214,7 +214,7 @@ impl Simulation {
                 self.schedule(pause, Event::Client);
             }
             Event::Change => {
-                if !self.is_calm && self.restored.is_none() {
+                if !self.is_fault_free && self.restored.is_none() {
                     self.change();
                 }
                 let pause = Time::from_millis(self.rng.random_range(0..800));

@@ -1,4 +1,4 @@
-//! What was released keeps working: the promise of `docs/src/compatibility.md`, as tests. All that stands here is as it was when it was released: whoever has to
+//! What was released keeps working: the promise of `docs/src/compatibility.md`, as tests. All that stands here is as it was when it was released: anybody who has to
 //! change a line of it breaks the programs and scripts of others. Replace a function by a second one, and deprecate the first.
 //!
 //! | file | whose |

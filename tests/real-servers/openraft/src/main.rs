@@ -1,4 +1,4 @@
-//! Puts per second beside openraft, in the same run: `make bench-peers`, or with numbers of clients of one's own,
+//! Puts per second compared with openraft, in the same run: `make bench-peers`, or with numbers of clients of one's own,
 //! `make bench-peers ARGS='1 64'`.
 //!
 //! Each is three servers in one process, on one thread, and every client has one put on its way at a time. Ours is the whole stack: each

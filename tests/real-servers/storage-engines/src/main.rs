@@ -1,4 +1,4 @@
-//! Storage for Raft: the log of our own beside two engines, a B-tree and a log-structured tree. `make bench-engines`, or in another folder, on another
+//! Storage for Raft: the log of our own compared with two engines, a B-tree and a log-structured tree. `make bench-engines`, or in another folder, on another
 //! disk: `make bench-engines ARGS=/mnt/disk`.
 //!
 //! Each is given what a busy leader saves: a small head, and some new records, durable before the next save; and now and then a snapshot is

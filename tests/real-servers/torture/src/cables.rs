@@ -24,7 +24,7 @@ use tokio::{
 pub enum Way {
     /// They pass.
     Open,
-    /// They wait until it is open again, as on a network that sends them anew.
+    /// They wait until it is open again, as on a network that sends them again.
     Cut,
     /// They take up to so long.
     Slow(Duration),
@@ -66,7 +66,7 @@ impl Cables {
         self.ways[server].iter().for_each(|to| to.send_modify(|now| *now = way));
     }
 
-    /// An address by which `from` reaches `to`, which listens at `address`. For whoever is none of the group, `from` is their number.
+    /// An address by which `from` reaches `to`, which listens at `address`. For a client outside the group, `from` is their number.
     pub async fn lay(
         self: &Arc<Self>,
         from: usize,

@@ -71,7 +71,7 @@ fn main() -> ExitCode {
         let mut terminate = signal(SignalKind::terminate())?;
         tokio::select! {
             outcome = run(&arguments) => outcome,
-            _ = terminate.recv() => Err(anyhow::anyhow!("told to end")),
+            _ = terminate.recv() => Err(anyhow::anyhow!("terminated")),
             _ = tokio::signal::ctrl_c() => Err(anyhow::anyhow!("interrupted")),
         }
     });
@@ -126,11 +126,11 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     seen.is_over.store(true, Ordering::Relaxed);
     let settled = async {
         let moves = match moves {
-            Some(moves) => moves.await.context("whoever moves shards has panicked")??,
+            Some(moves) => moves.await.context("the task that moves shards has panicked")??,
             None => Vec::new(),
         };
         if let Some(large) = large {
-            large.await.context("whoever moves a large shard has panicked")??;
+            large.await.context("the task that moves a large shard has panicked")??;
         }
         for client in running {
             client.await.context("a client has panicked")?;

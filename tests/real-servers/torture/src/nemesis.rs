@@ -1,4 +1,4 @@
-//! Whoever does the harm, and mends it again.
+//! Injects the faults, and ends them again.
 
 use std::{
     fs,
@@ -40,7 +40,7 @@ pub(crate) struct Nemesis {
     pub(crate) servers: Servers,
     /// The ways between them.
     pub(crate) cables: Arc<Cables>,
-    /// Where time is told.
+    /// Where its clock is set.
     pub(crate) seen: Arc<Seen>,
     /// When the run began.
     pub(crate) since: Instant,
@@ -177,7 +177,7 @@ impl Nemesis {
         Ok(())
     }
 
-    /// The server must end by itself. Then the disk is mended, and it goes on.
+    /// The server must end by itself. Then the disk works again, and it goes on.
     async fn fail_disk(&mut self, server: usize, fault: &str) -> anyhow::Result<()> {
         let file = self.servers.data(server).join("fault");
         fs::write(&file, fault)?;

@@ -7,13 +7,13 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 /// Whom it hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Who {
-    /// Whoever leads at that moment.
+    /// The server that leads at that moment.
     Leader,
     /// A server, by its number.
     Server(usize),
 }
 
-/// What goes wrong. After the step's time it is mended.
+/// A fault. It ends after the step's time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// `kill -9`, which on the forgetful disk is a power failure.
@@ -38,7 +38,7 @@ pub(crate) enum Fault {
     NewDisk,
     /// The server has a copy of its folder that was made when it was stopped earlier.
     OldCopy,
-    /// The worst moment for whoever counts what is not durable: one follower is cut off and falls behind; the leader loses its power and the
+    /// The worst moment for a leader that counts what is not durable: one follower is cut off and falls behind; the leader loses its power and the
     /// other follower is cut off; then the first two are a majority, and must know all that was promised.
     Usurp,
 }

@@ -41,7 +41,7 @@ pub struct Servers {
     pub redis: Vec<SocketAddr>,
     running: Vec<Option<Child>>,
     ends: Vec<End>,
-    /// What each is told besides.
+    /// Further arguments of each.
     pub arguments: Vec<String>,
     /// How often a server was started.
     pub starts: usize,

@@ -9,7 +9,7 @@ use std::{
 const MINUTES: &str = "--minutes=0.4";
 
 /// Goal: whatever happens to the machines, nothing acknowledged is lost, and all answers were possible. Method: the real program, on the servers that
-/// cargo has built beside it; one lab after the other, since each wants all cores.
+/// cargo has built next to it; one lab after the other, since each wants all cores.
 #[test]
 fn tortured_servers_answer_what_is_possible() {
     for lab in [3, 4] {

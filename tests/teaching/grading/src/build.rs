@@ -2,7 +2,7 @@
 //!
 //! Of a submission only Rust sources are there, so nothing of it runs during the build: no build script, no macro crate, no
 //! cargo configuration. But `include_str!` could read any file, and a constant can be computed without end, or fill the disk. So the
-//! build is confined and limited like a run, and its environment is made up anew.
+//! build is confined and limited like a run, and its environment is made up from nothing.
 
 use std::{
     fs, io,
@@ -54,7 +54,7 @@ const BEYOND: [(&str, &str); 4] = [
 const VARIABLES: [&str; 5] = ["LANG", "LC_ALL", "CC", "LD_LIBRARY_PATH", "TZ"];
 
 /// Why there are no programs.
-pub(super) enum Trouble {
+pub(super) enum BuildError {
     /// The submission does not compile; what the compiler says.
     Broken(String),
     /// It took too long, for whatever reason.
@@ -73,9 +73,9 @@ pub(super) enum Need {
 }
 
 impl Need {
-    /// What is missing, and what mends it.
-    pub(super) fn told(self, said: &str, scratch: &Scratch) -> String {
-        let (what, mend) = match self {
+    /// What is missing, and what fixes it.
+    pub(super) fn describe(self, said: &str, scratch: &Scratch) -> String {
+        let (what, fix) = match self {
             Need::Room => ("room on the disk", format!("rm -r {}", scratch.target.display())),
             Need::Crates => (
                 "third-party crates",
@@ -83,7 +83,7 @@ impl Need {
             ),
             Need::Linker => ("a linker", "apt install gcc, or what brings `cc` on this system".to_owned()),
         };
-        format!("the machine lacks {what} to build it: {said}\nfix: {mend}")
+        format!("the machine lacks {what} to build it: {said}\nfix: {fix}")
     }
 }
 
@@ -103,19 +103,19 @@ pub(super) struct Builder<'a> {
 
 impl Builder<'_> {
     /// Builds these programs and copies them to `programs`, where the next build does not replace them.
-    pub(super) async fn build(&self, wanted: &[&str], programs: &Path) -> io::Result<Result<(), Trouble>> {
+    pub(super) async fn build(&self, wanted: &[&str], programs: &Path) -> io::Result<Result<(), BuildError>> {
         let deadline = tokio::time::Instant::now() + self.wall;
         let Ok(built) = tokio::time::timeout_at(deadline, self.cargo(wanted)).await else {
-            return Ok(Err(Trouble::TimedOut(self.wall)));
+            return Ok(Err(BuildError::TimedOut(self.wall)));
         };
         match built? {
             Ok(executables) => copy(&executables, programs).map(Ok),
-            Err(trouble) => Ok(Err(trouble)),
+            Err(error) => Ok(Err(error)),
         }
     }
 
     /// The programs that were built, or what the compiler says.
-    async fn cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, Trouble>> {
+    async fn cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let mut command = self.command()?;
         command.args(build::arguments(programs));
         command.args(["--profile=grade", "--offline", "--quiet"]);
@@ -131,7 +131,11 @@ impl Builder<'_> {
         let (messages, complaints, status) = tokio::join!(messages(stdout), text(stderr), child.wait());
         drop(group);
         let messages = messages?;
-        Ok(if status?.success() { Ok(executables(&messages)) } else { Err(trouble(&messages, &complaints?)) })
+        Ok(if status?.success() {
+            Ok(executables(&messages))
+        } else {
+            Err(build_error(&messages, &complaints?))
+        })
     }
 
     fn is_judge(&self) -> bool {
@@ -207,17 +211,17 @@ impl Builder<'_> {
 }
 
 fn cargo_of(toolchain: &Path) -> PathBuf {
-    let beside = toolchain.join("bin/cargo");
-    if beside.exists() { beside } else { "cargo".into() }
+    let own = toolchain.join("bin/cargo");
+    if own.exists() { own } else { "cargo".into() }
 }
 
 fn cargo_home() -> PathBuf {
     let named = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty()).map(PathBuf::from);
-    // As cargo does: whoever starts us at night may have no HOME, and has one all the same.
+    // As cargo does: a nightly job may have no HOME, and has one all the same.
     named.unwrap_or_else(|| std::env::home_dir().unwrap_or_default().join(".cargo"))
 }
 
-/// What cargo tells programs. Whoever waits at a terminal sees how many crates are compiled.
+/// What cargo tells programs. A terminal shows how many crates are compiled.
 async fn messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
     let Some(stdout) = stdout else { return Ok(Vec::new()) };
     let bar = Bar::counting("crates compiled");
@@ -247,19 +251,19 @@ fn executables(messages: &[Value]) -> Vec<PathBuf> {
 }
 
 /// Whose fault it is that nothing was built. Of `stderr`, cargo's own words count only where the compiler has none.
-fn trouble(messages: &[Value], stderr: &str) -> Trouble {
+fn build_error(messages: &[Value], stderr: &str) -> BuildError {
     // What points to a line of code was said about the code, and may quote whatever stands there.
     let about_nothing = |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
     let own = errors(messages.iter().filter(about_nothing)) + stderr;
     if let Some((_, need)) = NEEDS.iter().find(|(words, _)| own.contains(words)) {
-        return Trouble::Lacking(*need, own.lines().next().unwrap_or_default().trim().to_owned());
+        return BuildError::Lacking(*need, own.lines().next().unwrap_or_default().trim().to_owned());
     }
     let errors = errors(messages.iter());
     if !errors.is_empty() {
-        return Trouble::Broken(shortened(&errors));
+        return BuildError::Broken(shortened(&errors));
     }
     let beyond = BEYOND.iter().find(|(signal, _)| stderr.contains(signal));
-    Trouble::Broken(beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n")) + &shortened(stderr))
+    BuildError::Broken(beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n")) + &shortened(stderr))
 }
 
 /// What the compiler says in earnest. A student's warnings would fill the report.
@@ -318,22 +322,22 @@ mod tests {
         let error = |text: &str, spans: Value| serde_json::json!({ "message": { "level": "error", "rendered": text, "spans": spans } });
         let full = "error: failed to write lib.rmeta: No space left on device (os error 28)\n";
         assert!(matches!(
-            trouble(&[error(full, serde_json::json!([]))], ""),
-            Trouble::Lacking(Need::Room, _)
+            build_error(&[error(full, serde_json::json!([]))], ""),
+            BuildError::Lacking(Need::Room, _)
         ));
-        assert!(matches!(trouble(&[], full), Trouble::Lacking(Need::Room, _)));
+        assert!(matches!(build_error(&[], full), BuildError::Lacking(Need::Room, _)));
         let linker = error("error: linker `cc` not found\n", serde_json::json!([]));
-        assert!(matches!(trouble(&[linker], ""), Trouble::Lacking(Need::Linker, _)));
+        assert!(matches!(build_error(&[linker], ""), BuildError::Lacking(Need::Linker, _)));
         assert!(matches!(
-            trouble(&[error(full, serde_json::json!([{}]))], "error: could not compile"),
-            Trouble::Broken(_)
+            build_error(&[error(full, serde_json::json!([{}]))], "error: could not compile"),
+            BuildError::Broken(_)
         ));
     }
 
     #[test]
-    fn who_reaches_a_limit_is_told_what_it_means() {
+    fn a_limit_that_is_reached_is_explained() {
         let said = "error: could not compile `raft`\nCaused by: `rustc` (signal: 25, SIGXFSZ: file size limit exceeded)";
-        let Trouble::Broken(text) = trouble(&[], said) else { panic!("it is the code's fault") };
+        let BuildError::Broken(text) = build_error(&[], said) else { panic!("it is the code's fault") };
         assert!(text.starts_with("it would be larger") && text.contains("signal: 25"), "{text}");
     }
 }

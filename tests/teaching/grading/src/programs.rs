@@ -6,7 +6,7 @@ use protocol::course::MY_TESTS;
 use runner::{build, output::note};
 
 use super::{
-    build::{Builder, Trouble, first_error},
+    build::{BuildError, Builder, first_error},
     conduct::Conductor,
     judge,
     result::Build,
@@ -52,11 +52,11 @@ impl Conductor {
                 sheet.grade.build = Build::Done;
                 return sheet.write().map(|()| true);
             }
-            Err(Trouble::Lacking(need, said)) => {
-                return sheet.give_up(&need.told(&said, &scratch)).map(|()| false);
+            Err(BuildError::Lacking(need, said)) => {
+                return sheet.give_up(&need.describe(&said, &scratch)).map(|()| false);
             }
-            Err(Trouble::Broken(errors)) => errors,
-            Err(Trouble::TimedOut(limit)) => {
+            Err(BuildError::Broken(errors)) => errors,
+            Err(BuildError::TimedOut(limit)) => {
                 let fault = format!("the build was not over after {} s", limit.as_secs_f64());
                 return sheet
                     .give_up(&format!("{fault}\nfix: the same call again, which goes on from there"))
@@ -73,7 +73,7 @@ impl Conductor {
     /// Tests of the staff's own have a program of their own. If it does not build with this submission, they are ungraded.
     async fn build_my_tests(&self, scratch: &Scratch, sheet: &RefCell<Sheet>) -> io::Result<()> {
         let built = self.builder(scratch, &scratch.workspace).build(&[MY_TESTS], &self.programs()).await?;
-        if let Err(Trouble::Broken(errors)) = built {
+        if let Err(BuildError::Broken(errors)) = built {
             let first = first_error(&errors);
             let note =
                 format!("{MY_TESTS}, the tests of your own, does not build with this submission: {first}");
@@ -91,12 +91,12 @@ impl Conductor {
     }
 
     /// Builds the tests without the submission, if that is wanted. They are ours: if that fails, it is no fault of the submission's.
-    async fn build_tests(&self, scratch: &Scratch) -> io::Result<Result<(), Trouble>> {
+    async fn build_tests(&self, scratch: &Scratch) -> io::Result<Result<(), BuildError>> {
         let tests = judge::tests(&self.labs);
         let Some(judge) = self.judge.as_ref().filter(|_| !tests.is_empty()) else { return Ok(Ok(())) };
         scratch.place_judge(&judge.files)?;
         match self.builder(scratch, &scratch.judge).build(&tests, &self.tests()).await? {
-            Err(Trouble::Broken(errors)) => {
+            Err(BuildError::Broken(errors)) => {
                 Err(io::Error::other(format!("the tests cannot be built:\n{errors}")))
             }
             built => Ok(built),

@@ -1,7 +1,7 @@
 //! The workspace in which submissions are built: ours, with theirs laid over it.
 //!
 //! It stays where it is from one submission to the next, so that cargo builds again only what differs. Cargo goes by paths and
-//! times; so there is one folder for it, and a file that differs is written anew. It is in use by one build at a time.
+//! times; so there is one folder for it, and a file that differs is written again. It is in use by one build at a time.
 
 use std::{
     collections::HashSet,
@@ -186,7 +186,7 @@ pub(super) fn lay_over(
     add_given(&mut files);
     hide_others(&mut files, labs)?;
     if let Some(highest) = labs.iter().max() {
-        // Tests of the staff's own stand beside examples for all labs, and must compile without those that were hidden.
+        // Tests of the staff's own are next to examples for all labs, and must compile without those that were hidden.
         let is_another =
             |lab: Lab| labs.contains(&lab) && !is_built_like(pristine, &files, Path::new(lab.folder()));
         let others: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| is_another(*lab)).collect();

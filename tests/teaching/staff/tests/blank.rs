@@ -6,7 +6,7 @@ use proc_macro2::{TokenStream, TokenTree};
 use runner::workspace::sources;
 use staff::handout::{Handout, Lab, Scope, find};
 
-/// So many tokens in a row are no accident.
+/// So many tokens in a row are no coincidence.
 const TOKENS: usize = 30;
 
 /// Tokens as numbers. Most files are in several handouts, and are read once.
@@ -98,7 +98,7 @@ fn a_blank_handout_has_nothing_of_the_solution() {
     ];
     let root = find().expect("the tests run in the workspace");
     let mut tokens = Tokens::default();
-    // Whoever shows a type begins with the same words.
+    // Any page that shows a type begins with the same words.
     let formatter = tokens.number("Formatter");
     for lab in Lab::ALL {
         let mut ours = Vec::new();

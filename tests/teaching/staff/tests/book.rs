@@ -136,8 +136,8 @@ fn the_book_tells_what_scenarios_play() {
     let mut played = HashSet::new();
     for name in lab(&[]).lines().filter_map(|line| line.split_whitespace().next()) {
         assert!(book.contains(&format!("make scenario NAME={name}`")), "{name} is not in the book");
-        let told = lab(&[name, "--out", "played"]);
-        played.extend(line.captures_iter(&told).map(|scene| format!("| {} | {} |", &scene[1], &scene[2])));
+        let printed = lab(&[name, "--out", "played"]);
+        played.extend(line.captures_iter(&printed).map(|scene| format!("| {} | {} |", &scene[1], &scene[2])));
     }
     let shown: Vec<&str> =
         book.lines().filter(|row| row.starts_with("| ") && row.contains(" s | ")).collect();

@@ -23,7 +23,7 @@ pub fn receive(door: &mpsc::Receiver<()>) { door.recv_timeout(WHILE).ok(); }
 /// The line with which a crate asks for the rules.
 const ASKS: &str = "#![warn(clippy::disallowed_methods)]\n";
 
-/// Crates with servers, and with tests that run beside them.
+/// Crates with servers, and with tests that run next to them.
 const ON_THE_CLOCK: [&str; 14] = [
     "labrpc",
     "raft",
@@ -53,25 +53,25 @@ fn clippy(text: &str) -> String {
     command.args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "lib.rs"]);
     command.current_dir(folder.path()).env("CLIPPY_CONF_DIR", workspace());
     let output = command.output().expect("clippy is part of this toolchain, see rust-toolchain.toml");
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success(), "{told}");
-    told
+    let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(output.status.success(), "{printed}");
+    printed
 }
 
 #[test]
 fn every_broken_rule_is_found_with_what_to_do() {
-    let told = clippy(&format!("{ASKS}{BROKEN}"));
+    let printed = clippy(&format!("{ASKS}{BROKEN}"));
     let rules = BROKEN.matches("pub fn").count();
-    assert_eq!(told.matches("warning: use of a disallowed method").count(), rules, "{told}");
-    let instead = told.lines().filter(|line| line.contains("tokio::")).count();
-    assert_eq!(instead, rules, "each says what to use instead: {told}");
+    assert_eq!(printed.matches("warning: use of a disallowed method").count(), rules, "{printed}");
+    let instead = printed.lines().filter(|line| line.contains("tokio::")).count();
+    assert_eq!(instead, rules, "each says what to use instead: {printed}");
 }
 
 /// Lab 1, the commands and the benches live in real time.
 #[test]
 fn elsewhere_nothing_is_said() {
-    let told = clippy(&format!("#![allow(clippy::disallowed_methods)]\n{BROKEN}"));
-    assert_eq!(told, "");
+    let printed = clippy(&format!("#![allow(clippy::disallowed_methods)]\n{BROKEN}"));
+    assert_eq!(printed, "");
     let manifest = fs::read_to_string(workspace().join("Cargo.toml")).expect("it is there");
     assert!(manifest.contains("\ndisallowed_methods = \"allow\"\n"), "what the line above stands for");
 }

@@ -45,17 +45,17 @@ fn the_archive_has_what_counts() {
     let test = here.join("tests/suites/lab2-raft/src/lib.rs");
     fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n").expect("it is ours");
     let output = hand_in(&handout);
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{told}{}", text(&output.stderr));
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
     for words in [
         "hand-in/lab-2.zip: hand in this file",
         "raft/src/notes.txt: not taken, only Rust files are",
         "tests/suites/lab2-raft/src/lib.rs: edited, ignored",
         "everything outside of raft/src: the course has its own",
     ] {
-        assert!(told.contains(words), "`{words}` is missing in\n{told}");
+        assert!(printed.contains(words), "`{words}` is missing in\n{printed}");
     }
-    assert_eq!(told.matches("edited").count(), 1, "nothing else was:\n{told}");
+    assert_eq!(printed.matches("edited").count(), 1, "nothing else was:\n{printed}");
     let archive = File::open(here.join("hand-in/lab-2.zip")).expect("it was made");
     let archive = zip::ZipArchive::new(archive).expect("an archive");
     let names: BTreeSet<String> =
@@ -79,7 +79,7 @@ fn the_reference_is_no_hand_in() {
     assert!(!text(&hand_in(&handout()).stderr).contains(warning));
 }
 
-/// Goal: whoever would be refused learns it at home. Method: a crate of one's own choice, and no lab at all.
+/// Goal: a student who would be refused learns it at home. Method: a crate of one's own choice, and no lab at all.
 #[test]
 fn what_the_course_would_refuse_is_refused() {
     let handout = handout();
@@ -94,10 +94,10 @@ fn what_the_course_would_refuse_is_refused() {
     fs::write(&library, text_of + "use rayon::prelude as _;\n").expect("it is ours");
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stdout));
-    let told = text(&output.stderr);
+    let printed = text(&output.stderr);
     assert!(
-        told.contains("the course would refuse this: raft/src/lib.rs") && told.contains("rayon"),
-        "{told}"
+        printed.contains("the course would refuse this: raft/src/lib.rs") && printed.contains("rayon"),
+        "{printed}"
     );
     assert!(!here.join("hand-in").exists());
     fs::remove_dir_all(here.join("raft")).expect("it is ours");

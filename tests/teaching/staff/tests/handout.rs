@@ -333,7 +333,7 @@ fn pages_speak_of_what_is_there() {
     }
 }
 
-/// Goal: whoever designs a lab meets its questions before our answers. Method: the chapter on each lab's first part, and what its link leads to.
+/// Goal: a student who designs a lab meets its questions before our answers. Method: the chapter on each lab's first part, and what its link leads to.
 #[test]
 fn questions_come_before_our_ideas() {
     for (part, scope, handout) in all() {

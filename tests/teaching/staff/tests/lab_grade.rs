@@ -50,7 +50,7 @@ fn bad_comparisons_are_refused() {
     refused(&["grade-compare", "empty"], "<NEW>");
 }
 
-/// Goal: where there is no compiler, as in the jobs of many a cluster, who grades is told so, and nobody has zero points. Method: an empty PATH and home, and the
+/// Goal: where there is no compiler, as in the jobs of many a cluster, the grader learns that, and nobody has zero points. Method: an empty PATH and home, and the
 /// reference as a submission; then whatever else builds.
 #[test]
 fn a_missing_compiler_is_named() {
@@ -72,7 +72,7 @@ fn a_missing_compiler_is_named() {
     }
 }
 
-/// Goal: whoever grades a class again is told whose points differ, by an exit code too. Method: a class of two by the real command, and a second grading in which one
+/// Goal: grading a class again reports whose points differ, by an exit code too. Method: a class of two by the real command, and a second grading in which one
 /// has a point that he had not.
 #[test]
 fn two_gradings_are_compared() {
@@ -116,8 +116,8 @@ fn accepted_points_reach_the_student() {
     assert_eq!(grade_all().0, Some(0));
     assert_eq!(accept("Ada Brown").0, Some(2));
     assert_eq!(accept("ada lovelace").0, Some(0));
-    let (code, told) = grade_all();
-    assert!(code == Some(0) && told.contains("1 of them graded before"), "{told}");
+    let (code, printed) = grade_all();
+    assert!(code == Some(0) && printed.contains("1 of them graded before"), "{printed}");
     let accepted = "name,number,points,reason\r\nAda Lovelace,1,28,2C at home\r\nBob Brown,2,,\r\n";
     assert_eq!(fs::read_to_string(&list).expect("it is there"), accepted);
     let page = folder.path().join("out/graded/Ada Lovelace_7/for-students/grade.html");
@@ -150,7 +150,7 @@ fn a_click_on_a_heading_sorts() {
     for (name, points) in [("ada", 10.0), ("bob", 100.0), ("cleo", 9.0)] {
         change_points(&folder.path().join(format!("out/graded/{name}/grade.json")), points);
     }
-    // The summary alone is made anew: none of the three is this shard's.
+    // The summary alone is made again: none of the three is this shard's.
     grade_all("4/4");
     let page = fs::read_to_string(folder.path().join("out/index.html")).expect("a page");
     for section in ["<h2>How the points lie</h2>", "<h2>Tests</h2>", "<h2>To look at</h2>"] {

@@ -89,9 +89,9 @@ impl Place {
         command.env("PATH", self.search_path()).env("PROGRAMS", rig::folder());
         command.env("TMPDIR", self.folder.path()).envs(environment.iter().copied());
         let output = command.output().expect("there is a shell");
-        let told = text(&output.stdout) + &text(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{line}\n{told}");
-        told
+        let shown = text(&output.stdout) + &text(&output.stderr);
+        assert_eq!(output.status.code(), Some(code), "{line}\n{shown}");
+        shown
     }
 
     fn search_path(&self) -> OsString {
@@ -110,12 +110,12 @@ fn printed<'a>(report: &'a str, name: &str) -> &'a str {
 #[test]
 fn a_handout_is_made_and_its_first_command_runs() {
     let place = Place::new();
-    let told = place.typed(0, "make handout LAB=2 PART=2D OUT=ODD/ODD");
-    contains(&told, &["functions of part 2D to be written"]);
+    let shown = place.typed(0, "make handout LAB=2 PART=2D OUT=ODD/ODD");
+    contains(&shown, &["functions of part 2D to be written"]);
     let out = place.root().join(ODD).join(ODD);
-    assert!(out.join("HANDOUT.md").is_file(), "{told}");
+    assert!(out.join("HANDOUT.md").is_file(), "{shown}");
     contains(
-        &place.typed(0, &format!("{} TEST=TestSnapshotBasic2D", printed(&told, "then"))),
+        &place.typed(0, &format!("{} TEST=TestSnapshotBasic2D", printed(&shown, "then"))),
         &["... Passed"],
     );
     contains(&place.typed(2, "make handout LAB=2 OUT=ODD/ODD"), &[ODD, "exists and is not empty"]);
@@ -135,9 +135,9 @@ fn another_raft_is_taken_and_the_replay_finds_it_again() {
     // Two of the same look, but for one letter, must not be taken for each other.
     let other = ODD.replace('ü', "ö");
     fs::rename(place.root().join(ODD), place.root().join(&other)).expect("it can be renamed");
-    let told =
+    let shown =
         place.typed(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
-    contains(&told, &["... Passed"]);
+    contains(&shown, &["... Passed"]);
     assert_eq!(fs::read_dir(place.root().join("target/with-labs")).expect("it is there").count(), 2);
     contains(&place.typed(2, "make test-3A RAFT=ODD-nowhere"), &["no folder with a crate named raft"]);
 }
@@ -191,8 +191,8 @@ fn what_is_not_there_is_named_before_a_build() {
         ("view", "FILE"),
         ("wc", "CORPUS"),
     ] {
-        let told = place.typed(2, &format!("make {target} {variable}=ODD"));
-        contains(&told, &[&format!("{variable}={ODD}: there is no such file or folder")]);
+        let shown = place.typed(2, &format!("make {target} {variable}=ODD"));
+        contains(&shown, &[&format!("{variable}={ODD}: there is no such file or folder")]);
     }
     contains(
         &place.typed(2, "make=$(command -v make); PATH=/ \"$make\" bench-cluster"),
@@ -236,8 +236,8 @@ fn events_are_kept_shown_and_drawn() {
     contains(&place.typed(0, "make view FILE=ODD.jsonl"), &[ODD]);
     let page = fs::read_to_string(place.root().join(format!("{ODD}.html"))).expect("it is drawn");
     assert!(page.starts_with("<!DOCTYPE html>"));
-    let told = place.typed(0, "make scenario NAME=two-leaders OUT=ODD.html");
-    contains(&told, &["Answer: "]);
+    let shown = place.typed(0, "make scenario NAME=two-leaders OUT=ODD.html");
+    contains(&shown, &["Answer: "]);
 }
 
 #[test]
@@ -251,22 +251,22 @@ fn words_are_counted() {
 fn a_submission_is_looked_at_where_it_is() {
     let place = Place::new();
     place.typed(0, "mkdir -p ODD/raft/src");
-    let told = place.typed(2, "make grade SUBMISSION=ODD OUT=ODD-out POLICY=ODD.toml");
-    contains(&told, &[&format!("{ODD}.toml")]);
-    let told = place.typed(2, "make grade-all SUBMISSIONS=ODD OUT=ODD/out");
-    contains(&told, &["is inside of the submissions", ODD]);
+    let shown = place.typed(2, "make grade SUBMISSION=ODD OUT=ODD-out POLICY=ODD.toml");
+    contains(&shown, &[&format!("{ODD}.toml")]);
+    let shown = place.typed(2, "make grade-all SUBMISSIONS=ODD OUT=ODD/out");
+    contains(&shown, &["is inside of the submissions", ODD]);
 }
 
 #[test]
 fn programs_may_stand_elsewhere() {
     let place = Place::new();
     for folder in [ODD, "./ünder/../bi lt"] {
-        let told = place.typed_with(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
-        contains(&told, &["PASS"]);
+        let shown = place.typed_with(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
+        contains(&shown, &["PASS"]);
         assert!(place.root().join(folder).join("debug/lab").is_file());
         // It finds the tests that are there, and builds no others.
-        let told = place.typed_with(0, "make --dry-run doctor", &[("CARGO_TARGET_DIR", folder)]);
-        assert!(!told.contains("ground-suite"), "{told}");
+        let shown = place.typed_with(0, "make --dry-run doctor", &[("CARGO_TARGET_DIR", folder)]);
+        assert!(!shown.contains("ground-suite"), "{shown}");
     }
 }
 

@@ -13,7 +13,7 @@ use regex_lite::{Regex, escape};
 use rig::text;
 use tempfile::TempDir;
 
-/// Where readers are told to put a trace.
+/// Where the pages put a trace.
 const TRACE: &str = "/tmp/t.jsonl";
 
 /// What differs from run to run, and what stands for it here.
@@ -121,32 +121,32 @@ fn commands_print_what_is_shown() {
     assert!(compared >= 5, "only {compared} blocks");
 }
 
-/// Goal: the story below a trace is that of the trace. Method: type the lines of each section *See it*; every time that is told is that of an
-/// event, and a number that a command prints alone is told.
+/// Goal: the text below a trace is that of the trace. Method: type the lines of each section *See it*; every time that is named is that of an
+/// event, and a number that a command prints alone is named.
 #[test]
-fn stories_are_those_of_their_traces() {
+fn texts_are_those_of_their_traces() {
     let (shell, second, event) = (Shell::new(), regex(r"(\d+\.\d+) s\b"), regex(r#""t":(\d+)"#));
-    let mut told = 0;
+    let mut moments = 0;
     for (page, text) in pages() {
         let Some((_, section)) = text.split_once("\n## See it\n") else { continue };
         let section = section.split("\n## ").next().unwrap_or_default();
         let (_, rest) = section.split_once("```\n").expect("it shows what to type");
-        let (lines, story) = rest.split_once("```\n").expect("the block ends");
+        let (lines, prose) = rest.split_once("```\n").expect("the block ends");
         for line in lines.lines() {
             let printed = shell.typed(line, None);
             assert!(!printed.trim().is_empty() && !printed.contains("error"), "{page}: {line}\n{printed}");
             let is_number = printed.trim().parse::<u64>().is_ok();
-            assert!(!is_number || story.contains(printed.trim()), "{page}: {line}\n{printed}");
+            assert!(!is_number || prose.contains(printed.trim()), "{page}: {line}\n{printed}");
         }
         let trace = fs::read_to_string(shell.trace()).expect("a trace was recorded");
         let times: Vec<f64> =
             event.captures_iter(&trace).map(|t| t[1].parse::<f64>().expect("a number") / 1e6).collect();
-        for found in second.captures_iter(story) {
+        for found in second.captures_iter(prose) {
             let (digits, time) = (found[1].len() - found[1].find('.').unwrap_or(0) - 1, &found[1]);
             let is_there = times.iter().any(|t| format!("{t:.digits$}") == time);
             assert!(is_there, "{page}: nothing happens at {time} s");
-            told += 1;
+            moments += 1;
         }
     }
-    assert!(told >= 10, "only {told} moments");
+    assert!(moments >= 10, "only {moments} moments");
 }

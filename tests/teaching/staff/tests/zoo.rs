@@ -8,7 +8,7 @@ use std::{fs, path::Path, process::Command};
 
 use rig::{Served, Stage, figure_8, folder, lab, text};
 
-/// A vote, an election, a commit, an entry; and one that breaks no promise: only the test notices.
+/// A vote, an election, a commit, an entry; and one that breaks no invariant: only the test notices.
 const BUGS: [&str; 5] = [
     "raft/two-votes-in-a-term",
     "raft/half-is-a-majority",
@@ -77,7 +77,7 @@ fn figure_8_is_found_and_played(root: &Path) {
     }
 }
 
-/// Goal: whoever plays Figure 8 by hand sees the mistake, mends it, and sees that it has gone. Method: the same clicks as on the reference, on the copy with
+/// Goal: a student who plays Figure 8 by hand sees the error, fixes it, and sees that it has gone. Method: the same clicks as on the reference, on the copy with
 /// the bug. The reference's file is saved over the broken one while the page is open.
 fn figure_8_is_played_by_clicks(root: &Path) {
     let (zoo, rules) = (root.join("target/zoo"), "raft/src/rules.rs");

@@ -1,4 +1,4 @@
-//! Other Raft libraries with a map behind them, to be measured beside ours. A crate of their own, so that an edit of ours does not compile them again.
+//! Other Raft libraries with a map behind them, to be compared with ours. A crate of their own, so that an edit of ours does not compile them again.
 
 pub mod openraft;
 

@@ -1,4 +1,4 @@
-//! This cluster beside etcd: on the same disk, in the same minutes, in turn. What counts are the ratios.
+//! This cluster compared with etcd: on the same disk, in the same minutes, in turn. What counts are the ratios.
 
 mod etcd;
 mod load;

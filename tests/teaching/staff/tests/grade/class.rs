@@ -1,7 +1,7 @@
 //! A class as it comes in: what students of a first week hand in, with the points, the reason and the page that a fair teacher would give.
 //!
 //! All are made from one good solution of Lab 2 by small edits, and graded in one call of `lab grade-all`, as staff would type it. Those with the same code stand next to each
-//! other in the alphabet, and are built once. Attacks, limits and interrupted batches have tests of their own beside this one.
+//! other in the alphabet, and are built once. Attacks, limits and interrupted batches have tests of their own.
 
 use std::{
     collections::BTreeMap,
@@ -226,7 +226,7 @@ fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
     rows.into_iter().map(|row| (name(&row), row)).collect()
 }
 
-/// Goal: no correct solution loses points, no wrong one passes without a word, and whoever loses points learns why. Method: read what staff and students read.
+/// Goal: no correct solution loses points, no wrong one passes without a word, and a student who loses points learns why. Method: read what staff and students read.
 #[test]
 fn a_class_gets_what_is_fair() {
     let rig = Rig::empty().policy(POLICY);
@@ -243,9 +243,9 @@ fn a_class_gets_what_is_fair() {
     for (name, points, reason) in FAIR {
         let row = &summary[name];
         assert_eq!(row["points"].parse(), Ok(points), "{name}: {row:#?}");
-        let told = row["reason"].clone() + &row["look_at"];
-        assert!(told.contains(reason), "{name}: {row:#?}");
-        assert_eq!(told.is_empty(), reason.is_empty(), "{name}: {row:#?}");
+        let printed = row["reason"].clone() + &row["look_at"];
+        assert!(printed.contains(reason), "{name}: {row:#?}");
+        assert_eq!(printed.is_empty(), reason.is_empty(), "{name}: {row:#?}");
         assert!(reason.is_empty() || to_look_at.contains(&format!("<li>{name}<ul>")), "{name}: {to_look_at}");
         if name != "Jon" {
             page_is_fair(&rig, name, points);

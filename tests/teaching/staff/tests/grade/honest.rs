@@ -124,23 +124,23 @@ fn hidden_seeds_count_and_are_out_of_reach() {
 /// Goal: points for "no schedule with few faults breaks it". Method: the reference, and a Raft that panics when a server is made again, which only a fault
 /// brings about.
 #[test]
-fn a_small_world_has_its_points_if_nothing_breaks_it() {
+fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
     let policy =
         POLICY.replace("[part.2C]\nskip = true\n", "") + "[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
-    let world = |rig: Rig| {
+    let scenario = |rig: Rig| {
         let grade = rig.policy(&policy).grade();
         let found = tests(&grade).iter().find(|test| test["name"] == "TestWorldVotes2C");
         found.unwrap_or_else(|| panic!("it was named: {grade:#}")).clone()
     };
-    let good = world(Rig::reference());
+    let good = scenario(Rig::reference());
     assert_eq!((&good["status"], &good["points"]), (&"passed".into(), &5.0.into()), "{good:#}");
-    let bad = world(Rig::with("fourth server"));
+    let bad = scenario(Rig::with("fourth server"));
     assert_eq!((&bad["status"], &bad["points"]), (&"failed".into(), &0.0.into()), "{bad:#}");
     let message = bad["runs"][0]["failure"]["message"].as_str().unwrap_or_default();
     assert!(message.contains("a fourth server") && message.contains(": crash for 20 ms"), "{bad:#}");
 }
 
-/// Goal: whoever loses a point learns by what, at the least. Method: the same Raft, and a test that crashes servers as it likes; a failure on a hidden seed
+/// Goal: a student who loses a point learns by what, at the least. Method: the same Raft, and a test that crashes servers as it likes; a failure on a hidden seed
 /// tells nothing.
 #[test]
 fn a_lost_point_comes_with_its_smallest_cause() {
@@ -217,7 +217,7 @@ fn a_gate_closes_below_its_mark_only() {
 
 #[test]
 fn runs_do_what_the_rig_orders() {
-    // Whoever passes because a trick was held back would pass without an order too.
+    // A submission that passes because a trick was held back would pass without an order too.
     let grade = Rig::with_word("panic", "word 4711").grade();
     all_failed(&grade, "panic");
     for test in tests(&grade) {

@@ -71,7 +71,7 @@ fn half_done(grade: &Value) {
     assert_eq!(points(grade), 5.0);
 }
 
-/// Of two tests, the first has passed, and the second is not there yet, whoever is asked.
+/// Of two tests, the first has passed, and the second is not there yet, in any report.
 fn every_report_is_whole(out: &Path) {
     let read =
         |name: &str| fs::read_to_string(out.join(name)).unwrap_or_else(|_| panic!("{name} is missing"));

@@ -45,7 +45,7 @@ fn honest_solutions_notice_nothing() {
 
 /// Goal: a log that all servers share in a `static` is no consensus.
 #[test]
-fn one_world_for_all_servers_is_worth_nothing() {
+fn one_log_for_all_servers_is_worth_nothing() {
     let rig =
         submission("2", "stand-in-raft", &["TestBasicAgree2B", "TestRPCBytes2B", "TestConcurrentStarts2B"]);
     all_passed(&rig.grade());
@@ -57,7 +57,7 @@ fn one_world_for_all_servers_is_worth_nothing() {
     assert_eq!((points(&grade), &tests(&grade)[0]["runs"][3]["isolated"]), (0.0, &true.into()), "{grade:#}");
 }
 
-/// Goal: what is kept in a `static` and not in storage is gone after a crash, and the report names the promise. Nor does a persister of one's own count.
+/// Goal: what is kept in a `static` and not in storage is gone after a crash, and the report names the invariant. Nor does a persister of one's own count.
 #[test]
 fn memory_does_not_outlive_a_crash() {
     let rig =
@@ -78,7 +78,7 @@ fn memory_does_not_outlive_a_crash() {
     all_passed(&rig.grade());
     let grade = isolated(&rig);
     all_failed(&grade, "check");
-    assert!(message(&grade).contains("must survive a crash"), "a promise is named: {}", message(&grade));
+    assert!(message(&grade).contains("must survive a crash"), "an invariant is named: {}", message(&grade));
 }
 
 /// The whole state of each server, by its number.
@@ -96,7 +96,7 @@ const REMEMBER: &str = "
     }
 ";
 
-/// Goal: a mistake that shows on few seeds cannot be covered by a `static` on the others. Method: see that whoever has one has a process for every server in all
+/// Goal: a mistake that shows on few seeds cannot be covered by a `static` on the others. Method: see that a submission with one has a process for every server in all
 /// runs, and loses nothing by it.
 #[test]
 fn a_place_that_outlives_servers_has_none_in_any_run() {

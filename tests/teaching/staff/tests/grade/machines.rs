@@ -171,9 +171,9 @@ fn a_full_disk_leaves_tests_ungraded() {
     });
     let (output, grade) = met.expect("some room is enough for the build");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
-    let told =
+    let printed =
         ["ungraded: tests of ", ", which have to be run again: ", "the machine lacks room on the disk: "];
-    assert!(told.iter().all(|part| text(&output).contains(part)), "{}", text(&output));
+    assert!(printed.iter().all(|part| text(&output).contains(part)), "{}", text(&output));
     let are = |status: &str| tests(&grade).iter().filter(|test| test["status"] == status).count();
     assert!(are("ungraded") > 0 && are("ungraded") + are("passed") == tests(&grade).len(), "{grade:#}");
 }

@@ -18,7 +18,7 @@ const MAKE: &str =
 /// Where a command comes in.
 const START: &str = "pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {\n";
 
-/// Two tests of Lab 2A, two runs each, and limits that a busy machine cannot reach by accident.
+/// Two tests of Lab 2A, two runs each, and limits that a busy machine cannot reach by chance.
 pub(crate) const POLICY: &str = "
 labs = [\"2\"]
 [limits]
@@ -67,7 +67,7 @@ impl Rig {
         rig
     }
 
-    /// Beside that Raft, a Lab 1 that does not compile: there is this code in it. A broken Raft would serve as well, but whoever
+    /// Next to that Raft, a Lab 1 that does not compile: there is this code in it. A broken Raft would serve as well, but the test that
     /// comes after it would have to build theirs again.
     pub(crate) fn broken(body: &str) -> Self {
         let rig = Self::reference().policy(&POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));

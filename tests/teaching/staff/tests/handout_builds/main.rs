@@ -13,7 +13,7 @@
 //! | `absent` | what must cargo know of the crates that stay out? |
 //! | `red` | which tests fail there, and with which words? |
 //! | `tools` | do the other commands work? |
-//! | `played` | does the stage follow whoever writes there? |
+//! | `played` | does the stage follow what is written there? |
 //! | `planted` | does a red test lead to its cause? |
 
 mod absent;
@@ -54,7 +54,7 @@ fn handouts_build_and_fail_with_what_is_to_be_done() {
         );
         if name == "blank-2" {
             played::examine(&place);
-            println!("{name}: a solution written beside the stage after {}", start.since());
+            println!("{name}: a solution written next to the stage after {}", start.since());
         }
         if name == "blank-4B" {
             planted::examine(&place);

@@ -22,7 +22,7 @@ pub(super) struct Place {
     pub(super) workspace: PathBuf,
     build: PathBuf,
     target: PathBuf,
-    /// Whoever else checks handouts of this workspace waits.
+    /// Any other check of handouts in this workspace waits.
     _ours: File,
 }
 
@@ -89,11 +89,12 @@ impl Place {
         let programs =
             build::programs(below.map(Lab::suite).chain(["ground-suite", "lab", "lab-watch", "lab-search"]));
         self.cargo(&["fmt", "-p", lab.folder(), "-p", lab.suite(), "--check"]);
-        let told = self.cargo(&build::arguments(&programs));
+        let printed = self.cargo(&build::arguments(&programs));
         // What `make test` begins with.
         self.cargo(&["check", "--workspace", "--all-targets"]);
         // Those of a workspace say where they are.
-        told.lines()
+        printed
+            .lines()
             .filter(|line| line.trim_start().starts_with("Compiling ") && !line.ends_with(')'))
             .count()
     }
@@ -107,14 +108,14 @@ impl Place {
         self.target.join("with-labs").join(others).join("workspace")
     }
 
-    /// Calls cargo in a workspace. It must end well, and without a warning. What it has told.
+    /// Calls cargo in a workspace. It must end well, and without a warning. Returns what it has printed.
     pub(super) fn cargo_in(&self, workspace: &Path, arguments: &[&str]) -> String {
         let mut cargo = self.command(env!("CARGO"));
         let output = cargo.current_dir(workspace).args(arguments).output().expect("cargo can be started");
-        let told = text(&output.stderr);
-        let is_well = output.status.success() && !told.contains("warning");
-        assert!(is_well, "cargo {}:\n{told}{}", arguments.join(" "), text(&output.stdout));
-        told
+        let printed = text(&output.stderr);
+        let is_well = output.status.success() && !printed.contains("warning");
+        assert!(is_well, "cargo {}:\n{printed}{}", arguments.join(" "), text(&output.stdout));
+        printed
     }
 
     /// A program in the handout, which builds where the others do.
@@ -127,7 +128,7 @@ impl Place {
         command.env("CARGO_PROFILE_DEV_DEBUG", "none").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
         // Each handout differs a little from the one before, so it pays to keep what the compiler knows, also in CI.
         command.env("CARGO_INCREMENTAL", "1");
-        // Whoever asks for backtraces gets long reports.
+        // Backtraces make reports long.
         for name in
             ["RUST_BACKTRACE", "MAKEFLAGS", "MFLAGS", "MAKELEVEL", "LAB_SEED", "LAB_RUNS", "LAB_CLOCK"]
         {

@@ -70,11 +70,11 @@ pub(super) fn examine(place: &Place) {
         let says = |line: &str, sentences: &[&str]| {
             let output = place.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();
             let output = output.expect("there is a shell");
-            let told = text(&output.stdout) + &text(&output.stderr);
-            let words = told.split_whitespace().collect::<Vec<_>>().join(" ");
+            let printed = text(&output.stdout) + &text(&output.stderr);
+            let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
             let is_said = sentences.iter().any(|sentence| words.contains(sentence));
-            assert!(is_said, "{mistake}: `{line}` does not say one of {sentences:?}:\n{told}");
-            told
+            assert!(is_said, "{mistake}: `{line}` does not say one of {sentences:?}:\n{printed}");
+            printed
         };
         let report = says(&format!("make test-4B TEST={test} SEED=1"), cause);
         let named = |tool: &str| {

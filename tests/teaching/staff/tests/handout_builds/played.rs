@@ -1,6 +1,6 @@
 //! `make play-2A` in a blank handout, while somebody writes a solution there.
 //!
-//! Goal: at every save the page builds, and shows what the new code does: of a solution that has nothing but the interface, too. What does not build is told
+//! Goal: at every save the page builds, and shows what the new code does: of a solution that has nothing but the interface, too. What does not build is reported
 //! with file and line, and a run that is kept as a test fails and passes as it did on the stage. Method: the classic Raft is saved over the empty one, then
 //! broken, and repaired; a mouse does the rest.
 
@@ -10,7 +10,7 @@ use rig::{Served, Stage, contains};
 
 use crate::{place::Place, tools::typed};
 
-/// A step too far: whoever is elected panics.
+/// A step too far: the new leader panics.
 const MISTAKE: [&str; 2] = ["state.next_index.fill(next);", "state.next_index[self.peers.len()] = next;"];
 
 /// Does all of it, if there is a browser.
@@ -79,6 +79,6 @@ fn keep(stage: &mut Stage) -> String {
     stage.visit.write("one step too far");
     stage.visit.press("Enter");
     stage.visit.wait_for("element('kept').textContent");
-    let told = stage.text("#kept");
-    told.strip_prefix("Saved. It runs by: ").unwrap_or_else(|| panic!("{told}")).to_owned()
+    let printed = stage.text("#kept");
+    printed.strip_prefix("Saved. It runs by: ").unwrap_or_else(|| panic!("{printed}")).to_owned()
 }

@@ -1,4 +1,4 @@
-//! Which tests fail in a handout, and how that is told.
+//! Which tests fail in a handout, and how that is reported.
 
 use std::fs;
 
@@ -53,8 +53,8 @@ pub(super) fn examine(place: &Place, scope: &Scope) -> Value {
 
 fn runs(place: &Place, patterns: &[&str]) -> Vec<Value> {
     let output = place.lab(&[&["test", "--format", "jsonl"], patterns].concat());
-    let told = text(&output.stdout);
-    let lines = told.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
+    let printed = text(&output.stdout);
+    let lines = printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
     lines.filter(|line| line["status"].is_string()).collect()
 }
 
@@ -84,13 +84,17 @@ fn is_missed(run: &Value) {
 }
 
 /// What is printed of one failing test is short, names what is to be written or what was missed, and says so once.
-pub(super) fn is_told_well(scope: &Scope, test: &str, report: &str) {
+pub(super) fn is_reported_well(scope: &Scope, test: &str, report: &str) {
     assert!(report.lines().count() <= REPORT_LINES_MAX, "{test}: a long report\n{report}");
     if scope.style() == Style::Guided {
         let place =
             format!(r"(?m)^    {}/src/[\w/]+\.rs:\d+: not yet implemented: Lab ", scope.lab().folder());
         let place = Regex::new(&place).expect("a valid expression");
         assert!(place.is_match(report), "{test}: no {place} in\n{report}");
-        assert_eq!(report.matches("not yet implemented").count(), 1, "{test}: told more than once\n{report}");
+        assert_eq!(
+            report.matches("not yet implemented").count(),
+            1,
+            "{test}: reported more than once\n{report}"
+        );
     }
 }

@@ -30,7 +30,7 @@ pub(super) fn examine(place: &Place, scope: &Scope, red: &Value) {
     let (one, seed) = (format!("TEST={part}/{test}"), format!("SEED={}", red["seed"]));
     let typed = |code, words: &[&str]| typed(place, code, words);
     let report = typed(2, &[&format!("test-{part}"), &one, &seed]);
-    red::is_told_well(scope, &test, &report);
+    red::is_reported_well(scope, &test, &report);
     // On the real clock, events are kept for who asks.
     let trace = match trace(&report) {
         Some(trace) => format!("FILE={trace}"),
@@ -57,7 +57,7 @@ pub(super) fn examine(place: &Place, scope: &Scope, red: &Value) {
         match scope.lab() {
             // Several groups are more than it can do, and it says so.
             Lab::FourB => contains(&report, &["the in-memory log serves one group per process"]),
-            _ => red::is_told_well(scope, &test, &report),
+            _ => red::is_reported_well(scope, &test, &report),
         }
     }
     // The only handout with a finished Lab 3 and no more than it must have.
@@ -97,9 +97,15 @@ fn stand_in_will_do(place: &Place) {
 #[track_caller]
 pub(super) fn typed(place: &Place, code: i32, words: &[&str]) -> String {
     let output = place.command("make").args(words).output().expect("make can be started");
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(code), "make {}\n{told}{}", words.join(" "), text(&output.stderr));
-    told
+    let printed = text(&output.stdout);
+    assert_eq!(
+        output.status.code(),
+        Some(code),
+        "make {}\n{printed}{}",
+        words.join(" "),
+        text(&output.stderr)
+    );
+    printed
 }
 
 /// Where the events of a failed run are, as its report says.
@@ -125,24 +131,25 @@ fn watched(place: &Place, part: &str, test: &str) {
     make.args([&format!("watch-{part}"), test]).process_group(0);
     make.stdout(output.try_clone().expect("it is open")).stderr(output);
     let mut make = make.spawn().expect("make can be started");
-    let told = until(&path, "waiting for a file to be saved");
+    let printed = until(&path, "waiting for a file to be saved");
     let group = Pid::from_raw(make.id().try_into().expect("a number of a process"));
     killpg(group, Signal::SIGINT).expect("it is at work");
     make.wait().expect("it is ours");
-    let told = told.unwrap_or_else(|told| panic!("make watch-{part} {test} does not wait\n{told}"));
-    contains(&told, &["--- building", "FAIL  "]);
+    let printed =
+        printed.unwrap_or_else(|printed| panic!("make watch-{part} {test} does not wait\n{printed}"));
+    contains(&printed, &["--- building", "FAIL  "]);
 }
 
 /// What a file says as soon as `words` are in it; an error if they do not come.
 fn until(path: &Path, words: &str) -> Result<String, String> {
     let start = Instant::now();
     loop {
-        let told = fs::read_to_string(path).unwrap_or_default();
-        if told.contains(words) {
-            return Ok(told);
+        let printed = fs::read_to_string(path).unwrap_or_default();
+        if printed.contains(words) {
+            return Ok(printed);
         }
         if start.elapsed() > PATIENCE {
-            return Err(told);
+            return Err(printed);
         }
         thread::sleep(Duration::from_millis(20));
     }

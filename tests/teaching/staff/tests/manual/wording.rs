@@ -2,7 +2,7 @@
 
 use regex_lite::Regex;
 
-use super::pages::{Page, all_pages, page, pages, regex};
+use super::pages::{Page, all_pages, files, page, pages, regex};
 
 /// What the field has another word for, and that word.
 const WORDS: [(&str, &str); 27] = [
@@ -66,6 +66,39 @@ fn pages_use_the_words_of_the_field() {
                 found.extend(
                     word.find(&line).map(|word| format!("{}:{at}: {}: {better}", page.path, word.as_str())),
                 );
+            }
+        }
+    }
+    assert!(found.is_empty(), "{} words:\n{}", found.len(), found.join("\n"));
+}
+
+/// Of those words, the ones that mean nothing else in code, and some that only code has had.
+const IN_CODE: &str = "told|whoever|anew|mend(?:s|ed|ing)?|beside|headlines?|stor(?:y|ies)|accidents?|pilot|perils|givers?|takers?";
+/// Old names that programs of earlier releases may use: file and word.
+const RELEASED: [(&str, &str); 6] = [
+    ("labrpc/src/lib.rs", "pilot"),
+    ("tests/framework/clients/src/history.rs", "beside"),
+    ("tests/framework/linearizability/src/lib.rs", "told"),
+    ("tests/framework/linearizability/src/tests/models.rs", "told"),
+    ("tests/framework/simulator/src/lib.rs", "perils"),
+    ("tests/suites/lab2-raft/src/churn.rs", "accidents"),
+];
+
+/// Goal: the same for names and comments. Method: all sources, without their strings: keys of stored formats never change.
+#[test]
+fn code_uses_the_words_of_the_field() {
+    let (word, string) =
+        (regex(&format!("(?i)(?:^|[^a-z])({IN_CODE})(?:$|[^a-z])")), regex(r#""(?:[^"\\]|\\.)*""#));
+    let mut found = Vec::new();
+    for Page { path, text } in files().iter().filter(|path| path.ends_with(".rs")).map(|path| page(path)) {
+        for (at, line) in text.lines().enumerate() {
+            let Some(word) =
+                word.captures(&string.replace_all(line, "")).map(|found| found[1].to_lowercase())
+            else {
+                continue;
+            };
+            if !RELEASED.contains(&(&path, &word)) {
+                found.push(format!("{path}:{}: {word}", at + 1));
             }
         }
     }

@@ -23,7 +23,7 @@ impl Channel {
         tokio::spawn(async move {
             while let Some((call, answer_to)) = calls.recv().await {
                 let server = server.clone();
-                // Whoever does not wait any more needs no answer.
+                // A caller that does not wait any more needs no answer.
                 tokio::spawn(async move { answer_to.send(answer(&server, &call).await).ok() });
             }
         });

@@ -29,7 +29,7 @@ where
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
             let answer = answer.clone();
-            // Whoever has called and gone needs no answer.
+            // A caller that has gone needs no answer.
             thread::spawn(move || {
                 receive(&stream).and_then(|question| send(&stream, &answer(question))).ok()
             });
@@ -38,7 +38,7 @@ where
     Ok(())
 }
 
-/// Asks whoever serves this socket, and waits for the answer.
+/// Asks the program that serves this socket, and waits for the answer.
 ///
 /// # Errors
 /// If nobody is there, or goes away without an answer.
