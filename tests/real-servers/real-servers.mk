@@ -94,7 +94,7 @@ bench-engines:
 	@CARGO_TARGET_DIR=$(call quoted,$(BUILT)/engines) cargo run --release \
 		--manifest-path=tests/real-servers/storage-engines/Cargo.toml -- $(ARGS)
 
-# The latest release has all that the first one has.
+# The latest release has all that the first one has, and one variant more: docs/src/compatibility.md.
 ## check-compat   Public interfaces compared with an earlier commit, by cargo-semver-checks
 #  BASE=commit (default: the latest release)
 check-compat:

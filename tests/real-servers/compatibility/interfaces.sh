@@ -20,13 +20,12 @@ command -v cargo-semver-checks >/dev/null || {
 # shellcheck disable=SC2046,SC2086
 describe() (
     cd "$1"
-    to=$2
-    set -- --quiet --target-dir "$folder/target" $(printf -- '-p %s ' $libraries)
     # Cargo would take what the other workspace has left for this one's.
-    cargo clean "$@"
+    cargo clean --quiet --workspace --target-dir "$folder/target"
     RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS='-Zunstable-options --output-format=json --document-private-items --document-hidden-items --cap-lints=allow' \
-        cargo doc "$@" --no-deps --lib --features shardkv/servers,kvraft/read-index,raft/faults || exit 3
-    mv "$folder"/target/doc/*.json "$to"
+        cargo doc --quiet --no-deps --lib --target-dir "$folder/target" $(printf -- '-p %s ' $libraries) \
+        --features shardkv/servers,kvraft/read-index,raft/faults || exit 3
+    mv "$folder"/target/doc/*.json "$2"
 )
 
 rm -rf "$folder/now" "$folder/earlier"
