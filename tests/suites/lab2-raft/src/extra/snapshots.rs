@@ -28,6 +28,8 @@ async fn snapshot_while_busy_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 2, before_message: if i == BUSY { 500 } else { 0 }, ..Pace::OFFICIAL };
     let cfg = Config::paced(&sim, 3, true, pace).begun();
+    // On disks, a new group begins only when all of its servers are there.
+    cfg.one(cfg.big(), 3, true).await;
     cfg.disconnect(BUSY);
     cfg.one(cfg.big(), 2, true).await;
     cfg.connect(BUSY);
