@@ -185,3 +185,20 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
         _ => {}
     }
 }
+
+/// A request is forgotten, so its answer would not be seen: from now on it counts as granted, unless it was refused.
+pub(crate) fn may_hear(group: &mut Group, call: &Call) {
+    let campaign = &mut group.servers[call.from].campaign;
+    let accepted = match call.request {
+        Some(Request::Vote { term, .. }) if term == campaign.term => {
+            campaign.votes[call.to] |= call.reply.is_none_or(|reply| reply.vote != Some(false));
+            None
+        }
+        Some(Request::Append { term, .. }) if term == campaign.term => call.append().and_then(Append::last),
+        Some(Request::Install { term, last }) if term == campaign.term => last.map(|last| last.index + 1),
+        _ => None,
+    };
+    if let Some(accepted) = accepted.filter(|_| call.reply.is_none_or(|reply| reply.success != Some(false))) {
+        campaign.matched[call.to] = campaign.matched[call.to].max(accepted);
+    }
+}

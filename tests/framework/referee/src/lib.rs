@@ -216,9 +216,9 @@ impl Referee {
                 self.calls.insert(call, sent);
                 self.sent.push_back(call);
                 if self.sent.len() > CALLS_MAX
-                    && let Some(oldest) = self.sent.pop_front()
+                    && let Some(oldest) = self.sent.pop_front().and_then(|oldest| self.calls.remove(&oldest))
                 {
-                    self.calls.remove(&oldest);
+                    leaders::may_hear(&mut self.group, &oldest);
                 }
                 broken
             }

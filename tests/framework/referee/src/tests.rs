@@ -366,6 +366,19 @@ fn a_request_may_arrive_after_its_reply() {
     assert_eq!(run.found, []);
 }
 
+/// Goal: an answer counts however many requests have been sent since its own. Method: a vote, then an entry, whose answers come after a flood.
+#[test]
+fn an_answer_to_a_forgotten_request_may_have_come() {
+    let mut run = Watched::new();
+    let flood = |run: &mut Watched| (0..CALLS_MAX).for_each(|_| _ = run.ask(1, 2, &"something else"));
+    run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
+    flood(&mut run);
+    run.ask(0, 1, &append(1, (0, 0), &[1], 0));
+    flood(&mut run);
+    run.ask(0, 1, &append(1, (1, 1), &[], 1));
+    assert_eq!(run.found, []);
+}
+
 /// Goal: what looks wrong is reported when a test fails, and only then. Method: runs that end with a failure, each with its time in milliseconds.
 #[test]
 fn a_failure_is_explained() {
