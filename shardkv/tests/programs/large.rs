@@ -62,10 +62,10 @@ fn a_large_value_is_one_entry_and_costs_no_leader() {
     assert!((once..once + value.len() as u64).contains(&bytes), "{bytes} bytes for {once} of large values");
 }
 
-/// Goal: a command that arrives slowly is parsed once, and other clients are served meanwhile. Method: a long `MSET` in
-/// thousands of pieces, with a `PING` after each. A server that began again after each read would parse half a billion words.
+/// Goal: a command that arrives slowly is carried out whole, and other clients are served meanwhile. Method: a long `MSET`
+/// in thousands of pieces, with a `PING` after each.
 #[test]
-fn a_long_command_is_parsed_once() {
+fn a_long_command_may_arrive_in_many_pieces() {
     const KEYS: usize = 100_000;
     let group = Group::start("kvserver", &host(), 7000, &[]);
     let id = group.leader();
