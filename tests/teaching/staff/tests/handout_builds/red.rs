@@ -41,18 +41,21 @@ pub(super) fn examine(place: &Place, scope: &Scope) -> Value {
             Style::Guided if parts[0] == "2C" && is_without_restart(run) => {
                 assert_eq!(run["status"], "passed", "{run:#}");
             }
+            Style::Guided if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
             Style::Guided => is_to_be_done(place, lab, run),
             Style::Blank if run["status"] == "passed" => {}
             Style::Blank => is_missed(run),
         }
     }
-    let of_first_part = || to_be_written.iter().filter(|run| run["part"] == *parts[0]);
+    let of_first_part =
+        || to_be_written.iter().filter(|run| run["part"] == *parts[0] && run["status"] == "failed");
     let red = of_first_part().find(|run| run["clock"] == "virtual").or(of_first_part().next());
     (*red.expect("one of each part was run")).clone()
 }
 
+/// With one seed: the question is what a handout holds, and `make soak-PART` is there for rare runs. This one crashes no server in `TestReliableChurn2C`.
 fn runs(place: &Place, patterns: &[&str]) -> Vec<Value> {
-    let output = place.lab(&[&["test", "--format", "jsonl"], patterns].concat());
+    let output = place.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
     let printed = text(&output.stdout);
     let lines = printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
     lines.filter(|line| line["status"].is_string()).collect()
@@ -62,6 +65,11 @@ fn runs(place: &Place, patterns: &[&str]) -> Vec<Value> {
 /// begins with 2C.
 fn is_without_restart(run: &Value) -> bool {
     ["TestUnreliableAgree2C", "TestFigure8Unreliable2C"].iter().any(|name| run["test"] == *name)
+}
+
+/// In one run of ninety, none of their twenty rounds crashes a server.
+fn restarts_by_chance(run: &Value) -> bool {
+    ["TestReliableChurn2C", "TestUnreliableChurn2C"].iter().any(|name| run["test"] == *name)
 }
 
 /// The failure is a `todo!` of the lab, and names its place.
