@@ -1,6 +1,9 @@
 //! The event summary: what happened in a run, in a few lines and in the paper's words.
 
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeSet, HashMap},
+};
 
 use protocol::schedule::{Decision, Schedule, Verb};
 use trace::{Event, Messages, Sentence, Trace, Weight, What, history, paper_name, seconds};
@@ -48,13 +51,13 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
 fn lines(trace: &Trace) -> Vec<Line<'_>> {
     // A trace has it from a run that could read it.
     let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
-    let (messages, mut away) = (Messages::new(&trace.events), Away::default());
+    let (faults, messages, mut away) = (faults(&schedule), Messages::new(&trace.events), Away::default());
     let begin = trace.events.iter().position(|event| matches!(event.what(), What::Begins { .. }));
     let mut lines = Vec::new();
     for (place, event) in trace.events.iter().enumerate() {
         if away.is_news(event)
             && Some(place) > begin
-            && let Some(sentence) = fault(&schedule, &messages, event).or_else(|| event.sentence())
+            && let Some(sentence) = fault(&faults, &messages, event).or_else(|| event.sentence())
         {
             lines.push(Line { event, sentence, servers: vec![paper_name(event.server())] });
         }
@@ -122,19 +125,31 @@ impl<'a> Away<'a> {
     }
 }
 
-/// What the schedule does to the request or reply that leaves with this event.
-fn fault(schedule: &Schedule, messages: &Messages<'_>, event: &Event) -> Option<Sentence> {
+/// What a schedule does to requests and replies, in words, by their names.
+type Faults<'a> = HashMap<&'a str, Vec<String>>;
+
+fn faults(schedule: &Schedule) -> Faults<'_> {
+    let mut faults = Faults::new();
+    for decision in schedule.decisions() {
+        if let Some(done) = done(decision) {
+            faults.entry(&decision.about).or_default().push(done);
+        }
+    }
+    faults
+}
+
+/// What happens to the request or reply that leaves with this event.
+fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<Sentence> {
     let message = messages.of(event)?;
     let (about, answer) = match event.what() {
         What::Sends { .. } => (message.name(), ""),
         What::Replies { .. } => (format!("reply to {}", message.name()), "the answer to "),
         _ => return None,
     };
-    let decisions = schedule.decisions().iter().filter(|decision| decision.about == about);
-    let done: Vec<String> = decisions.filter_map(done).collect();
+    let done = faults.get(&*about)?;
     let (method, [from, to]) = (camel(message.method), [message.from, message.to].map(paper_name));
     let text = format!("{answer}{method} from {from} to {to} {}", done.join(" and "));
-    (!done.is_empty()).then_some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
+    Some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
 }
 
 fn done(decision: &Decision) -> Option<String> {
