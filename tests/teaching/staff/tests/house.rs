@@ -106,7 +106,7 @@ fn commands_and_labs_do_not_know_each_other() {
     assert!(reached("linearizability").is_empty(), "the checker is for any store");
 }
 
-/// Goal: runs are as fast as they were measured. Method: of what the suites stand on, everything is optimised; of the rest, nothing.
+/// Goal: runs are as fast as they were measured. Method: of what the suites stand on, everything is optimised; of the rest, only grading's hash.
 #[test]
 fn what_a_run_is_made_of_is_optimised() {
     // Those of Lab 1 live in real time.
@@ -127,9 +127,9 @@ fn what_a_run_is_made_of_is_optimised() {
         .iter()
         .filter(|(_, entry)| entry.get("opt-level").and_then(toml_edit::Item::as_integer) > Some(0))
         .map(|(name, _)| name.to_owned())
-        .filter(|name| !ours.contains(name))
+        .filter(|name| !ours.contains(name) && name != "sha2")
         .collect();
-    assert_eq!(optimised, linked, "`[profile.dev.package.…]` in Cargo.toml, and what the suites link");
+    assert_eq!(optimised, linked, "`[profile.dev.package]` in Cargo.toml, and what the suites link");
 }
 
 /// Goal: `make` builds what a part needs. Method: its lists have the programs of the table of labs, and the folders there are those of the crates.
