@@ -351,7 +351,8 @@ fn may_be_written(dir: &Path) -> Result<(), Refusal> {
 /// If something is in the way; nothing has been written then, unless writing itself has failed.
 pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<String, Refusal> {
     may_be_written(dir)?;
-    let mut handout = Handout::new(&find().ok_or(Refusal::NoWorkspace)?, scope)?;
+    let reference = find().ok_or(Refusal::NoWorkspace)?;
+    let mut handout = Handout::new(&reference, scope)?;
     rules.into_iter().for_each(|rules| handout.add_rules(rules));
     handout.write(dir)?;
     let (parts, first) = (scope.parts().join(", "), scope.parts()[0]);
@@ -359,8 +360,11 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
         Style::Guided => format!("{} functions of part {parts} to be written", handout.stubs.len()),
         Style::Blank => format!("all of part {parts} is to be designed and written"),
     };
+    // The third-party crates that are built here are half of a first build there.
+    let is_built = reference.join("target/debug/deps").is_dir();
+    let reuse = if is_built { format!("reuse FROM={} ", shell::path(&reference)) } else { String::new() };
     Ok(format!(
-        "{}: {what}\nbegin with {}; then: make -C {} test-{first}\n",
+        "{}: {what}\nbegin with {}; then: make -C {} {reuse}test-{first}\n",
         dir.display(),
         dir.join(PAGE).display(),
         shell::path(dir),

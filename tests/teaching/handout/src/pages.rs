@@ -133,7 +133,7 @@ make hand-in          # when you are done: the archive to hand in, and its point
 ```
 
 Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace: cargo would confuse crates of the same name.
-If you have done another lab on this machine, `make reuse FROM=../its-folder` copies the third-party crates that are built there, which saves a third of a first build.
+If you have done another lab on this machine, `make reuse FROM=../its-folder` copies the third-party crates that are built there, which saves half of a first build.
 
 A line `unused` in Cargo.toml (`[workspace.lints.rust]`) switches off warnings about code that nothing calls yet. Delete it when you are done.
 Courses that use these labs ask their students not to publish solutions: keep yours private.
