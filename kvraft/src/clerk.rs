@@ -42,7 +42,8 @@ impl<S: StateMachine> Clerk<S> {
         }
     }
 
-    /// **Lab 3A.** Has a command carried out, exactly once, and returns its output. Retries for ever.
+    // lab: 3A
+    /// Has a command carried out, exactly once, and returns its output. Retries for ever.
     pub async fn submit(&mut self, command: S::Command) -> S::Output {
         let request = self.identity.request(command);
         loop {
@@ -54,7 +55,8 @@ impl<S: StateMachine> Clerk<S> {
     }
 }
 
-/// **Lab 3A, helper.** One attempt at one server.
+// lab: 3A, helper
+/// One attempt at one server.
 async fn ask<S: StateMachine>(
     server: ServiceEnd<S>,
     request: &Request<S::Command>,
@@ -80,7 +82,8 @@ impl Identity {
         Identity { id: rand::random(), serial: 0 }
     }
 
-    /// **Lab 3A.** The next call. Every attempt at it sends this same request: that is what makes it a repetition.
+    // lab: 3A
+    /// The next call. Every attempt at it sends this same request: that is what makes it a repetition.
     pub fn request<C>(&mut self, command: C) -> Request<C> {
         self.serial += 1;
         Request { client: self.id, serial: self.serial, command }
@@ -102,7 +105,8 @@ impl<E: Clone> Group<E> {
         Group { servers, leader: 0, patience: Patience::default() }
     }
 
-    /// **Lab 3A.** Asks one server after the other, beginning with the one that answered last, until one answers or
+    // lab: 3A
+    /// Asks one server after the other, beginning with the one that answered last, until one answers or
     /// all have failed to. `ask` makes one attempt at one server: `None` means "ask another".
     pub async fn ask_all<T, F>(&mut self, ask: impl Fn(E) -> F) -> Option<T>
     where
@@ -117,7 +121,8 @@ impl<E: Clone> Group<E> {
         None
     }
 
-    /// **Lab 3A, helper.** Asks one server, twice if need be: a lost message says nothing about who leads.
+    // lab: 3A, helper
+    /// Asks one server, twice if need be: a lost message says nothing about who leads.
     async fn ask_patiently<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,

@@ -75,7 +75,8 @@ impl StateMachine for Kv {
     /// The value, for a Get; empty for a Put and an Append.
     type Output = String;
 
-    /// **Lab 3A.** Get, Put and Append on the map.
+    // lab: 3A
+    /// Get, Put and Append on the map.
     fn apply(&mut self, command: Command) -> String {
         match command {
             Command::Get { key } => return self.values.get(&key).unwrap_or_default().into(),
@@ -87,12 +88,14 @@ impl StateMachine for Kv {
         String::new()
     }
 
-    /// **Lab 3B.** The whole map.
+    // lab: 3B
+    /// The whole map.
     fn snapshot(&self, out: &mut Vec<u8>) {
         self.values.write(out).expect("strings can be encoded");
     }
 
-    /// **Lab 3B.** The whole map, as `snapshot` has written it.
+    // lab: 3B
+    /// The whole map, as `snapshot` has written it.
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
         self.values = Values::read(from)?;
         Ok(())

@@ -84,7 +84,8 @@ impl<S: StateMachine> Replica<S> {
         before
     }
 
-    /// **Lab 3B.** Replaces the state by a snapshot.
+    // lab: 3B
+    /// Replaces the state by a snapshot.
     pub(crate) fn install(&mut self, snapshot: &[u8]) {
         let mut decoder = Decoder::new(snapshot);
         let restored = self.machine.restore(&mut decoder).and_then(|()| decoder.finish());
@@ -101,7 +102,8 @@ impl<S: StateMachine> Replica<S> {
         self.snapshot_if_due(self.raft_state_bytes_max?)
     }
 
-    /// **Lab 3B.** A snapshot, if Raft's state comes near `bytes_max` and a snapshot would free enough of it (§7).
+    // lab: 3B
+    /// A snapshot, if Raft's state comes near `bytes_max` and a snapshot would free enough of it (§7).
     fn snapshot_if_due(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
         if !self.snapshot_is_due(bytes_max) {
             return None;
@@ -113,9 +115,9 @@ impl<S: StateMachine> Replica<S> {
         Some(snapshot)
     }
 
-    /// **Lab 3B, helper.** At three quarters of what is allowed: entries go on arriving while we apply. But only if
-    /// at least a third of that would be freed: a log full of entries that are not applied yet cannot be helped,
-    /// least of all by a snapshot per entry.
+    // lab: 3B, helper
+    /// At three quarters of what is allowed: entries go on arriving while we apply. But only if at least a third of that
+    /// would be freed: a log full of entries that are not applied yet cannot be helped, least of all by a snapshot per entry.
     fn snapshot_is_due(&self, bytes_max: usize) -> bool {
         self.applied_bytes >= bytes_max / 4 && self.persister.raft_state_size() >= bytes_max / 4 * 3
     }

@@ -53,7 +53,8 @@ impl<C, T> Waiting<C, T> {
         Waiting { waiters: VecDeque::new() }
     }
 
-    /// **Lab 3A.** This entry will be applied at `index`, if ever. The entries of callers that wait
+    // lab: 3A
+    /// This entry will be applied at `index`, if ever. The entries of callers that wait
     /// for this index or a later one have been cut off our log, so those wait in vain.
     pub(crate) fn wait(
         &mut self,
@@ -87,7 +88,8 @@ impl<C, T> Waiting<C, T> {
         if waiter.entry == entry { waiter.command.take() } else { None }
     }
 
-    /// **Lab 3A.** This entry was applied at `index`. **The rule of the lab: compare the command, not only the
+    // lab: 3A
+    /// This entry was applied at `index`. **The rule of the lab: compare the command, not only the
     /// index.** After a change of leaders, another client's command may be at that index.
     pub(crate) fn applied(&mut self, index: Index, entry: &Bytes, output: T) {
         self.skipped(index - 1);
@@ -97,7 +99,8 @@ impl<C, T> Waiting<C, T> {
         }
     }
 
-    /// **Lab 3A.** Everything up to `last` has been passed without being seen here: a snapshot came in its place. It
+    // lab: 3A
+    /// Everything up to `last` has been passed without being seen here: a snapshot came in its place. It
     /// may contain what was waited for, but not the outputs.
     pub(crate) fn skipped(&mut self, last: Index) {
         while let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index <= last) {
@@ -105,7 +108,8 @@ impl<C, T> Waiting<C, T> {
         }
     }
 
-    /// **Lab 3A.** This server is in `term` now. What was started in an earlier one, or in this one by a leader that
+    // lab: 3A
+    /// This server is in `term` now. What was started in an earlier one, or in this one by a leader that
     /// has stepped down, may still be committed or not: we shall not be the first to know.
     pub(crate) fn lead_changed(&mut self, term: Term, is_leader: bool) {
         let is_over = |waiter: &mut Waiter<C, T>| waiter.term < term || (waiter.term == term && !is_leader);
@@ -115,7 +119,8 @@ impl<C, T> Waiting<C, T> {
         }
     }
 
-    /// **Lab 3A.** The server has been killed: nothing will be applied any more.
+    // lab: 3A
+    /// The server has been killed: nothing will be applied any more.
     pub(crate) fn closed(&mut self) {
         for waiter in self.waiters.drain(..) {
             waiter.answer(Err(NotLeader));

@@ -294,7 +294,8 @@ impl Service {
         }
     }
 
-    /// **Lab 1.** What `worker` is to do: a task, as the [`Scheduler`] assigns it, or to exit, once the job has
+    // lab: 1
+    /// What `worker` is to do: a task, as the [`Scheduler`] assigns it, or to exit, once the job has
     /// ended. As long as there is nothing to do, this waits for a change, or for the next deadline; after `WAIT_MAX`
     /// the answer is to wait, and the worker will ask again. Others are to know of the change (`Service::changed`).
     /// The scheduler's time is what has passed since `start`.
@@ -325,7 +326,8 @@ impl Service {
         }
     }
 
-    /// **Lab 1.** Takes a worker's report in. One for another job is passed over. What is news to the [`Scheduler`]
+    // lab: 1
+    /// Takes a worker's report in. One for another job is passed over. What is news to the [`Scheduler`]
     /// adds to the bytes written, and is saved (`Job::save`); when all is done, the job ends (`Service::end`). A task
     /// that cannot be done ends it too, with the reason, unless somebody else has done it.
     fn take_report(&self, report: Report) {

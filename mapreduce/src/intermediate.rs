@@ -44,9 +44,9 @@ struct Block {
     lengths: Vec<u32>,
 }
 
-/// **Lab 1.** Writes one file: header, and one record for every value, in the order given. Returns how many bytes.
-/// Any format will do that [`Reader`] can read (§3.1, steps 4 and 5): the fields of `Block` and `Reader` are made for
-/// ours, and may be others.
+// lab: 1
+/// Writes one file: header, and one record for every value, in the order given. Returns how many bytes. Any format will do
+/// that [`Reader`] can read (§3.1, steps 4 and 5): the fields of `Block` and `Reader` are made for ours, and may be others.
 pub(crate) fn write(file: &mut File, header: Header, groups: &[Group<'_>]) -> Result<u64> {
     let records = groups.iter().map(|(_, values)| values.len() as u64).sum();
     let mut out = Output::begin(file, header, records)?;
@@ -64,7 +64,8 @@ struct Output<'f> {
 }
 
 impl<'f> Output<'f> {
-    /// **Lab 1, helper.** Begins a file that will have so many records.
+    // lab: 1, helper
+    /// Begins a file that will have so many records.
     fn begin(file: &'f mut File, header: Header, records: u64) -> Result<Self> {
         let file = BufWriter::with_capacity(2 * BLOCK_BYTES, file);
         let mut out = Self { file, block: Block::default(), bytes: 0 };
@@ -72,7 +73,8 @@ impl<'f> Output<'f> {
         Ok(out)
     }
 
-    /// **Lab 1, helper.** Appends a record.
+    // lab: 1, helper
+    /// Appends a record.
     fn record(&mut self, key: &str, value: &str) -> Result<()> {
         self.block.text.push_str(key);
         self.block.text.push_str(value);
@@ -80,7 +82,8 @@ impl<'f> Output<'f> {
         if self.block.text.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
     }
 
-    /// **Lab 1, helper.** Writes the block and begins the next one.
+    // lab: 1, helper
+    /// Writes the block and begins the next one.
     fn end_block(&mut self) -> Result<()> {
         let mut block = std::mem::take(&mut self.block);
         self.put(BLOCK, &block)?;
@@ -90,7 +93,8 @@ impl<'f> Output<'f> {
         Ok(())
     }
 
-    /// **Lab 1, helper.** Writes what is left. Returns how many bytes the file has.
+    // lab: 1, helper
+    /// Writes what is left. Returns how many bytes the file has.
     fn finish(mut self) -> Result<u64> {
         if !self.block.lengths.is_empty() {
             self.end_block()?;
@@ -99,7 +103,8 @@ impl<'f> Output<'f> {
         Ok(self.bytes)
     }
 
-    /// **Lab 1, helper.** One frame: a length, and what labgob makes of a value.
+    // lab: 1, helper
+    /// One frame: a length, and what labgob makes of a value.
     fn put<T: Serialize>(&mut self, tag: Tag, value: &T) -> Result<()> {
         let bytes = tag.encode(value)?;
         let length = u32::try_from(bytes.len())?;
@@ -127,7 +132,8 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// **Lab 1.** Opens a file and makes sure that it is the one that `header` describes.
+    // lab: 1
+    /// Opens a file and makes sure that it is the one that `header` describes.
     pub(crate) fn open(path: &Path, header: Header) -> Result<Self> {
         let file =
             File::open(path).with_context(|| format!("cannot open intermediate file {}", path.display()))?;
@@ -148,7 +154,8 @@ impl Reader {
         Ok(reader)
     }
 
-    /// **Lab 1.** Goes on to the next record, whose text [`Reader::key`] and [`Reader::value`] show then; false if
+    // lab: 1
+    /// Goes on to the next record, whose text [`Reader::key`] and [`Reader::value`] show then; false if
     /// there is none. A file that ends early is an error.
     pub(crate) fn advance(&mut self) -> Result<bool> {
         if self.left == 0 {
@@ -173,7 +180,8 @@ impl Reader {
         Ok(true)
     }
 
-    /// **Lab 1, helper.** Moves all values of `key` to `values`; false if nothing follows.
+    // lab: 1, helper
+    /// Moves all values of `key` to `values`; false if nothing follows.
     fn take(&mut self, key: &str, values: &mut Values) -> Result<bool> {
         while self.key() == key {
             values.push(self.value());
@@ -192,7 +200,8 @@ impl Reader {
         &self.block.text[self.middle..self.end]
     }
 
-    /// **Lab 1, helper.** Reads what `put` has written.
+    // lab: 1, helper
+    /// Reads what `put` has written.
     fn frame<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T> {
         let mut read = || -> Result<T> {
             let mut length = [0; 4];
@@ -209,7 +218,8 @@ impl Reader {
     }
 }
 
-/// **Lab 1.** Calls `each` once for every key of all files, in byte order, with all its values (§3.1, step 5).
+// lab: 1
+/// Calls `each` once for every key of all files, in byte order, with all its values (§3.1, step 5).
 ///
 /// The files are sorted already, so a merge is enough, and memory is bounded by the values of one key.
 pub(crate) fn merge(

@@ -152,7 +152,8 @@ impl Worker {
         }
     }
 
-    /// **Lab 1.** Asks for work, does it, reports it, and asks again (§3.1), until the coordinator says that the job
+    // lab: 1
+    /// Asks for work, does it, reports it, and asks again (§3.1), until the coordinator says that the job
     /// is over, or its connection ends. A report that could not be handed in stays in `unsent`, and is what the next
     /// connection begins with. A task that cannot be done, or a job that has failed, is an error with the reason.
     async fn serve(self: &Arc<Self>, client: &CoordinatorClient, unsent: &mut Option<Report>) -> Result<End> {
@@ -175,7 +176,8 @@ impl Worker {
         }
     }
 
-    /// **Lab 1.** Has the task done by `Workshop::run`, on a thread where it may block, and says how it ended; `None`
+    // lab: 1
+    /// Has the task done by `Workshop::run`, on a thread where it may block, and says how it ended; `None`
     /// if its job is over, so that nobody wants to know. A panic of the application would come back on every worker,
     /// so it is the report's error, like any other.
     async fn do_task(self: &Arc<Self>, order: TaskOrder) -> Result<Option<Report>> {
@@ -230,7 +232,8 @@ fn patient() -> context::Context {
     context
 }
 
-/// **Lab 1, helper.** What a panic says.
+// lab: 1, helper
+/// What a panic says.
 fn panic_text(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a message")

@@ -1,5 +1,4 @@
-//! *InstallSnapshot RPC*, as in Figure 13, without chunks: the labs send a snapshot whole. Only real servers send chunks
-//! (`server/pieces.rs`).
+//! *InstallSnapshot RPC*, as in Figure 13. The labs send a snapshot whole; only real servers send chunks (`server/pieces.rs`).
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -29,10 +28,9 @@ pub struct InstallSnapshotReply {
 }
 
 impl Core {
-    /// **Lab 2D.** The service holds everything up to and including `index` in `snapshot`: the log up to there goes, and
-    /// both are saved in one step (§7).
-    ///
-    /// An index that is not ahead of the last snapshot, or that was never handed to the service, changes nothing.
+    // lab: 2D
+    /// The service holds everything up to and including `index` in `snapshot`: the log up to there goes, and both are saved in
+    /// one step (§7). An index that is not ahead of the last snapshot, or that was never handed to the service, changes nothing.
     pub fn snapshot(&mut self, index: Index, snapshot: Bytes) {
         if index <= self.log.last_included_index() || index > self.last_applied {
             return;
@@ -42,14 +40,16 @@ impl Core {
         trace!(self, "SNAP", index, "taken by the service");
     }
 
-    /// **Lab 2D, helper.** Takes the snapshot, and drops the entries that it covers.
+    // lab: 2D, helper
+    /// Takes the snapshot, and drops the entries that it covers.
     fn replace_snapshot(&mut self, index: Index, term: Term, snapshot: Bytes) {
         self.log.compact(index, term);
         self.snapshot = snapshot;
         self.unsaved.snapshot = true;
     }
 
-    /// **Lab 2D.** Receiver implementation of InstallSnapshot (Figure 13, without chunks): a snapshot that is ahead of what is committed
+    // lab: 2D
+    /// Receiver implementation of InstallSnapshot (Figure 13, without chunks): a snapshot that is ahead of what is committed
     /// here takes the place of the log up to its end, and goes to the service.
     pub fn install_snapshot(&mut self, args: InstallSnapshotArgs, now: Time) -> InstallSnapshotReply {
         self.observe_term(args.term, now);
@@ -63,18 +63,18 @@ impl Core {
         if args.last_included_index <= self.commit_index {
             return reply;
         }
-        // 2. to 4. are about chunks. 5. to 7.: keep the entries after the snapshot if our log agrees with it. The service needs
-        // the snapshot in any case: what it covers was not committed here.
+        // 2. to 4. are about chunks. 5. to 7.: keep the entries after the snapshot if our log agrees with it.
         let InstallSnapshotArgs { last_included_index: index, last_included_term, data, .. } = args;
         self.replace_snapshot(index, last_included_term, data);
         self.commit_index = index;
-        // 8. The service is reset by the next apply message.
+        // 8. The next apply message resets the service in any case: what the snapshot covers was not committed here.
         self.snapshot_to_apply = true;
         trace!(self, "SNAP", index, "installed from the leader");
         reply
     }
 
-    /// **Lab 2D.** Sender's half: sends our snapshot, with the arguments of Figure 13.
+    // lab: 2D
+    /// Sender's half: sends our snapshot, with the arguments of Figure 13.
     pub(crate) fn queue_install_snapshot(&mut self, peer: ServerId) {
         let args = InstallSnapshotArgs {
             term: self.current_term,
@@ -86,7 +86,8 @@ impl Core {
         self.queue(peer, Request::InstallSnapshot(args));
     }
 
-    /// **Lab 2D.** Sender's half: the follower holds everything up to the snapshot's index now (§7).
+    // lab: 2D
+    /// Sender's half: the follower holds everything up to the snapshot's index now (§7).
     pub fn install_snapshot_reply(
         &mut self,
         from: ServerId,

@@ -17,9 +17,7 @@ pub struct Entry {
     pub command: Bytes,
 }
 
-/// The entries after `last_included_index`; the ones up to it live in the snapshot only (§7).
-///
-/// What always holds:
+/// The entries after `last_included_index`; the ones up to it live in the snapshot only (§7). What always holds:
 /// 1. The entry at position `k` of `entries` has index `last_included_index + 1 + k`.
 /// 2. Terms never decrease from one entry to the next, and none is below `last_included_term`.
 /// 3. The log begins with index 1 as long as there is no snapshot: index 0, term 0 means "nothing".
@@ -90,9 +88,9 @@ impl Log {
         entries.take(count).cloned().collect()
     }
 
-    /// **Lab 2B.** For finding the last common entry (end of §5.3): the greatest index, not above `index`, whose term is
-    /// at most `term`. A log that has `term` at `index` cannot agree with this one after it, because terms never decrease.
-    /// It may lie in the snapshot, where no terms are known any more.
+    // lab: 2B
+    /// The greatest index, not above `index`, whose term is at most `term` (end of §5.3). Terms never decrease, so a log that has `term` at
+    /// `index` cannot agree with this one after it. It may lie in the snapshot, where no terms are known any more.
     pub fn last_index_of_term_at_most(&self, index: Index, term: Term) -> Index {
         if index < self.last_included_index {
             return index;
@@ -117,8 +115,8 @@ impl Log {
         self.entries.truncate(position);
     }
 
-    /// **Lab 2D.** Drops the entries up to and including `index`, which a snapshot now covers. If the log holds no such entry
-    /// with that term, its whole content is obsolete and goes (Figure 13, steps 6 and 7).
+    // lab: 2D
+    /// Drops the entries up to and including `index`, which a snapshot covers; all, if none has that index and term (Figure 13, steps 6, 7).
     pub fn compact(&mut self, index: Index, term: Term) {
         debug_assert!(index > self.last_included_index, "a snapshot never goes back");
         if self.term(index) == Some(term) {

@@ -23,8 +23,7 @@ pub struct Ready {
 pub struct Persist {
     /// The small part of the state, saved whole each time.
     pub head: Head,
-    /// Stored entries from this index on are replaced by `entries`; the ones before stay (minus those that
-    /// `head.last_included_index` covers). So the cost of a save does not grow with the log.
+    /// `entries` replace the stored ones from this index on; those before stay until a snapshot covers them. So a long log costs a save nothing.
     pub from: Index,
     /// The entries `from`, `from + 1`, … up to the end of the log.
     pub entries: Vec<Entry>,

@@ -12,8 +12,7 @@ use crate::{
     trace::trace,
 };
 
-/// One Raft server without clock, network and storage. Time and messages come in by method calls, randomness by a seed;
-/// [`Ready`](crate::ready::Ready) comes out.
+/// One Raft server without clock, network and storage. Time, messages and a seed go in; [`Ready`](crate::ready::Ready) comes out.
 #[derive(Debug)]
 pub struct Core {
     // --- Persistent state on all servers (Figure 2) ---
@@ -133,8 +132,7 @@ pub struct Saved {
 impl Core {
     /// A server as it comes up: a follower with what was saved, or with nothing (term 0, empty log).
     ///
-    /// `me` is its number among `servers`; `seed` feeds its election timeouts; `now` is the time since the server
-    /// started, as in all later calls.
+    /// `me` is its number among `servers`; `seed` feeds its election timeouts; `now` is always the time since the server started.
     pub fn new(me: ServerId, servers: usize, saved: Saved, seed: u64, now: Time) -> Self {
         let Saved { head, entries, snapshot } = saved;
         let mut core = Core {

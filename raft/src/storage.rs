@@ -16,8 +16,8 @@ use crate::{
 const HEAD: Tag = Tag::new("raft::ready::Head");
 const ENTRY: Tag = Tag::new("raft::log::Entry");
 
-/// **Lab 2C.** Saves what has changed, as one atomic step: Figure 2's *Persistent state* and the snapshot. It is first
-/// needed in Lab 2C. Until then, `persister.save_later(Change::default());` will do.
+// lab: 2C, until then: persister.save_later(Change::default());
+/// Saves what has changed, as one atomic step: Figure 2's *Persistent state* and the snapshot.
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
@@ -44,10 +44,10 @@ fn records(entries: &[Entry]) -> Vec<Bytes> {
     parts.into_iter().map(|part| bytes.slice(part)).collect()
 }
 
-/// **Lab 2C.** Reads what [`save`] has written: Figure 2's *Persistent state*, and the snapshot.
+// lab: 2C
+/// Reads what [`save`] has written: Figure 2's *Persistent state*, and the snapshot.
 ///
-/// # Panics
-/// If the bytes are not what [`save`] wrote: a server must not go on with half a memory.
+/// Panics if the bytes are not what [`save`] wrote: a server must not go on with half a memory.
 pub(crate) fn restore(persister: &Persister) -> Saved {
     let state = persister.raft_state();
     let head: Head = HEAD.decode(&state.head).unwrap_or_else(|e| panic!("saved Raft state: {e}"));

@@ -11,8 +11,7 @@ pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// paper's 150–300 ms, because of the slow heartbeat; short enough for several elections in the five seconds that the labs allow.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(400)..Duration::from_millis(700);
 
-/// How long after a commit the leader waits before it announces that in an empty AppendEntries: much less than a heartbeat
-/// interval, but long enough for new entries to carry the news instead.
+/// After a commit, the leader waits so long for new entries to carry the news. Then it sends an empty AppendEntries.
 pub const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(10);
 
 /// One AppendEntries carries at most this many bytes of commands (but always one entry).
@@ -25,15 +24,16 @@ pub const APPEND_ENTRIES_MAX: usize = 4096;
 pub const PROBE_ENTRIES_MAX: usize = 64;
 
 impl LeaderState {
-    /// **Lab 2A, helper.** Records when `commit_index` last advanced.
+    // lab: 2A, helper
+    /// Records when `commit_index` last advanced.
     pub(crate) fn record_commit_time(&mut self, commit_index: Index, now: Time) {
         if commit_index > self.last_commit.0 {
             self.last_commit = (commit_index, now);
         }
     }
 
-    /// **Lab 2A, helper.** When `peer` must hear from the leader even if there is no entry for it: at the heartbeat,
-    /// or soon after a commit that it does not know of.
+    // lab: 2A, helper
+    /// When `peer` must hear from the leader even without a new entry: at the heartbeat, or soon after a commit that it does not know of.
     pub(crate) fn due(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
         let needs_commit_notice = progress.in_flight.is_none() && progress.commit_sent < commit_index;
@@ -42,7 +42,8 @@ impl LeaderState {
         commit_due.min(progress.heartbeat_due)
     }
 
-    /// **Lab 2A, helper.** How many entries one request to `peer` may carry: few until we know where its log agrees with ours.
+    // lab: 2A, helper
+    /// How many entries one request to `peer` may carry: few until we know where its log agrees with ours.
     pub(crate) fn entries_max(&self, peer: ServerId, most: usize) -> usize {
         let progress = &self.progress[peer];
         if progress.match_index + 1 == progress.next_index { most } else { PROBE_ENTRIES_MAX }

@@ -7,9 +7,9 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use crate::config::{Gid, N_SHARDS, NO_GROUP};
 
-/// **Lab 4A.** Divides the shards among `groups`. Afterwards no group has two shards more than another, and no
-/// division with that property could have been reached by moving fewer shards. Without groups, all shards are
-/// nobody's.
+// lab: 4A
+/// Divides the shards among `groups`. Afterwards no group has two shards more than another, and no division with that
+/// property could have been reached by moving fewer shards. Without groups, all shards are nobody's.
 ///
 /// # How
 /// With *m* groups, each is due ⌊10/m⌋ shards, and 10 mod m of them one more. The ones with most shards now are the
@@ -30,7 +30,8 @@ pub fn rebalance(shards: &mut [Gid; N_SHARDS], groups: &[Gid]) {
     }
 }
 
-/// **Lab 4A, helper.** How many shards each group is due.
+// lab: 4A, helper
+/// How many shards each group is due.
 fn quotas(shards: &[Gid; N_SHARDS], groups: &[Gid]) -> BTreeMap<Gid, usize> {
     let mut largest_first: Vec<Gid> = groups.to_vec();
     let count = |gid: Gid| shards.iter().filter(|&&owner| owner == gid).count();

@@ -8,8 +8,8 @@ use crate::{machine::Command, shared::Shared};
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Shared {
-    /// **Lab 4B.** Takes one configuration after the other, in order. None may be skipped: each says between whom
-    /// shards are handed over.
+    // lab: 4B
+    /// Takes one configuration after the other, in order. None may be skipped: each says between whom shards are handed over.
     pub(crate) async fn follow_configurations(self: Arc<Self>, mut controller: shardctrler::Clerk) {
         loop {
             if self.leads() && self.take_next(&mut controller).await {
@@ -24,7 +24,8 @@ impl Shared {
         }
     }
 
-    /// **Lab 4B, helper.** Puts the next configuration into the log, if there is one already.
+    // lab: 4B, helper
+    /// Puts the next configuration into the log, if there is one already.
     async fn take_next(&self, controller: &mut shardctrler::Clerk) -> bool {
         let next = self.rsm.inspect(|group| group.config().num) + 1;
         let config = controller.query(next).await;

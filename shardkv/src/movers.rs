@@ -17,7 +17,8 @@ use crate::{directory::Server, handover::HandOver, machine::Command, shared::Sha
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Shared {
-    /// **Lab 4B.** Carries out every hand-over to this group while this server leads it. Each has a task of its own,
+    // lab: 4B
+    /// Carries out every hand-over to this group while this server leads it. Each has a task of its own,
     /// so that a dead group holds up its own shards only.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut under_way = BTreeSet::new();
@@ -40,7 +41,8 @@ impl Shared {
         }
     }
 
-    /// **Lab 4B, helper.** One shard from one group to this one. Each step is in a log before the next begins, so a
+    // lab: 4B, helper
+    /// One shard from one group to this one. Each step is in a log before the next begins, so a
     /// crash between two of them loses and repeats nothing; and which step is next is asked of the log each time,
     /// because another leader may have taken the last.
     async fn hand_over(self: Arc<Self>, id: HandOver, mut source: Group<Server>) -> HandOver {
@@ -59,7 +61,8 @@ impl Shared {
         id
     }
 
-    /// **Lab 4B, helper.** Takes the contents from the source, and puts them into this group's log.
+    // lab: 4B, helper
+    /// Takes the contents from the source, and puts them into this group's log.
     async fn fetch(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         #[cfg(feature = "servers")]
         if let Some(number) = self.rsm.inspect(|group| group.next_piece(id)) {
@@ -73,8 +76,8 @@ impl Shared {
         Some(())
     }
 
-    /// **Lab 4B, helper.** The contents are committed here: the source can delete its own, and then both groups
-    /// forget about it.
+    // lab: 4B, helper
+    /// The contents are committed here: the source can delete its own, and then both groups forget about it.
     async fn settle(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         source.ask_all(|server| delete(server, id)).await?;
         self.trace(id, 0, "deleted");
@@ -88,12 +91,14 @@ impl Shared {
     }
 }
 
-/// **Lab 4B, helper.** Asks one server for the contents.
+// lab: 4B, helper
+/// Asks one server for the contents.
 async fn pull(server: Server, id: HandOver) -> Result<Option<Bytes>, RpcError> {
     Ok(server.pull(context::current(), id).await?.ok())
 }
 
-/// **Lab 4B, helper.** Tells one server that the contents can go.
+// lab: 4B, helper
+/// Tells one server that the contents can go.
 async fn delete(server: Server, id: HandOver) -> Result<Option<()>, RpcError> {
     Ok(server.delete(context::current(), id).await?.ok())
 }

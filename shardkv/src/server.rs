@@ -83,7 +83,8 @@ impl ShardKvServer {
 }
 
 impl ShardKvService for ShardKvServer {
-    /// **Lab 4B.** Has a clerk's request carried out through the log.
+    // lab: 4B
+    /// Has a clerk's request carried out through the log.
     async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
         // Whose the key is, is decided where the request is applied. Here, it could be ours now and another group's
         // then.
@@ -94,7 +95,8 @@ impl ShardKvService for ShardKvServer {
         }
     }
 
-    /// **Lab 4B.** Gives the contents of a departing shard to the group that takes it.
+    // lab: 4B
+    /// Gives the contents of a departing shard to the group that takes it.
     async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
         if self.shared.rsm.inspect(|group| group.config().num) < id.num {
             // It is high time to ask for the configuration of this hand-over.
@@ -113,7 +115,8 @@ impl ShardKvService for ShardKvServer {
         Ok(encoded.expect("a shard can be encoded").into())
     }
 
-    /// **Lab 4B.** Deletes a departed shard through the log, now that the destination has it for good (challenge 1).
+    // lab: 4B
+    /// Deletes a departed shard through the log, now that the destination has it for good (challenge 1).
     ///
     /// This entry follows the one by which the shard departed, whichever server leads: the destination has pulled the
     /// contents from a server that had applied it, so it was committed (Leader Completeness, Figure 3).

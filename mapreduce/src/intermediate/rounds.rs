@@ -23,7 +23,8 @@ impl Source {
     }
 }
 
-/// **Lab 1, helper.** Like [`merge`], with no more than `open_max` files open at a time, and one that is written: if
+// lab: 1, helper
+/// Like [`merge`], with no more than `open_max` files open at a time, and one that is written: if
 /// there are more, it goes in rounds, in which some sorted files are made one.
 pub(crate) fn merge_in_rounds(
     mut sources: VecDeque<Source>,
@@ -37,7 +38,8 @@ pub(crate) fn merge_in_rounds(
     merge(open(&Vec::from(sources))?, each)
 }
 
-/// **Lab 1, helper.** One round: no more files than must be, and those that have waited longest. So no record is
+// lab: 1, helper
+/// One round: no more files than must be, and those that have waited longest. So no record is
 /// copied much more often than another.
 fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace) -> Result<()> {
     let count = open_max.min(sources.len() - open_max + 1);
@@ -46,7 +48,8 @@ fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace
     Ok(())
 }
 
-/// **Lab 1, helper.** Merges sorted files into one of the same kind.
+// lab: 1, helper
+/// Merges sorted files into one of the same kind.
 fn made_one(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     let header = sources[0].header;
     let readers = open(&sources)?;
@@ -58,7 +61,8 @@ fn made_one(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     Ok(Source { path: file.path().to_owned(), header, _made: Some(file.into_temp_path()) })
 }
 
-/// **Lab 1, helper.** Opens all of them.
+// lab: 1, helper
+/// Opens all of them.
 fn open(sources: &[Source]) -> Result<Vec<Reader>> {
     sources.iter().map(|source| Reader::open(&source.path, source.header)).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use proc_macro2::{TokenStream, TokenTree};
+use proc_macro2::{Span, TokenStream, TokenTree};
 use syn::{
     Attribute, Block, ImplItemFn, ItemFn, ItemImpl, Signature, TraitItemFn,
     spanned::Spanned,
@@ -11,7 +11,7 @@ use syn::{
 
 use super::{
     gated::{Gated, Module, is_cfg},
-    marker::Marker,
+    mark::{self, Body, Mark},
     scope::Scope,
     source::Edits,
 };
@@ -44,16 +44,30 @@ pub(super) struct CutFile {
 /// Cuts one file of the lab that is to be written. `module_text` knows the texts of the modules that it declares.
 ///
 /// # Errors
-/// If it is no Rust.
+/// If it is no Rust, or a mark is misspelt or above no function: that would hand the solution out.
 pub(super) fn solution(
     text: &str,
     scope: &Scope,
     module_text: &dyn Fn(&Module) -> String,
 ) -> syn::Result<CutFile> {
     let file = syn::parse_file(text)?;
-    let mut functions =
-        Functions { scope, text, edits: Edits::new(text), cut: CutFile::default(), helpers: Vec::new() };
+    let mut functions = Functions {
+        scope,
+        text,
+        edits: Edits::new(text),
+        cut: CutFile::default(),
+        helpers: Vec::new(),
+        marks: Vec::new(),
+    };
     functions.visit_file(&file);
+    let is_stray = |(number, line): &(usize, &str)| Mark::is_meant(line) && !functions.marks.contains(number);
+    if let Some((number, line)) = (1..).zip(text.lines()).find(is_stray) {
+        let problem = format!(
+            "line {number}: `{}` is misspelt, or not right above a function's documentation",
+            line.trim()
+        );
+        return Err(syn::Error::new(Span::call_site(), problem));
+    }
     let is_test = |attribute: &Attribute| is_cfg(attribute, &["test"]);
     let tests = Gated::of(&file, &is_test);
     let inline = tests.items.iter().map(|range| text[range.clone()].to_owned());
@@ -74,6 +88,8 @@ struct Functions<'a> {
     edits: Edits<'a>,
     cut: CutFile,
     helpers: Vec<String>,
+    /// The lines of the marks that were found, of any part.
+    marks: Vec<usize>,
 }
 
 impl Functions<'_> {
@@ -84,22 +100,31 @@ impl Functions<'_> {
         body: &Block,
         whole: Range<usize>,
     ) {
-        let marker = Marker::of(attributes);
-        let Some(marker) = marker.filter(|marker| self.scope.parts().contains(&&*marker.part)) else {
-            return;
-        };
-        if marker.is_helper {
-            self.helpers.push(signature.ident.to_string());
-            self.cut.removed.push(self.text[whole.clone()].to_owned());
-            self.edits.remove_lines(whole);
+        let above = &self.text[..self.text[..whole.start].rfind('\n').unwrap_or(0)];
+        let line = above.rsplit('\n').next().unwrap_or_default();
+        let Some(Mark { part, body: kind }) = Mark::parse(line) else { return };
+        self.marks.push(above.lines().count());
+        if !self.scope.parts().contains(&part) {
             return;
         }
+        let (function, text) = (signature.ident.to_string(), mark::task(attributes));
+        let indentation = self.edits.indentation(whole.end - 1);
+        let inner = format!("{indentation}    ");
+        let code = match kind {
+            Body::Todo => todo(&format!("Lab {part}: {text}"), &inner),
+            Body::UntilThen(code) => {
+                format!("// Yours in Lab {part}. The tests before it need no more than this.\n{inner}{code}")
+            }
+            Body::Helper => {
+                self.helpers.push(function);
+                self.cut.removed.push(self.text[whole.clone()].to_owned());
+                return self.edits.remove_lines(above.len() - line.len()..whole.end);
+            }
+        };
         let range = body.span().byte_range();
         self.cut.removed.push(self.text[range.clone()].to_owned());
-        let indentation = self.edits.indentation(whole.end - 1);
-        self.edits.replace(range, stub(&marker, indentation));
-        let Marker { part, text, .. } = marker;
-        self.cut.stubs.push(Stub { function: signature.ident.to_string(), part, text });
+        self.edits.replace(range, format!("{{\n{inner}{code}\n{indentation}}}"));
+        self.cut.stubs.push(Stub { function, part: part.to_owned(), text });
     }
 }
 
@@ -144,24 +169,17 @@ fn words(text: &str) -> Vec<String> {
     words
 }
 
-/// The body of a function that is to be written.
-fn stub(marker: &Marker, indentation: &str) -> String {
-    if let Some(before) = &marker.before {
-        let part = &marker.part;
-        return format!(
-            "{{\n{indentation}    // Yours in Lab {part}. The tests before it need no more than this.\n{indentation}    {before}\n{indentation}}}"
-        );
+/// A `todo!` with this message, for a line with this indentation.
+fn todo(message: &str, indentation: &str) -> String {
+    let literal = format!("{message:?}").replace('{', "{{").replace('}', "}}");
+    let line = format!("todo!({literal})");
+    if indentation.len() + line.chars().count() <= WIDTH_MAX {
+        return line;
     }
-    let escaped = format!("{:?}", format!("Lab {}: {}", marker.part, marker.text));
-    let literal = escaped.replace('{', "{{").replace('}', "}}");
-    let line = format!("{indentation}    todo!({literal})");
-    if line.chars().count() <= WIDTH_MAX {
-        return format!("{{\n{line}\n{indentation}}}");
-    }
-    let inner = format!("{indentation}        ");
+    let inner = format!("{indentation}    ");
     // With line breaks inside, because a test that fails shows it.
     let wrapped = wrap(&literal, WIDTH_MAX - inner.len() - 4).join(&format!("\\n\\\n{inner} "));
-    format!("{{\n{indentation}    todo!(\n{inner}{wrapped}\n{indentation}    )\n{indentation}}}")
+    format!("todo!(\n{inner}{wrapped}\n{indentation})")
 }
 
 fn wrap(text: &str, width: usize) -> Vec<String> {

@@ -1,8 +1,8 @@
 //! `lab handout`: one lab to be written, made from the reference. There is no second copy that could drift.
 //!
-//! In a *guided* handout, a function that students write says so in its documentation: `**Lab 2A.**` and what to do. Its signature and its
-//! documentation stay, its body becomes a `todo!` with the same words. A function that only our solution needs says
-//! `**Lab 2A, helper.**` and goes as a whole. Labs below stay as they are; those above stay out, with their tests.
+//! In a *guided* handout, a function that students write has a mark above its documentation: `// lab: 2A`. Its signature and its
+//! documentation stay, its body becomes a `todo!` with the first paragraph. A function that only our solution needs is marked
+//! `// lab: 2A, helper` and goes as a whole. Labs below stay as they are; those above stay out, with their tests.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -10,7 +10,7 @@
 //! | `scope` | what is cut, and what is left out? |
 //! | `workspace` | where is the reference, and what belongs into a handout? |
 //! | `servers`, `configured` | how does what real servers need stay out? |
-//! | `marker`, `cut`, `gated`, `source` | whose work is a function, and how does its body go without a trace? |
+//! | `mark`, `cut`, `gated`, `source` | whose work is a function, and how does its body go without a trace? |
 //! | [`inside`] | which tests know how the reference is built? |
 //! | `blank`, `course` | what is there when the design is the student's? What if Lab 3 is to be of no use to Lab 4? |
 //! | `chapters`, `own` | which chapters are there to read, and which examples of tests? |
@@ -28,7 +28,7 @@ mod given;
 pub mod inside;
 mod links;
 mod manifest;
-mod marker;
+mod mark;
 mod own;
 mod pages;
 mod rules;
@@ -272,7 +272,7 @@ impl Handout {
         };
         for path in self.files.keys().filter(is_page).cloned().collect::<Vec<_>>() {
             let Some(text) = self.text(&path)? else { continue };
-            let text = pages::of_style(&text, scope.style());
+            let text = pages::of_scope(&text, scope);
             let is_there = |named: &Path| self.files.keys().any(|path| path.starts_with(named));
             // What the build writes is no page's subject: a handout must not depend on whether it is there.
             let is_absent = |named: &Path| {

@@ -40,7 +40,7 @@ pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> St
     let is_row = |line: &str| ["|", "make ", "less ", "* "].iter().any(|start| line.starts_with(start));
     let mut kept: Vec<String> = Vec::new();
     let mut is_before_gone = false;
-    for block in blocks(&without_sections(text, absent.names)) {
+    for block in blocks(text) {
         // A picture without its words says nothing.
         is_before_gone &= block.is_empty() || block.starts_with("![");
         let stays = |item: &&String| !is_row(item) || !names_absent(item);
@@ -97,25 +97,6 @@ fn items(block: &str) -> Vec<String> {
 fn depth(line: &str) -> usize {
     let marks = line.len() - line.trim_start_matches('#').len();
     if line[marks..].starts_with(' ') { marks } else { 0 }
-}
-
-/// A page without its sections on labs that stay out.
-fn without_sections(text: &str, names: &[&str]) -> String {
-    let mut kept = String::new();
-    let (mut is_code, mut gone) = (false, 0);
-    for line in text.lines() {
-        is_code ^= line.starts_with("```");
-        let depth = if is_code { 0 } else { depth(line) };
-        if depth > 0 && (gone == 0 || depth <= gone) {
-            let is_absent = line.split_once("Lab ").is_some_and(|(_, lab)| names.contains(&lab));
-            gone = if is_absent { depth } else { 0 };
-        }
-        if gone == 0 {
-            kept += line;
-            kept.push('\n');
-        }
-    }
-    kept
 }
 
 /// Headings with nothing below them go.

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::{
     blank, chapters,
     cut::Stub,
-    scope::{Scope, Service, Style},
+    scope::{Lab, Scope, Service, Style},
 };
 
 /// Makefiles that a handout may lack. Each target has its line of help there.
@@ -53,21 +53,27 @@ pub(super) fn readme(scope: &Scope) -> String {
     )
 }
 
-/// A page without what only concerns students who fill in the reference's functions: that is between two comments. For the others, its links lead to
-/// the empty implementations that are there.
-pub(super) fn of_style(text: &str, style: Style) -> String {
-    const BORDERS: [&str; 2] = ["<!-- guided -->", "<!-- /guided -->"];
-    let mut is_inside = false;
-    let mut kept = String::new();
-    for line in text.lines() {
-        if BORDERS.contains(&line) {
-            is_inside = line == BORDERS[0];
-        } else if !is_inside || style == Style::Guided {
-            kept += line;
-            kept.push('\n');
-        }
+/// A page with its paragraphs between `<!-- NAME -->` and `<!-- /NAME -->` replaced, or kept if `by` is `None`. The markers go.
+pub(super) fn replaced(text: &str, name: &str, by: Option<&str>) -> String {
+    let (open, close) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->\n"));
+    let (mut page, mut rest) = (String::new(), text);
+    while let Some((before, from)) = rest.split_once(&open) {
+        let (inside, after) = from.split_once(&close).unwrap_or((from, ""));
+        page.extend([before, by.unwrap_or(inside)]);
+        rest = after;
     }
-    if style == Style::Blank {
+    page + rest
+}
+
+/// A page without the paragraphs on labs that stay out. In a blank handout, those on the reference's functions go too, and links lead to the
+/// empty implementations that are there.
+pub(super) fn of_scope(text: &str, scope: &Scope) -> String {
+    let is_blank = scope.style() == Style::Blank;
+    let mut kept = replaced(text, "guided", is_blank.then_some(""));
+    for lab in Lab::ALL {
+        kept = replaced(&kept, &format!("lab {}", lab.pattern()), (lab > scope.lab()).then_some(""));
+    }
+    if is_blank {
         kept = kept.replace(&format!("{}/", blank::PAGES), "");
     }
     while kept.contains("\n\n\n") {

@@ -2,14 +2,12 @@
 
 use std::path::Path;
 
-use super::workspace::Files;
+use super::{pages, workspace::Files};
 
 /// Where a handout has the policy.
 pub const POLICY: &str = "policy.toml";
 /// The page that has it in words.
 const PAGE: &str = "docs/src/hand-in.md";
-/// There it is between these lines; before, what holds without it.
-const BORDERS: [&str; 2] = ["<!-- policy -->\n", "<!-- /policy -->\n"];
 
 /// What students may know of a policy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,10 +22,5 @@ pub struct Rules {
 pub(super) fn add(files: &mut Files, rules: &Rules) {
     files.insert(POLICY.into(), rules.policy.clone().into_bytes());
     let Some(page) = files.get_mut(Path::new(PAGE)) else { return };
-    let text = String::from_utf8_lossy(page).into_owned();
-    if let Some((before, rest)) = text.split_once(BORDERS[0])
-        && let Some((_, after)) = rest.split_once(BORDERS[1])
-    {
-        *page = [before, &rules.words, after].concat().into_bytes();
-    }
+    *page = pages::replaced(&String::from_utf8_lossy(page), "policy", Some(&rules.words)).into_bytes();
 }

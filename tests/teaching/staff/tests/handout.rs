@@ -142,10 +142,10 @@ fn nothing_of_the_solution_is_left() {
     }
 }
 
-/// Goal: every function that is marked is a stub, and no helper is left. Method: count markers as text, past the parser that cuts.
+/// Goal: every function that is marked is a stub, and no helper is left. Method: count marks as text, past the parser that cuts.
 #[test]
 fn every_marked_function_is_cut() {
-    let marker = Regex::new(r"(?m)^ *///? ?\*\*Lab (\w+)[.,]").expect("a valid expression");
+    let marker = Regex::new(r"(?m)^ *// lab: (\w+)").expect("a valid expression");
     let todo = Regex::new(r#"(?:todo!\(\s*"|// Yours in )Lab \w+[:.] "#).expect("a valid expression");
     for (part, scope, handout) in guided() {
         let (mut marked, mut stubs) = (0, 0);
@@ -154,7 +154,7 @@ fn every_marked_function_is_cut() {
             marked += own.count();
             stubs += todo.find_iter(text).count();
             for part in scope.parts() {
-                let helper = format!("**Lab {part}, helper.**");
+                let helper = format!("// lab: {part}, helper");
                 assert!(!text.contains(&helper), "{part}: a helper is left in {}", path.display());
             }
         }

@@ -11,19 +11,23 @@ const SOURCE: &str = "\
 //! Module.
 
 impl Core {
-    /// **Lab 2A.** Votes {once} per \"term\" (§5.2).
-    // A note.
+    // lab: 2A
+    /// [Votes](x) *{once}* per \"term\" (§5.2).
+    ///
+    /// More.
     pub fn vote(&mut self) -> bool {
         // The answer.
         self.may()
     }
 
-    /// **Lab 2A, helper.** Whether it may.
+    // lab: 2A, helper
+    /// Whether it may.
     fn may(&self) -> bool {
         true
     }
 
-    /// **Lab 2B.** Appends.
+    // lab: 2B
+    /// Appends.
     fn append(&mut self) { self.log() }
 }
 
@@ -42,13 +46,16 @@ fn bodies_go_and_the_rest_stays() {
 //! Module.
 
 impl Core {
-    /// **Lab 2A.** Votes {once} per \"term\" (§5.2).
-    // A note.
+    // lab: 2A
+    /// [Votes](x) *{once}* per \"term\" (§5.2).
+    ///
+    /// More.
     pub fn vote(&mut self) -> bool {
         todo!(\"Lab 2A: Votes {{once}} per \\\"term\\\" (§5.2).\")
     }
 
-    /// **Lab 2B.** Appends.
+    // lab: 2B
+    /// Appends.
     fn append(&mut self) {
         todo!(\"Lab 2B: Appends.\")
     }
@@ -66,26 +73,13 @@ fn earlier_parts_stay_as_they_are() {
 }
 
 #[test]
-fn a_function_that_earlier_parts_call_is_inert() {
-    let source =
-        "/// **Lab 2C.** Saves. Until then, `None` will do.\nfn save() -> Option<u8> {\n    Some(1)\n}\n";
-    let cut = solve(source, "2A");
-    let body = "\
-fn save() -> Option<u8> {
-    // Yours in Lab 2C. The tests before it need no more than this.
-    None
-}
-";
-    assert!(cut.text.ends_with(body), "{}", cut.text);
-}
-
-#[test]
-fn long_words_are_wrapped() {
-    let text = "word ".repeat(60).trim().to_owned();
-    let stub = stub(&Marker { part: "2A".into(), is_helper: false, before: None, text }, "    ");
-    assert!(stub.lines().all(|line| line.chars().count() <= WIDTH_MAX), "{stub}");
-    syn::parse_str::<Block>(&stub).expect("a block of Rust");
-    assert!(stub.contains("word word\\n\\\n             word"), "{stub}");
+fn a_mark_that_cuts_nothing_is_refused() {
+    let scope = Scope::new(Lab::Two, None).expect("there is a Lab 2");
+    let misplaced = ["// lab: 2A\n", "// lab: 2A\n/// X.\nstruct A;", "/// X.\n// lab: 2A"];
+    for mark in misplaced.into_iter().chain(["// lab: 2E", "// lab: 2A, helpr"]) {
+        let cut = solution(&format!("{mark}\nfn x() {{}}\n"), &scope, &|_| String::new());
+        assert!(cut.is_err_and(|error| error.to_string().contains("`// lab: 2")), "{mark}");
+    }
 }
 
 #[test]
@@ -93,7 +87,7 @@ fn unit_tests_stay_unless_they_call_a_helper() {
     let other = SOURCE.replace("core.may()", "core.vote(), \"may\"");
     assert!(solve(&other, "2A").text.contains("mod tests"));
     let elsewhere =
-        "/// **Lab 2A, helper.** X.\nfn may() {}\n\n#[cfg(test)]\n#[path = \"x.rs\"]\nmod tests;\n";
+        "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\n#[path = \"x.rs\"]\nmod tests;\n";
     let cut = solve(elsewhere, "2A");
     assert_eq!(cut.text, "\n");
     assert_eq!(cut.modules, [Module { name: "tests".into(), path: Some("x.rs".into()) }]);
@@ -102,6 +96,6 @@ fn unit_tests_stay_unless_they_call_a_helper() {
 
 #[test]
 fn an_impl_of_helpers_goes_as_a_whole() {
-    let source = "struct A;\n\nimpl A {\n    /// **Lab 2A, helper.** X.\n    fn x() {}\n}\n\nstruct B;\n";
+    let source = "struct A;\n\nimpl A {\n    // lab: 2A, helper\n    /// X.\n    fn x() {}\n}\n\nstruct B;\n";
     assert_eq!(solve(source, "2A").text, "struct A;\n\nstruct B;\n");
 }

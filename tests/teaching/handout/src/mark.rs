@@ -1,0 +1,63 @@
+//! Marks: the comment above a function's documentation that says in which part students write it.
+
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+use syn::{Attribute, Expr, Lit, Meta};
+
+use super::scope::Lab;
+
+/// How a mark begins.
+const START: &str = "// lab:";
+
+/// `// lab: 2A`, `// lab: 2A, helper` or `// lab: 2C, until then: None`.
+pub(super) struct Mark<'a> {
+    /// The part in which the function is written, e.g. `2A`.
+    pub(super) part: &'a str,
+    pub(super) body: Body<'a>,
+}
+
+/// What a handout has of a marked function.
+pub(super) enum Body<'a> {
+    /// A `todo!` that says what to do.
+    Todo,
+    /// Nothing: only our solution needs it.
+    Helper,
+    /// This code, because the tests of earlier parts call it too.
+    UntilThen(&'a str),
+}
+
+impl<'a> Mark<'a> {
+    /// Whether this line is meant as a mark, well written or not.
+    pub(super) fn is_meant(line: &str) -> bool {
+        line.trim_start().starts_with(START)
+    }
+
+    /// The mark that this line is.
+    pub(super) fn parse(line: &'a str) -> Option<Self> {
+        let rest = line.trim().strip_prefix(START)?.trim_start();
+        let (part, body) = match rest.split_once(", ") {
+            None => (rest, Body::Todo),
+            Some((part, "helper")) => (part, Body::Helper),
+            Some((part, more)) => (part, Body::UntilThen(more.strip_prefix("until then: ")?)),
+        };
+        Lab::ALL.iter().any(|lab| lab.parts().contains(&part)).then_some(Mark { part, body })
+    }
+}
+
+/// What to do: the first paragraph of a function's documentation in one line, without links and emphasis.
+pub(super) fn task(attributes: &[Attribute]) -> String {
+    static LINK: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\[(`?[^\]]*`?)\](\([^)]*\))?").expect("a valid expression"));
+    let lines = attributes.iter().filter_map(documentation).take_while(|line| !line.is_empty());
+    LINK.replace_all(&lines.collect::<Vec<_>>().join(" "), "$1").replace('*', "")
+}
+
+fn documentation(attribute: &Attribute) -> Option<String> {
+    let Meta::NameValue(pair) = &attribute.meta else { return None };
+    let Expr::Lit(literal) = &pair.value else { return None };
+    match &literal.lit {
+        Lit::Str(text) if pair.path.is_ident("doc") => Some(text.value().trim().to_owned()),
+        _ => None,
+    }
+}
