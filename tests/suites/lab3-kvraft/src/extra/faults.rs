@@ -1,19 +1,11 @@
 //! Extra tests: partitions and crashes at chosen moments.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
-};
+use std::time::Duration;
 
-use clients::Log;
 use cluster::views::status;
 use simulator::{Case, Sim, cases};
 
 use crate::{
-    client::element,
     config::Config,
     quiet::{HEALED_WITHIN, cut_off_leader},
 };
@@ -22,7 +14,6 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestHealedGetStrict3A" healed_get_3a "Test: a Get in a minority completes after heal (3A)";
     "3A" Extra "TestStaleLeaderStrict3A" stale_leader_3a "Test: a leader cut off serves nothing stale (3A)";
     "3A" Extra "TestSilentLeaderStrict3A" silent_leader_3a "Test: a clerk leaves a leader that cannot answer (3A)";
-    "3A" Extra "TestSingleCrashesStrict3A" single_crashes_3a "Test: one server crashes at a time (3A)";
     "3B" Extra "TestLaggingServerStrict3B" lagging_server_3b "Test: a lagging server gets a snapshot (3B)";
     "3B" Extra "TestCrashAfterSnapshotStrict3B" crash_after_snapshot_3b "Test: all servers crash just after a snapshot (3B)";
 };
@@ -93,46 +84,6 @@ async fn stale_leader_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: crashes of single servers, and of leaders only, lose and repeat nothing; the official tests always crash all at once.
-/// Method: clients on random keys while one server after the other crashes and returns, every second one the leader.
-async fn single_crashes_3a(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, None).begun();
-    let (log, stop) = (cfg.log().clone(), Arc::new(AtomicBool::new(false)));
-    let clients: Vec<_> =
-        (0..5).map(|me| tokio::spawn(random_client(cfg.clone(), log.clone(), me, stop.clone()))).collect();
-    for round in 0..20 {
-        tokio::time::sleep(Duration::from_millis(300 + cfg.random_fault(400))).await;
-        let leader = cfg.make_partition().1.last().copied().unwrap_or(0);
-        let victim = if round % 2 == 0 { leader } else { cfg.random_fault(4) as usize };
-        cfg.shutdown_server(victim);
-        tokio::time::sleep(Duration::from_millis(cfg.random_fault(400))).await;
-        cfg.start_server(victim);
-        cfg.connect_all();
-    }
-    stop.store(true, Ordering::Release);
-    for client in clients {
-        client.await.expect("the client ends well");
-    }
-    log.must_be_linearizable(&sim, sim.title());
-    cfg.finish();
-}
-
-/// Puts, appends and gets on five keys, until stopped.
-pub(super) async fn random_client(cfg: Config, log: Log, me: usize, stop: Arc<AtomicBool>) {
-    cfg.sim().scatter().await;
-    let mut clerk = cfg.make_client(&cfg.all()).logged(&log, me);
-    let mut made = 0;
-    while !stop.load(Ordering::Acquire) {
-        let key = cfg.random(4).to_string();
-        match cfg.random(9) {
-            0 => clerk.put(&key, &element(me, made)).await,
-            1..=5 => clerk.append(&key, &element(me, made)).await,
-            _ => drop(clerk.get(&key).await),
-        }
-        made += 1;
-    }
-}
-
 /// Goal: what `TestSnapshotRPC3B` is meant to show: the log is trimmed although a server lags, and that server is brought up by a
 /// snapshot. Method: entries so large that an untrimmed log cannot pass, and a look at the lagging server itself.
 async fn lagging_server_3b(sim: Sim) {
@@ -176,7 +127,7 @@ async fn crash_after_snapshot_3b(sim: Sim) {
     for round in 0..20 {
         let mut written: [Option<String>; KEYS] = [const { None }; KEYS];
         clerk.put("round", &round.to_string()).await;
-        let leader = cfg.server(cfg.make_partition().1.last().copied().unwrap_or(0));
+        let leader = cfg.server(cfg.leader().unwrap_or(0));
         let first_index = || status(leader.raft()).map(|status| status.first_index);
         let untrimmed = first_index();
         for i in 0.. {

@@ -4,7 +4,6 @@ mod empty_values;
 mod faults;
 mod late_requests;
 mod preempted;
-
 mod random_faults;
 
 use simulator::Case;

@@ -1,5 +1,4 @@
-//! Extra tests with random faults, as in Lab 2: clerks' requests come late and twice as well, servers crash between two saves, and snapshots are taken
-//! all the time.
+//! Extra tests that are a [`Mix`]: clients work on five keys while faults happen, and the history must be linearizable.
 
 use std::{
     sync::{Arc, atomic::AtomicBool, atomic::Ordering},
@@ -10,71 +9,150 @@ use labrpc::Faults;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use super::faults::random_client;
-use crate::config::Config;
+use crate::{client::element, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
+    // Part, kind, name, function, title.
+    "3A" Extra "TestSingleCrashesStrict3A" single_crashes_3a "Test: one server crashes at a time (3A)";
     "3A" Extra "TestRoughStrict3A" random_faults_3a "Test: late and doubled requests, crashes between saves (3A)";
     "3B" Extra "TestRoughStrict3B" random_faults_3b "Test: the same with snapshots (3B)";
 };
 
-const NETWORK: Faults = Faults { lost: 5, doubled: 25, late: 7, late_up_to: Duration::from_millis(900) };
-const FAULTS_FOR: Duration = Duration::from_secs(20);
+/// Goal: crashes of single servers, and of leaders only, lose and repeat nothing; the official tests always crash all at once.
+/// Method: clients on random keys while one server after the other crashes and returns, every second one the leader.
+async fn single_crashes_3a(sim: Sim) {
+    run(sim, Mix { servers: 5, network: None, rounds: Rounds::Crashes(20), ..ANY }).await;
+}
 
 /// Goal: every request is carried out once, however often and late it comes (§8). Method: five clients on five keys, under random faults; the history must
 /// be linearizable. Error: a repetition is recognised by anything but client and serial number, or an old one is carried out.
 async fn random_faults_3a(sim: Sim) {
-    live(sim, None).await;
+    run(sim, ANY).await;
 }
 
 /// Goal: the same over snapshots: what is remembered of requests is in them, and both are of the same moment. Method: the same with a limit of 1000
 /// bytes. Error: session table and map are not saved as one, or a restored server forgets or repeats.
 async fn random_faults_3b(sim: Sim) {
-    live(sim, Some(1000)).await;
+    run(sim, Mix { raft_state_bytes_max: Some(1000), ..ANY }).await;
 }
 
-async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begun();
-    cfg.net().faults(Some(NETWORK));
-    let (log, stop) = (cfg.log().clone(), Arc::new(AtomicBool::new(false)));
+/// Any fault may happen; no snapshots.
+const ANY: Mix = Mix {
+    servers: 3,
+    clients: 5,
+    raft_state_bytes_max: None,
+    network: Some(Faults { lost: 5, doubled: 25, late: 7, late_up_to: Duration::from_millis(900) }),
+    rounds: Rounds::OneOf(&[Fault::Crash, Fault::CrashBetweenSaves, Fault::CutOff, Fault::Nothing]),
+};
+
+/// Which servers and clients there are, and which faults.
+struct Mix {
+    servers: usize,
+    clients: usize,
+    /// The labs' `maxraftstate`; `None`: no snapshots.
+    raft_state_bytes_max: Option<usize>,
+    /// Messages are lost, doubled and late, with these chances in per cent; `None`: the unreliable network of the official tests.
+    network: Option<Faults>,
+    rounds: Rounds,
+}
+
+/// What happens to servers: in each round one has a fault, and is repaired.
+enum Rounds {
+    /// So many crashes, every second one of the leader.
+    Crashes(usize),
+    /// For twenty seconds: a random fault of these, at a random server.
+    OneOf(&'static [Fault]),
+}
+
+enum Fault {
+    Crash,
+    CrashBetweenSaves,
+    /// From the other servers, not from clerks.
+    CutOff,
+    Nothing,
+}
+
+const KEYS: u64 = 5;
+const FAULTS_FOR: Duration = Duration::from_secs(20);
+
+async fn run(sim: Sim, mix: Mix) {
+    let cfg = Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max).begun();
+    cfg.net().faults(mix.network);
+    let stop = Arc::new(AtomicBool::new(false));
     let clients: Vec<_> =
-        (0..5).map(|me| tokio::spawn(random_client(cfg.clone(), log.clone(), me, stop.clone()))).collect();
-    let start = Instant::now();
-    while start.elapsed() < FAULTS_FOR {
-        inject_fault(&cfg);
-        sleep(Duration::from_millis(cfg.random_fault(300))).await;
-        repair(&cfg);
-        // Time to elect, and to do some work.
-        sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
+        (0..mix.clients).map(|me| tokio::spawn(client(cfg.clone(), me, stop.clone()))).collect();
+    match mix.rounds {
+        Rounds::Crashes(rounds) => crashes(&cfg, rounds).await,
+        Rounds::OneOf(faults) => one_of(&cfg, faults).await,
     }
     cfg.net().faults(None);
-    cfg.crash_no_more();
-    repair(&cfg);
     stop.store(true, Ordering::Release);
     for client in clients {
         client.await.expect("the client ends well");
     }
-    // What was late has come by now.
-    sleep(NETWORK.late_up_to).await;
-    let mut reader = cfg.make_client(&cfg.all()).logged(&log, 5);
-    for key in 0..5 {
-        reader.get(&key.to_string()).await;
+    if let Some(network) = mix.network {
+        // What was late has come by then.
+        sleep(network.late_up_to).await;
+        let mut reader = cfg.make_client(&cfg.all()).logged(cfg.log(), mix.clients);
+        for key in 0..KEYS {
+            reader.get(&key.to_string()).await;
+        }
     }
-    log.must_be_linearizable(&sim, sim.title());
+    cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }
 
-fn inject_fault(cfg: &Config) {
-    let victim = cfg.random_fault(cfg.servers() as u64 - 1) as usize;
-    match cfg.random_fault(3) {
-        0 => cfg.shutdown_server(victim),
-        1 => cfg.crash_after_saves(victim, 1 + cfg.random_fault(2)),
-        2 => {
-            let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != victim).collect();
-            cfg.partition(&others, &[victim]);
+/// Puts, appends and gets, until stopped.
+async fn client(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
+    cfg.sim().scatter().await;
+    let mut clerk = cfg.make_client(&cfg.all()).logged(cfg.log(), me);
+    let mut made = 0;
+    while !stop.load(Ordering::Acquire) {
+        let key = cfg.random(KEYS - 1).to_string();
+        match cfg.random(9) {
+            0 => clerk.put(&key, &element(me, made)).await,
+            1..=5 => clerk.append(&key, &element(me, made)).await,
+            _ => drop(clerk.get(&key).await),
         }
-        _ => {}
+        made += 1;
     }
+}
+
+async fn crashes(cfg: &Config, rounds: usize) {
+    for round in 0..rounds {
+        sleep(Duration::from_millis(300 + cfg.random_fault(400))).await;
+        let victim = if round % 2 == 0 { cfg.leader().unwrap_or(0) } else { one_below(cfg, cfg.servers()) };
+        cfg.shutdown_server(victim);
+        sleep(Duration::from_millis(cfg.random_fault(400))).await;
+        cfg.start_server(victim);
+        cfg.connect_all();
+    }
+}
+
+async fn one_of(cfg: &Config, faults: &[Fault]) {
+    let start = Instant::now();
+    while start.elapsed() < FAULTS_FOR {
+        let victim = one_below(cfg, cfg.servers());
+        match faults[one_below(cfg, faults.len())] {
+            Fault::Crash => cfg.shutdown_server(victim),
+            Fault::CrashBetweenSaves => cfg.crash_after_saves(victim, 1 + cfg.random_fault(2)),
+            Fault::CutOff => {
+                let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != victim).collect();
+                cfg.partition(&others, &[victim]);
+            }
+            Fault::Nothing => {}
+        }
+        sleep(Duration::from_millis(cfg.random_fault(300))).await;
+        repair(cfg);
+        // Time to elect, and to do some work.
+        sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
+    }
+    cfg.crash_no_more();
+    repair(cfg);
+}
+
+fn one_below(cfg: &Config, count: usize) -> usize {
+    cfg.random_fault(count as u64 - 1) as usize
 }
 
 fn repair(cfg: &Config) {

@@ -49,42 +49,42 @@ async fn stale_leader(sim: Sim) {
 }
 
 /// How the shards go round, and what happens meanwhile.
-struct Journey {
+struct Mix {
     network: Faults,
     /// Until the next configuration, at most.
     pause_ms: u64,
-    /// A configuration comes with a misfortune, in per cent.
-    misfortune: u64,
+    /// A configuration comes with a fault, in per cent.
+    fault: u64,
 }
 
 /// Goal: a message about one shard transfer is none about another of the same shard, and a repeated request is known as one wherever its shard has
 /// gone. Method: shards go to and fro between two groups, and round a third, while most messages come twice or late. Error: messages are known
-/// by the shard alone; memories of requests get into each other's way when shards meet.
+/// by the shard alone; session tables get into each other's way when shards meet.
 async fn to_and_fro(sim: Sim) {
-    travel(sim, Journey { network: STORM, pause_ms: 500, misfortune: 30 }).await;
+    run(sim, Mix { network: STORM, pause_ms: 500, fault: 30 }).await;
 }
 
 /// Goal: a new leader goes on where its predecessor has stopped, and what that one has left under way does no harm. Method: the leaders of source and
-/// destination are cut off or crash again and again, and configurations follow each other so fast that a shard is back before its last journey
+/// destination are cut off or crash again and again, and configurations follow each other so fast that a shard is back before its last transfer
 /// is settled. Error: shard transfers are known to the leader only; contents that come late are installed.
 async fn elections(sim: Sim) {
     let network = Faults { lost: 2, doubled: 10, late: 30, late_up_to: Duration::from_millis(400) };
-    travel(sim, Journey { network, pause_ms: 120, misfortune: 25 }).await;
+    run(sim, Mix { network, pause_ms: 120, fault: 25 }).await;
 }
 
-async fn travel(sim: Sim, journey: Journey) {
+async fn run(sim: Sim, mix: Mix) {
     let (cfg, script) = Script::start(&sim, false, Some(500));
     let mut client = cfg.make_client();
     script.next(&cfg, "0000011111");
     client.put("0", "").await;
     let clients = RandomOps::start(&cfg);
-    cfg.net().faults(Some(journey.network));
+    cfg.net().faults(Some(mix.network));
     let start = Instant::now();
     while start.elapsed() < FAULTS_FOR {
         script.next(&cfg, STOPS[cfg.random_fault(STOPS.len() as u64 - 1) as usize]);
-        sleep(ms(cfg.random_fault(journey.pause_ms))).await;
-        if cfg.random_fault(99) < journey.misfortune {
-            misfortune(&cfg).await;
+        sleep(ms(cfg.random_fault(mix.pause_ms))).await;
+        if cfg.random_fault(99) < mix.fault {
+            inject_fault(&cfg).await;
         }
     }
     cfg.net().faults(None);
@@ -99,7 +99,7 @@ async fn travel(sim: Sim, journey: Journey) {
 const STOPS: [&str; 6] = ["1111100000", "0000011111", "1100110011", "0011001100", "2200110022", "0011220011"];
 
 /// The leader of a group is cut off, or crashes, for a while.
-async fn misfortune(cfg: &Config) {
+async fn inject_fault(cfg: &Config) {
     let group = cfg.random_fault(2) as usize;
     let any = cfg.random_fault(SERVERS as u64 - 1) as usize;
     let victim = cfg.leader(group).unwrap_or(any);
