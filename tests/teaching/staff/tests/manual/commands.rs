@@ -2,9 +2,10 @@
 
 use std::{collections::BTreeSet, process::Command};
 
-use rig::text;
+use rig::{expect, text};
+use runner::select::select;
 
-use super::pages::{Page, code, page, pages, regex, workspace};
+use super::pages::{Page, code, found, page, pages, regex, workspace};
 
 type Words = BTreeSet<String>;
 
@@ -12,31 +13,21 @@ fn commands() -> Page {
     page("docs/src/commands.md")
 }
 
-fn found(pattern: &str, text: &str) -> Words {
-    regex(pattern).captures_iter(text).map(|found| found[1].to_owned()).collect()
-}
-
 /// The options in a text, but for those that every command has.
 fn options(text: &str) -> Words {
     found(r"(--[a-z][a-z-]*)", text).into_iter().filter(|one| one != "--help" && one != "--version").collect()
 }
 
-/// What `lab` prints for these arguments.
-fn lab(arguments: &[&str]) -> String {
-    let output = Command::new(rig::lab()).args(arguments).output().expect("lab can be started");
-    text(&output.stdout)
-}
-
 /// The options that `lab COMMAND --help` lists: each begins a line, and what it does follows after two spaces.
 fn options_of(command: &str) -> Words {
-    let help = lab(&[command, "--help"]);
+    let help = expect(0, &[command, "--help"]);
     let lines = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
     lines.flat_map(|line| options(line.split("  ").next().unwrap_or_default())).collect()
 }
 
 /// All commands: those of `lab` itself, and those that are programs of their own.
 fn all_commands() -> Words {
-    let help = lab(&["--help"]);
+    let help = expect(0, &["--help"]);
     let (_, list) = help.split_once("Commands:\n").expect("it lists its commands");
     let (own, rest) = list.split_once("\n\n").expect("a line is empty after them");
     let own = found(r"(?m)^  ([a-z-]+) ", own).into_iter().filter(|name| name != "help");
@@ -121,8 +112,23 @@ fn pages_name_known_commands() {
 /// Goal: exit codes mean the same on the page and in the help. Method: the page has every code that `lab --help` lists.
 #[test]
 fn exit_codes_are_those_of_the_help() {
-    let (page, help) = (commands(), lab(&["--help"]));
+    let (page, help) = (commands(), expect(0, &["--help"]));
     let (_, help) = help.split_once("Exit codes:").expect("it lists them");
     let (_, page) = page.text.split_once("## Exit codes").expect("it has the section");
     assert_eq!(found(r"(?m)^\| (\d+) \|", page), found(r"(?m)^  (\d+) ", help), "page, help");
+}
+
+/// Goal: `make test-2B TEST=…` finds a test when it is typed as a page has it. Method: look for it as `make` does, in that part.
+#[test]
+fn commands_find_their_tests() {
+    let command = regex(r"make (?:test|soak|watch)-(\w+)[^`\n]* TEST=('[^']+'|[^\s`]+)");
+    let (all, mut found) = (rig::cases(), 0);
+    for Page { path, text } in pages().into_iter().filter(|page| page.path != "CONTRIBUTING.md") {
+        for command in command.captures_iter(&text).filter(|command| !command[2].contains("TestMine")) {
+            let pattern = format!("{}/{}", &command[1], command[2].trim_matches('\''));
+            assert!(select(&all, &[pattern], true).is_ok(), "{path}: `{}` finds no test", &command[0]);
+            found += 1;
+        }
+    }
+    assert!(found > 20, "only {found} commands");
 }

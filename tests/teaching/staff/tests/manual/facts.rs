@@ -1,15 +1,12 @@
 //! What the pages say of runs, compared with runs.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs,
-    process::Command,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
+use rig::expect;
 use serde_json::Value;
 
 use super::{
-    pages::{files, page, regex, workspace},
+    pages::{Page, chapters, page, read, regex},
     wording::GENERATED,
 };
 
@@ -29,10 +26,8 @@ fn events_are_those_of_traces() {
     let trace = folder.path().join("t.jsonl");
     let mut events: BTreeMap<(String, String), BTreeSet<String>> = BTreeMap::new();
     for run in RUNS {
-        let mut lab = Command::new(rig::lab());
-        lab.args(["test", run, "--seed=1", "--trace"]).arg(&trace);
-        assert!(lab.output().expect("lab can be started").status.success(), "{run} fails");
-        for line in fs::read_to_string(&trace).expect("a trace is text").lines().skip(1) {
+        expect(0, &["test", run, "--seed=1", "--trace", &trace.to_string_lossy()]);
+        for line in read(&trace).lines().skip(1) {
             let event: Value = serde_json::from_str(line).expect("a line is JSON");
             let word = |key: &str| event[key].as_str().expect("a text").to_owned();
             let fields = event.as_object().expect("an object").keys().cloned();
@@ -51,11 +46,28 @@ fn events_are_those_of_traces() {
     }
 }
 
+/// Goal: what the page says of scenarios is what they play. Method: play each; its command is on the page, and each line that the page shows is played
+/// at that time.
+#[test]
+fn scenarios_play_what_their_page_says() {
+    let (page, line) = (read("docs/src/questions.md"), regex(r"(?m)^ +(\d+\.\d{3} s)  (.+)$"));
+    let mut played = BTreeSet::new();
+    for name in expect(0, &["scenario"]).lines().filter_map(|line| line.split_whitespace().next()) {
+        assert!(page.contains(&format!("make scenario NAME={name}`")), "{name} is not on the page");
+        let printed = expect(0, &["scenario", name, "--out", "played"]);
+        played.extend(line.captures_iter(&printed).map(|scene| format!("| {} | {} |", &scene[1], &scene[2])));
+    }
+    let shown: Vec<&str> =
+        page.lines().filter(|row| row.starts_with("| ") && row.contains(" s | ")).collect();
+    assert!(shown.len() >= 5, "only {} lines are shown", shown.len());
+    for row in shown {
+        assert!(played.contains(row), "no scenario plays\n{row}");
+    }
+}
+
 /// What `make zoo` has found out of each mutant.
 fn results() -> Vec<Value> {
-    let results =
-        files().into_iter().find(|path| path.ends_with("/results.jsonl")).expect("they are published");
-    let results = fs::read_to_string(workspace().join(results)).expect("they are text");
+    let results = read("tests/teaching/mutants/results.jsonl");
     results.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
 }
 
@@ -76,8 +88,7 @@ fn undetected_mutants_are_named() {
 /// in a chapter of that lab.
 #[test]
 fn chapters_name_what_official_tests_miss() {
-    let chapters = files().into_iter().filter(|path| path.starts_with("docs/src/lab-"));
-    let chapters: Vec<(String, String)> = chapters.map(|path| (path.clone(), page(&path).text)).collect();
+    let chapters = chapters("lab-");
     let (mut missed, name) = (0, regex("^Test"));
     for result in results() {
         let catch = &result["all"]["caught"];
@@ -87,8 +98,9 @@ fn chapters_name_what_official_tests_miss() {
         }
         missed += 1;
         let lab = format!("docs/src/lab-{}", &part[..1]);
-        let is_named =
-            chapters.iter().any(|(path, text)| path.starts_with(&lab) && text.contains(&format!("`{test}`")));
+        let is_named = chapters
+            .iter()
+            .any(|Page { path, text }| path.starts_with(&lab) && text.contains(&format!("`{test}`")));
         assert!(is_named, "{test} detects {}, which no official test does: name it in {lab}…", result["bug"]);
     }
     assert!(missed > 30, "only {missed}");

@@ -6,12 +6,18 @@
 //! | `commands` | are targets, options and exit codes those of the Makefile and of `--help`? |
 //! | `names` | does everything exist that a page names? |
 //! | `links` | does every link lead to a file and a section? |
-//! | `facts` | are events and detecting tests those of real runs? |
+//! | `chapters` | is each chapter whole, and does it quote the sources as they are? |
+//! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
+//! | `crates`, `clock_rules` | do cargo, make, CI and clippy agree with CONTRIBUTING and with each other? |
 //! | `wording` | one word per idea, and each figure once? |
 
+mod chapters;
+mod clock_rules;
 mod commands;
+mod crates;
 mod facts;
 mod links;
 mod names;
 mod pages;
+mod shown;
 mod wording;

@@ -1,8 +1,8 @@
-//! Files, variables and options that the pages name.
+//! Files, tests, variables and options that the pages name.
 
 use std::collections::HashSet;
 
-use super::pages::{code, files, pages, regex, sources};
+use super::pages::{Page, chapters, code, files, found, pages, regex, sources};
 
 /// Endings of files that a page may name, and that must be there.
 const ENDINGS: &str = r"\.(?:rs|md|toml|sh|py|yml|yaml|schedule)$";
@@ -95,4 +95,20 @@ fn options_exist() {
             }
         }
     }
+}
+
+/// Goal: every test that a chapter names can be run. Method: compare with the table of all tests.
+#[test]
+fn tests_exist() {
+    // The beginning of the names of one's own tests, and a type.
+    let known: HashSet<&str> =
+        rig::cases().iter().map(|case| case.name).chain(["TestMine", "TestCase"]).collect();
+    let mut named = 0;
+    for Page { path, text } in chapters("") {
+        for name in found("(Test[A-Z][0-9A-Za-z]+)", &text) {
+            assert!(known.contains(&*name), "{path}: there is no test {name}");
+            named += 1;
+        }
+    }
+    assert!(named > 0, "no chapter names a test");
 }

@@ -1,6 +1,7 @@
 //! All pages, and the files that they may name.
 
 use std::{
+    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
@@ -17,13 +18,16 @@ pub(super) struct Page {
 }
 
 pub(super) fn workspace() -> PathBuf {
-    let inside = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let root = inside.ancestors().find(|folder| folder.join("Makefile").is_file());
-    root.expect("the crate is in its workspace").to_owned()
+    staff::handout::find().expect("the tests run in the workspace")
 }
 
 pub(super) fn regex(pattern: &str) -> Regex {
     Regex::new(pattern).expect("a regular expression")
+}
+
+/// What the first group of a pattern finds.
+pub(super) fn found(pattern: &str, text: &str) -> BTreeSet<String> {
+    regex(pattern).captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
 /// Every file of the workspace, as seen from its root.
@@ -47,9 +51,19 @@ pub(super) fn files() -> Vec<String> {
     found
 }
 
+/// The text of a file of the workspace.
+pub(super) fn read(path: impl AsRef<Path>) -> String {
+    let path = workspace().join(path);
+    fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
 pub(super) fn page(path: &str) -> Page {
-    let text = fs::read_to_string(workspace().join(path)).expect("a page is text");
-    Page { path: path.to_owned(), text }
+    Page { path: path.to_owned(), text: read(path) }
+}
+
+/// The pages whose paths begin with `docs/src/` and this.
+pub(super) fn chapters(start: &str) -> Vec<Page> {
+    pages().into_iter().filter(|page| page.path.starts_with(&format!("docs/src/{start}"))).collect()
 }
 
 /// README, CONTRIBUTING, everything below `docs/src`, and the page of each crate at the top.

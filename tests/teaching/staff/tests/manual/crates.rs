@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::{Path, PathBuf},
+    path::Path,
     process::Command,
 };
 
@@ -11,11 +11,9 @@ use protocol::course;
 use serde_json::Value;
 use toml_edit::DocumentMut;
 
-type Arrows = BTreeMap<String, BTreeSet<String>>;
+use super::pages::{read, workspace};
 
-fn workspace() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
-}
+type Arrows = BTreeMap<String, BTreeSet<String>>;
 
 fn cargo(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO")).args(arguments).current_dir(workspace()).output();
@@ -27,7 +25,7 @@ fn cargo(arguments: &[&str]) -> String {
 /// What CONTRIBUTING draws: a line with a folder, then `folder = name <- what it uses`, without `folder =` if both have one name; words follow after
 /// two spaces. By name, with the crate's whole folder.
 fn drawn() -> BTreeMap<String, (String, BTreeSet<String>)> {
-    let text = fs::read_to_string(workspace().join("CONTRIBUTING.md")).expect("it is there");
+    let text = read("CONTRIBUTING.md");
     let plan = text.split("## Crates").nth(1).and_then(|rest| rest.split("```").nth(1));
     let used = |rest: &str| match rest.strip_prefix(' ') {
         Some(names) if !names.starts_with(' ') => names.split("  ").next().unwrap_or_default().to_owned(),
@@ -120,7 +118,7 @@ fn what_a_run_is_made_of_is_optimised() {
         lines.iter().filter_map(|line| line.split(' ').next().map(str::to_owned)).collect()
     };
     let (ours, linked) = (names(ours), names(others));
-    let manifest = fs::read_to_string(workspace().join("Cargo.toml")).expect("it is there");
+    let manifest = read("Cargo.toml");
     let manifest: DocumentMut = manifest.parse().expect("it is TOML");
     let packages = manifest["profile"]["dev"]["package"].as_table_like().expect("there are overrides");
     let optimised: BTreeSet<String> = packages
@@ -135,7 +133,7 @@ fn what_a_run_is_made_of_is_optimised() {
 /// Goal: `make` builds what a part needs. Method: its lists have the programs of the table of labs, and the folders there are those of the crates.
 #[test]
 fn the_makefile_knows_the_labs() {
-    let makefile = fs::read_to_string(workspace().join("tests/commands/build.mk")).expect("it is there");
+    let makefile = read("tests/commands/build.mk");
     let list = |name: &str| -> Vec<String> {
         let line =
             makefile.lines().find_map(|line| line.strip_prefix(&format!("{name} := "))).unwrap_or_default();
@@ -146,8 +144,8 @@ fn the_makefile_knows_the_labs() {
     for lab in &course::LABS {
         assert_eq!(list(&format!("SUITES_{}", lab.name)), [&[lab.suite], lab.programs].concat());
         assert_eq!(list(&format!("HOSTS_{}", lab.name)), lab.server_programs);
-        let manifest = fs::read_to_string(workspace().join(lab.suite_folder).join("Cargo.toml"));
-        assert!(manifest.expect("a crate").contains(&format!("name = {:?}", lab.suite)), "{lab:?}");
+        let manifest = read(format!("{}/Cargo.toml", lab.suite_folder));
+        assert!(manifest.contains(&format!("name = {:?}", lab.suite)), "{lab:?}");
     }
     assert_eq!(list("FOUNDATION"), [course::FOUNDATION.suite]);
 }
@@ -155,10 +153,9 @@ fn the_makefile_knows_the_labs() {
 /// Goal: CI runs what `make test` runs. Method: it names each long check that the makefiles add to that.
 #[test]
 fn ci_runs_all_checks() {
-    let read = |path: &str| fs::read_to_string(workspace().join(path)).expect("it is there");
     let ci = read(".ci/run");
     let makefiles = ["real-servers/real-servers", "solutions/solutions", "teaching/teaching"]
-        .map(|name| read(&format!("tests/{name}.mk")));
+        .map(|name| read(format!("tests/{name}.mk")));
     let lines =
         makefiles.iter().flat_map(|text| text.lines().filter_map(|line| line.strip_prefix("CHECKS += ")));
     let missing: Vec<&str> = lines
@@ -175,18 +172,16 @@ const OTHERS: [&str; 2] = ["tests/solutions", "tests/isolation/stand-ins"];
 /// else cargo builds nothing at all.
 #[test]
 fn other_solutions_have_the_features_that_are_asked_for() {
-    let metadata = cargo(&["metadata", "--no-deps", "--format-version=1", "--offline"]);
-    let metadata: Value = serde_json::from_str(&metadata).expect("cargo writes JSON");
-    let features = metadata["packages"].as_array().expect("there are packages").iter();
+    let packages = packages();
     let features =
-        features.filter_map(|package| package["features"].as_object()).flat_map(|all| all.values());
+        packages.iter().filter_map(|package| package["features"].as_object()).flat_map(|all| all.values());
     let asked: BTreeSet<&str> =
         features.filter_map(Value::as_array).flatten().filter_map(Value::as_str).collect();
     let folders =
         OTHERS.iter().flat_map(|folder| fs::read_dir(workspace().join(folder)).expect("it is there"));
     let manifests = folders.map(|folder| folder.expect("it can be listed").path().join("Cargo.toml"));
     for path in manifests.filter(|path| path.is_file()) {
-        let manifest: DocumentMut = fs::read_to_string(&path).expect("a crate").parse().expect("it is TOML");
+        let manifest: DocumentMut = read(&path).parse().expect("it is TOML");
         let name = manifest["package"]["name"].as_str().expect("it has a name");
         let wanted = asked.iter().filter_map(|feature| feature.strip_prefix(name)?.strip_prefix('/'));
         let missing: Vec<&str> = wanted

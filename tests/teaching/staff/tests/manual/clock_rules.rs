@@ -3,7 +3,9 @@
 //! Goal: `std::thread::sleep`, the machine's clock and threads are complained of where servers run, with what to use instead; and nowhere else.
 //! Method: clippy itself, with the workspace's `clippy.toml`, on a few lines that break the rules. Which crates ask for it is read in their sources.
 
-use std::{fs, path::Path, process::Command};
+use std::{fs, process::Command};
+
+use super::pages::{read, workspace};
 
 /// One line for each rule.
 const BROKEN: &str = "
@@ -41,10 +43,6 @@ const ON_THE_CLOCK: [&str; 14] = [
     "tests/solutions/stand-in-raft",
 ];
 
-fn workspace() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("the crate is in tests/")
-}
-
 /// What clippy says of this text.
 fn clippy(text: &str) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
@@ -72,15 +70,14 @@ fn every_broken_rule_is_found_with_what_to_do() {
 fn elsewhere_nothing_is_said() {
     let printed = clippy(&format!("#![allow(clippy::disallowed_methods)]\n{BROKEN}"));
     assert_eq!(printed, "");
-    let manifest = fs::read_to_string(workspace().join("Cargo.toml")).expect("it is there");
+    let manifest = read("Cargo.toml");
     assert!(manifest.contains("\ndisallowed_methods = \"allow\"\n"), "what the line above stands for");
 }
 
 #[test]
 fn whatever_runs_on_the_clock_asks_for_it() {
     for folder in ON_THE_CLOCK {
-        let file = workspace().join(folder).join("src/lib.rs");
-        let text = fs::read_to_string(&file).expect("every crate has it");
-        assert!(text.contains(&format!("\n{ASKS}")), "{}: no {ASKS}", file.display());
+        let is_asking = read(format!("{folder}/src/lib.rs")).contains(&format!("\n{ASKS}"));
+        assert!(is_asking, "{folder}: no {ASKS}");
     }
 }

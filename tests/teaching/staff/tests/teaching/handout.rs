@@ -1,11 +1,11 @@
-//! `lab handout` without building what it writes; `make check-handout` does that.
+//! What each handout has, and what it must not have.
 
 use std::{
     collections::{BTreeMap, HashMap},
     ffi::OsStr,
     fs,
-    path::{Path, PathBuf},
-    process::{Command, Output},
+    path::Path,
+    process::Command,
     sync::OnceLock,
 };
 
@@ -38,19 +38,6 @@ const MAKE: [&str; 4] = [
     "tests/teaching/hand-in.mk",
 ];
 
-fn lab(arguments: &[&str]) -> Output {
-    let mut command = Command::new(rig::lab());
-    command.args(arguments).output().expect("lab can be started")
-}
-
-#[track_caller]
-fn refused(arguments: &[&str], complaint: &str) {
-    let output = lab(arguments);
-    let text = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(2), "{text}");
-    assert!(text.contains(complaint), "{text}");
-}
-
 type Made = (&'static str, Scope, Handout);
 
 /// Every handout there is, by the part it begins with.
@@ -71,6 +58,11 @@ fn make_all() -> Vec<Made> {
         (part, scope, handout)
     });
     made.collect()
+}
+
+/// One of them.
+pub(super) fn made(scope: Scope) -> &'static Handout {
+    &all().find(|(_, made, _)| *made == scope).expect("there is such a handout").2
 }
 
 /// Those made by cutting.
@@ -348,9 +340,8 @@ fn questions_come_before_our_ideas() {
 /// Goal: upper labs are absent, from everything that names files, crates or targets.
 #[test]
 fn upper_labs_are_left_out() {
-    let workspace = find().expect("the tests run in the workspace");
-    let handout = Handout::new(&workspace, &Scope::new(Lab::Two, None).expect("Lab 2")).expect("a handout");
-    let texts = texts(&handout);
+    let handout = made(Scope::new(Lab::Two, None).expect("Lab 2"));
+    let texts = texts(handout);
     let text = |name: &str| &texts[Path::new(name)];
     for name in ["Cargo.toml", "Cargo.lock", "tests/framework/simulator/src/lib.rs", "README.md"] {
         for absent in ["kvraft", "shardctrler", "shardkv", "lab3", "lab4a", "test-3A", "soak-4B"] {
@@ -367,8 +358,7 @@ fn upper_labs_are_left_out() {
 /// Goal: `make` offers what a handout has, and nothing else, and cargo understands it. Method: ask both, there.
 #[test]
 fn make_and_cargo_know_what_is_there() {
-    let workspace = find().expect("the tests run in the workspace");
-    let handout = Handout::new(&workspace, &Scope::new(Lab::Two, None).expect("Lab 2")).expect("a handout");
+    let handout = made(Scope::new(Lab::Two, None).expect("Lab 2"));
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     handout.write(folder.path()).expect("it is empty");
     let mut make = Command::new("make");
@@ -382,38 +372,4 @@ fn make_and_cargo_know_what_is_there() {
     let output = output.expect("cargo can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(help.contains("  wc ") && !help.contains("  grade") && !help.contains("  cluster"), "{help}");
-}
-
-#[test]
-fn bad_questions_are_refused_before_anything_is_written() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let dir = folder.path().join("out");
-    let out = dir.to_str().expect("the path is UTF-8");
-    refused(&["handout", "--lab", "3", "--style=blank", "--kvraft=course", out], "no service below Lab 3");
-    refused(&["handout", "--lab", "4a", "--kvraft=course", out], "--kvraft=course goes with the style blank");
-    let parts = "its parts are 2A, 2B, 2C, 2D";
-    refused(&["handout", "--lab", "2", "--part", "3A", out], &format!("Lab 2 has no part 3A: {parts}"));
-    refused(&["handout", "--lab", "2", "--part", "2X", out], &format!("Lab 2 has no part 2X: {parts}"));
-    refused(&["handout", "--lab", "1", "--part", "2A", out], "Lab 1 has no part 2A: its parts are 1");
-    refused(&["handout", "--lab", "5", out], "invalid value '5'");
-    refused(&["handout", out], "--lab");
-    refused(&["handout", "--lab", "2"], "<DIR>");
-    assert!(!dir.exists());
-    fs::write(&dir, "").expect("a file can be written");
-    refused(&["handout", "--lab", "2", out], "is no folder");
-}
-
-#[test]
-fn what_is_there_is_never_overwritten() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let out = folder.path().to_str().expect("the path is UTF-8");
-    let written = lab(&["handout", "--lab", "2", "--part", "2b", out]);
-    assert_eq!(written.status.code(), Some(0), "{}", String::from_utf8_lossy(&written.stderr));
-    let files = |folder: &Path| -> Vec<PathBuf> {
-        let entries = fs::read_dir(folder).expect("the folder can be read");
-        entries.map(|entry| entry.expect("the folder can be read").path()).collect()
-    };
-    let before = files(folder.path());
-    refused(&["handout", "--lab", "1", out], "exists and is not empty");
-    assert_eq!(files(folder.path()), before);
 }

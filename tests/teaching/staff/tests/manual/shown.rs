@@ -1,17 +1,15 @@
-//! What README and the book show of a command is what it prints today.
+//! What the pages show of a command is what it prints today.
 //!
 //! Two kinds of block are typed as they stand: those with a `$` before a command and its output below, and those of the sections *See it*,
 //! whose words below tell at which seconds something happens.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::{path::PathBuf, process::Command};
 
 use regex_lite::{Regex, escape};
 use rig::text;
 use tempfile::TempDir;
+
+use super::pages::{Page, pages, read, regex, workspace};
 
 /// Where the pages put a trace.
 const TRACE: &str = "/tmp/t.jsonl";
@@ -54,28 +52,6 @@ impl Shell {
     }
 }
 
-fn workspace() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../../..")
-        .canonicalize()
-        .expect("the crate is in its workspace")
-}
-
-/// README and the chapters: name and text.
-fn pages() -> Vec<(String, String)> {
-    let chapters = fs::read_dir(workspace().join("docs/src")).expect("docs/src can be listed");
-    let paths = chapters.map(|file| file.expect("a file can be named").path());
-    let pages = paths.filter(|path| path.extension().is_some_and(|extension| extension == "md"));
-    pages
-        .chain([workspace().join("README.md")])
-        .map(|path| (path.display().to_string(), fs::read_to_string(&path).expect("a page is text")))
-        .collect()
-}
-
-fn regex(pattern: &str) -> Regex {
-    Regex::new(pattern).expect("a regular expression")
-}
-
 fn without_what_changes(text: &str) -> String {
     CHANGING
         .iter()
@@ -97,7 +73,7 @@ fn shown(lines: &[&str]) -> Regex {
 fn commands_print_what_is_shown() {
     let (shell, block, seed) = (Shell::new(), regex(r"(?s)```\n(\$ .*?)```"), regex(r"(?m)^seed (\d+) "));
     let mut compared = 0;
-    for (page, text) in pages() {
+    for Page { path: page, text } in pages() {
         for block in block.captures_iter(&text).map(|found| found.get(1).expect("it has a group").as_str()) {
             let mut printed = String::new();
             let mut expected = Vec::new();
@@ -127,7 +103,7 @@ fn commands_print_what_is_shown() {
 fn texts_are_those_of_their_traces() {
     let (shell, second, event) = (Shell::new(), regex(r"(\d+\.\d+) s\b"), regex(r#""t":(\d+)"#));
     let mut moments = 0;
-    for (page, text) in pages() {
+    for Page { path: page, text } in pages() {
         let Some((_, section)) = text.split_once("\n## See it\n") else { continue };
         let section = section.split("\n## ").next().unwrap_or_default();
         let (_, rest) = section.split_once("```\n").expect("it shows what to type");
@@ -138,7 +114,7 @@ fn texts_are_those_of_their_traces() {
             let is_number = printed.trim().parse::<u64>().is_ok();
             assert!(!is_number || prose.contains(printed.trim()), "{page}: {line}\n{printed}");
         }
-        let trace = fs::read_to_string(shell.trace()).expect("a trace was recorded");
+        let trace = read(shell.trace());
         let times: Vec<f64> =
             event.captures_iter(&trace).map(|t| t[1].parse::<f64>().expect("a number") / 1e6).collect();
         for found in second.captures_iter(prose) {

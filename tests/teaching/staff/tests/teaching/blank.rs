@@ -4,7 +4,9 @@ use std::{collections::HashMap, fs, path::Path, rc::Rc};
 
 use proc_macro2::{TokenStream, TokenTree};
 use runner::workspace::sources;
-use staff::handout::{Handout, Lab, Scope, find};
+use staff::handout::{Lab, Scope, find};
+
+use super::handout::made;
 
 /// So many tokens in a row are no coincidence.
 const TOKENS: usize = 30;
@@ -114,7 +116,7 @@ fn a_blank_handout_has_nothing_of_the_solution() {
         let windows =
             ours.iter().flat_map(|(path, tokens)| tokens.windows(TOKENS).map(move |run| (run, path)));
         let windows: HashMap<&[u32], &String> = windows.collect();
-        let handout = Handout::new(&root, &Scope::blank(lab)).expect("a handout");
+        let handout = made(Scope::blank(lab));
         let page = Path::new(lab.folder()).join("README.md");
         let page =
             handout.files().find_map(|(path, bytes)| (path == page).then(|| String::from_utf8_lossy(bytes)));

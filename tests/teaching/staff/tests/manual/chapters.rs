@@ -1,0 +1,66 @@
+//! The shape of the chapters, and what they quote of the sources.
+
+use std::path::Path;
+
+use staff::handout::Lab;
+
+use super::pages::{Page, chapters, read, regex};
+
+/// Goal: every chapter can be found, and its tables are shown as tables. Method: the summary links to it; a first row follows each head at once.
+#[test]
+fn chapters_are_listed_and_their_tables_whole() {
+    let (summary, torn) = (read("docs/src/SUMMARY.md"), regex(r"(?m)^\|(?: -+ \|)+\n[^|]"));
+    for Page { path, text } in chapters("") {
+        let name = path.trim_start_matches("docs/src/");
+        assert!(name == "SUMMARY.md" || summary.contains(&format!("({name})")), "{name} is in no summary");
+        let line = torn.find(&text).map(|found| text[..found.start()].lines().count() + 1);
+        assert_eq!(line, None, "{path}: a table without rows");
+    }
+}
+
+/// Goal: every chapter on a lab has the same parts. Method: its headings, in this order.
+#[test]
+fn chapters_have_the_same_parts() {
+    let parts = ["## Idea", "## Files", "## Pitfalls", "## The official tests", "## Beyond"];
+    let labs = chapters("lab-");
+    assert_eq!(labs.len(), 9);
+    for Page { path, text } in labs {
+        assert_eq!(text.lines().filter(|line| parts.contains(line)).collect::<Vec<_>>(), parts, "{path}");
+    }
+}
+
+/// Goal: a reader finds each file, and knows how much it is. Method: the files of a row are next to its first one, and have about
+/// so many lines.
+#[test]
+fn every_file_of_the_reading_order_is_there() {
+    let text = read("docs/src/reading-order.md");
+    let row = regex(r"(?m)^\| .* \| \[[^\]]+\]\(\.\./\.\./([^)]+)\) \| (.+) \| ([\d,]+) \|$");
+    for found in row.captures_iter(&text) {
+        let first = Path::new(&found[1]);
+        let others = found[2].split('`').filter(|name| name.ends_with(".rs"));
+        let files = others.map(|name| first.with_file_name(name)).chain([first.to_owned()]);
+        let counted: usize = files.map(|file| read(file).lines().count()).sum();
+        let said: usize = found[3].replace(',', "").parse().expect("a number");
+        assert!(said.abs_diff(counted) * 5 < counted, "{}: {counted} lines, not {said}", &found[1]);
+    }
+    assert!(row.find_iter(&text).count() >= 6, "too few subjects have files");
+}
+
+/// Goal: the page of a lab and its tests want the same. Method: the page has the suite's `interface.rs` word for word, from the first item
+/// that is not imported to the first implementation.
+#[test]
+fn pages_print_what_the_tests_need() {
+    for lab in Lab::ALL {
+        let source = read(format!("{}/src/interface.rs", lab.course().suite_folder));
+        let imports = source.rfind("\nuse ").unwrap_or(0);
+        let (_, items) = source[imports..].split_once("\n\n").expect("something follows");
+        let wanted = items.split("\nimpl ").next().unwrap_or_default().trim_end();
+        let first = if lab == Lab::One { "pub const COORDINATOR" } else { "pub trait Server" };
+        assert!(wanted.contains(first), "{}: {wanted}", lab.suite());
+        let page = format!("{}/README.md", lab.folder());
+        assert!(
+            read(&page).contains(&format!("```rust\n{wanted}\n```\n")),
+            "{page} does not print:\n{wanted}"
+        );
+    }
+}
