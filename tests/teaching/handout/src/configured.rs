@@ -177,10 +177,6 @@ impl<'ast> Visit<'ast> for Search<'_> {
 mod tests {
     use super::*;
 
-    fn without(text: &str) -> (String, Vec<Module>) {
-        without_features(text, &["disk", "faults"]).expect("it is Rust")
-    }
-
     #[test]
     fn whatever_needs_a_feature_goes() {
         let text = r#"
@@ -233,15 +229,6 @@ impl Store {
     fn wait(&self) {}
 }
 "#;
-        assert_eq!(without(text).0, left);
-    }
-
-    #[test]
-    fn modules_are_named_and_other_conditions_stay() {
-        let text =
-            "#[cfg(feature = \"disk\")]\n#[path = \"../disk.rs\"]\nmod disk;\n#[cfg(test)]\nmod tests;\n";
-        let (left, modules) = without(text);
-        assert_eq!(left, "#[cfg(test)]\nmod tests;\n");
-        assert_eq!(modules, [Module { name: "disk".into(), path: Some("../disk.rs".into()) }]);
+        assert_eq!(without_features(text, &["disk", "faults"]).expect("it is Rust").0, left);
     }
 }

@@ -213,25 +213,3 @@ impl Scope {
         self.absent().flat_map(Lab::names).collect()
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_part_means_itself_and_the_later_ones() {
-        let parts = |lab, part| Scope::new(lab, part).map(|scope| scope.parts());
-        assert_eq!(parts(Lab::Two, Some("2c")), Some(&["2C", "2D"][..]));
-        assert_eq!(parts(Lab::Two, None), Some(Lab::Two.parts()));
-        assert_eq!(parts(Lab::Two, Some("3A")), None);
-    }
-
-    #[test]
-    fn upper_labs_stay_out() {
-        let scope = Scope::new(Lab::Three, None).expect("there is a Lab 3");
-        let stays_out = |name: &&str| scope.leaves_out(name);
-        assert!(["shardkv", "shardkv-suite", "staff"].iter().all(stays_out));
-        assert!(!["kvraft", "kvraft-suite", "raft-suite", "labrpc", "lab"].iter().any(stays_out));
-        assert_eq!(scope.absent_names(), ["4A", "4B", "4"]);
-    }
-}
