@@ -184,6 +184,32 @@ fn an_entry_lacks_a_majority_or_a_leader() {
     contains(&refused(2, &["why", "--server", "1", "--not", "committed", "x"]), &["--index <N>"]);
 }
 
+/// Goal: refusals that hold an entry up are named, on both sides, and only while they go on. Method: a leader goes back entry by entry, or not at all.
+#[test]
+fn a_run_of_refusals_is_a_reason() {
+    let why = |run: Run| run.asked(900, &["--not", "committed", "--index", "10"]);
+    let refused = |[leader, follower]: [u64; 2], indices: &[u64]| {
+        let mut run = Run::new();
+        run.exchange(50, [leader, follower], ["Peer.append", FIRST], "");
+        run.vote(100, [leader, follower], 2, (9, 1), "term=2 granted=true");
+        for (ms, index) in (200..).step_by(100).zip(indices) {
+            let request = format!(
+                "Term=2 PrevLogIndex={index} PrevLogTerm=1 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0"
+            );
+            run.exchange(ms, [leader, follower], ["Peer.append", &request], "Term=2 Success=false");
+        }
+        run
+    };
+    let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: the previous index has gone from 9 to 7, at most one entry a refusal (§5.3)\n";
+    contains(&why(refused([2, 1], &[9, 8, 7])), &[&format!("  server 1 {slow}")]);
+    contains(&why(refused([1, 2], &[9, 8, 7])), &[&format!("  server 2 {slow}")]);
+    contains(&why(refused([2, 1], &[9, 9])), &["the previous index stays 9: the leader does not go back"]);
+    contains(&why(refused([2, 1], &[9, 3])), &["the previous index has gone from 9 to 3\n"]);
+    let mut over = refused([2, 1], &[9, 8, 7]);
+    over.append(600, [2, 1], 2, (6, 1));
+    assert!(!why(over).contains("refused"));
+}
+
 /// Goal: a student asks about a run by test and seed. Method: in this one a leader comes back with an old log.
 #[test]
 fn a_run_is_done_and_explained() {

@@ -39,7 +39,7 @@ use names::Names;
 pub use names::Own;
 pub use said::Said;
 use server::Before;
-pub use spread::Spread;
+pub use spread::{Replication, Spread};
 pub use standing::{Ballot, Standing};
 use timers::Reason;
 

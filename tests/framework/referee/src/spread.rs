@@ -13,7 +13,37 @@ pub struct Spread {
     pub accepted: Vec<bool>,
 }
 
+/// A leader's request, and what a follower of the same term has answered. Indices are those of the messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Replication {
+    /// The receiver.
+    pub follower: usize,
+    /// The term of both.
+    pub term: u64,
+    /// The entry before the new ones.
+    pub prev: i64,
+    /// The last entry that it brings or confirms.
+    pub last: i64,
+    /// If not, the logs differ at `prev`.
+    pub is_accepted: bool,
+}
+
 impl Referee {
+    /// The request of this number, if it brings entries or is a heartbeat, and its answer can be read.
+    pub fn replication(&self, call: u64) -> Option<Replication> {
+        let call = self.calls.get(&call)?;
+        let (append, reply) = (call.append()?, call.reply?);
+        let term = reply.term.filter(|term| *term == append.term)?;
+        let is_accepted = reply.success.or(reply.is_free_of_conflict.then_some(true))?;
+        Some(Replication {
+            follower: call.to,
+            term,
+            prev: append.prev?.index,
+            last: append.last()?,
+            is_accepted,
+        })
+    }
+
     /// Whether messages show which entries are committed: leaders count both alike, or none has sent anything yet.
     pub fn shows_commits(&self) -> bool {
         let indices = &self.group.indices;

@@ -37,7 +37,20 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
         vec![format!("entry {index} is not known to be committed on server {server} at {at}: {why}")];
     lines.extend(cut_off(replay));
     lines.extend(leader.into_iter().flat_map(|leader| spread(replay, leader, index)));
+    // As long as the leader has not committed it, any follower may be the reason.
+    let suspects = (0..replay.servers()).filter(|other| leader.is_some() || *other == replay.server);
+    lines.extend(suspects.filter_map(|other| refusals(replay, other)));
     together(replay, lines)
+}
+
+/// A follower refuses what the leader sends that the server in question is, or follows.
+fn refusals(replay: &Replay, follower: usize) -> Option<String> {
+    let leader = match replay.standing() {
+        Standing::Follows { leader, .. } => leader,
+        _ => replay.server,
+    };
+    let Standing::Leads { term, .. } = replay.referee.standing(leader) else { return None };
+    Some(format!("  server {} {}", replay.name(follower), replay.refusals.of(follower, term)?))
 }
 
 /// Why the leader has not committed it: who has the entry, and who cannot have it.

@@ -1,9 +1,11 @@
 //! `lab why`: why a server does not lead at a moment of a run, or why an entry is not committed there, by the messages that any Raft sends.
 //!
-//! `replay` shows the recorded messages to the referee, and keeps what has become of each election; `answer` and `committed` put it into words.
+//! `replay` shows the recorded messages to the referee, and keeps what has become of each election; `refusals` keeps what followers refuse;
+//! `answer` and `committed` put it into words.
 
 mod answer;
 mod committed;
+mod refusals;
 mod replay;
 
 use std::{

@@ -8,6 +8,8 @@ use std::{
 use referee::{Ballot, Referee, Rule, Said, Seen, Standing};
 use trace::{Event, Name, Trace, What};
 
+use super::refusals::Refusals;
+
 /// What is known of a group at that moment, and of the server in question.
 pub(super) struct Replay {
     pub(super) referee: Referee,
@@ -20,6 +22,7 @@ pub(super) struct Replay {
     asked: BTreeMap<u64, [usize; 2]>,
     /// The last election in which it has stood.
     pub(super) election: Option<Election>,
+    pub(super) refusals: Refusals,
     /// Requests from or to it that the paper does not know, or whose replies it does not.
     pub(super) unknown: BTreeSet<u64>,
 }
@@ -81,6 +84,7 @@ impl Replay {
             asked: BTreeMap::new(),
             names,
             election: None,
+            refusals: Refusals::default(),
             unknown: BTreeSet::new(),
         };
         trace.events.iter().take_while(|event| event.micros() <= at).for_each(|event| replay.see(event));
@@ -142,6 +146,9 @@ impl Replay {
                 self.observe(at, Seen::Answers { call, reply: &Said { method: "", text: says } });
                 self.is_understood(call);
                 self.is_answered(call, at);
+                if let Some(answer) = self.referee.replication(call) {
+                    self.refusals.see(answer, at);
+                }
             }
             What::Returns { call, .. } if self.asked.contains_key(&call) => {
                 self.observe(at, Seen::Returns { call });

@@ -1,0 +1,65 @@
+//! Requests that followers refuse one after the other, because their logs differ from the leader's.
+
+use std::collections::BTreeMap;
+
+use referee::Replication;
+use trace::seconds;
+
+/// For each follower, the refusals of its latest term since it has last caught up.
+#[derive(Default)]
+pub(super) struct Refusals(BTreeMap<usize, Streak>);
+
+struct Streak {
+    term: u64,
+    count: i64,
+    first: Refusal,
+    last: Refusal,
+}
+
+#[derive(Clone, Copy)]
+struct Refusal {
+    /// In microseconds.
+    at: u64,
+    prev: i64,
+}
+
+impl Refusals {
+    /// Takes in a follower's answer.
+    pub(super) fn see(
+        &mut self,
+        Replication { follower, term, prev, last, is_accepted }: Replication,
+        at: u64,
+    ) {
+        // An accepted heartbeat far behind the place where the logs differ repairs nothing.
+        let is_over = |streak: &Streak| streak.term < term || (is_accepted && last >= streak.last.prev);
+        if self.0.get(&follower).is_some_and(is_over) {
+            self.0.remove(&follower);
+        }
+        if !is_accepted {
+            let refusal = Refusal { at, prev };
+            let streak =
+                self.0.entry(follower).or_insert(Streak { term, count: 0, first: refusal, last: refusal });
+            (streak.count, streak.last) = (streak.count + 1, refusal);
+        }
+    }
+
+    /// What a follower has done, to follow its name; `None` if it is not refusing the leader of this term.
+    pub(super) fn of(&self, follower: usize, term: u64) -> Option<String> {
+        let Streak { count, first, last, .. } =
+            *self.0.get(&follower).filter(|streak| streak.term == term)?;
+        let (since, until, from, to) = (seconds(first.at), seconds(last.at), first.prev, last.prev);
+        if count == 1 {
+            return Some(format!("has refused a request at {since}, with the previous index {from}"));
+        }
+        let how = match from - to {
+            0 => format!("stays {from}: the leader does not go back, or has not heard the answers (§5.3)"),
+            back if back > 1 && back < count => {
+                format!("has gone from {from} to {to}, at most one entry a refusal (§5.3)")
+            }
+            _ => format!("has gone from {from} to {to}"),
+        };
+        Some(format!(
+            "has refused {count} requests in a row, from {since} to {until}: the previous index {how}"
+        ))
+    }
+}
