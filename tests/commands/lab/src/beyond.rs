@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Failure, FailureKind, Kind, Section, TestCase, shell::other_solutions};
+use protocol::{Clock, Failure, FailureKind, Kind, TestCase, shell::other_solutions};
 use runner::{select, suites};
 
 use super::{
@@ -27,13 +27,14 @@ pub(super) fn tests(plan: &Plan) -> Vec<TestCase> {
     if !asked_plainly {
         return Vec::new();
     }
+    others(plan).filter(|case| case.early).collect()
+}
+
+/// The tests of its whole parts that `plan` does not ask for.
+fn others(plan: &Plan) -> impl Iterator<Item = TestCase> {
     let parts = whole_parts(plan);
-    plan.suites()
-        .into_iter()
-        .flat_map(|suite| &suite.listing.tests)
-        .filter(|case| case.early && parts.contains(case.part) && !plan.cases.contains(case))
-        .copied()
-        .collect()
+    let all = plan.suites().into_iter().flat_map(|suite| &suite.listing.tests);
+    all.filter(move |case| parts.contains(case.part) && !plan.cases.contains(case)).copied()
 }
 
 /// The parts whose official tests are all in `plan`.
@@ -59,8 +60,10 @@ pub(super) fn time_max(is_green: bool) -> Duration {
 pub(super) struct Beyond {
     /// Tests that have been tried.
     tried: BTreeSet<&'static str>,
+    /// Those that have been played to a result, with at least one seed.
+    played: BTreeSet<&'static str>,
     failed: Vec<Found>,
-    /// Tests that could not be played, and why.
+    /// Tests that were skipped with some seed, and why.
     skipped: BTreeMap<&'static str, String>,
 }
 
@@ -76,10 +79,11 @@ impl Beyond {
     pub(super) fn add(&mut self, job: &Job, outcome: Outcome) {
         let name = job.case.name;
         self.tried.insert(name);
-        let why = outcome.record.sections.iter().find_map(Section::why_skipped);
-        if let Some(why) = why {
+        if let Some(why) = outcome.why_skipped() {
             self.skipped.insert(name, why.to_owned());
+            return;
         }
+        self.played.insert(name);
         if outcome.passed() || self.failed.iter().any(|found| found.case.name == name) {
             return;
         }
@@ -95,32 +99,41 @@ impl Beyond {
         self.tried.len() >= planned
     }
 
-    /// The lines, which end before the closing ones of the report. After a green part, none unless all `planned` tests are over: somebody was in a hurry.
-    pub(super) fn report(mut self, planned: usize, is_green: bool) -> String {
-        let all = self.tried.len();
+    /// The lines, which end before the closing ones of the report. After a green part, none unless all its extra tests are over: somebody was in a hurry.
+    pub(super) fn report(mut self, plan: &Plan, is_green: bool) -> String {
+        let (all, planned) = (self.tried.len(), plan.beyond.len());
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
             return String::new();
         }
-        let tests = if all == 1 { "extra test" } else { "extra tests" };
+        let played = self.played.len();
+        let (tests, pass) = if played == 1 { ("extra test", "passes") } else { ("extra tests", "pass") };
         if self.failed.is_empty() {
-            let passed = all - self.skipped.len();
-            let pass = if passed == 1 { "passes" } else { "pass" };
-            let skipped = match self.skipped.values().next() {
-                Some(why) => format!("; {} could not be played, because {why}", self.skipped.len()),
-                None => String::new(),
-            };
-            return format!("beyond the course: {passed} {tests} {pass} too{skipped}\n");
+            let slow = others(plan).filter(|case| case.kind == Kind::Extra && !case.early).count();
+            let slow = (slow > 0).then(|| format!("  not run: {slow} slow; ARGS=--extra runs all\n"));
+            let rest = self.skips() + &slow.unwrap_or_default();
+            return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
         // What names a rule explains the others.
         self.failed.sort_by_key(|found| (!found.is_rule, found.case.part, found.case.name));
         let points = if is_green { " (no official point is lost, but a rule is broken)" } else { "" };
         let count = self.failed.len();
-        let mut text = format!("beyond the course: not passed, of {all} {tests}: {count}{points}\n");
+        let mut text = format!("beyond the course: not passed, of {played} {tests}: {count}{points}\n");
         for Found { case, seed, message, .. } in &self.failed {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
             let name = select::pattern(case, []);
             text += &format!("    make test-{} TEST={name} SEED={seed}{}\n", case.part, other_solutions());
         }
-        text
+        text + &self.skips()
+    }
+
+    /// A line for each reason, with the tests that no seed has played.
+    fn skips(&self) -> String {
+        let mut reasons = BTreeMap::<&str, Vec<&str>>::new();
+        for (name, why) in self.skipped.iter().filter(|(name, _)| !self.played.contains(*name)) {
+            reasons.entry(why).or_default().push(name);
+        }
+        reasons.iter().fold(String::new(), |text, (why, names)| {
+            text + &format!("  skipped: {}: {why}\n", names.join(", "))
+        })
     }
 }

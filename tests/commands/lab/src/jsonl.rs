@@ -26,6 +26,9 @@ pub(super) struct Jsonl<W> {
 struct Run<'a> {
     /// `passed` or `failed`.
     status: &'static str,
+    /// Why a run that has not failed has shown nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    skipped: Option<&'a str>,
     title: &'static str,
     /// Where the test stands: `official`, `extra`, `fixture`. The kind of a failure is inside `failure`.
     kind: &'static str,
@@ -47,6 +50,8 @@ struct Summary {
     /// `passed`, `failed`, `fault` or `interrupted`.
     summary: &'static str,
     passed: u64,
+    /// So many of those were skipped.
+    skipped: u64,
     failed: u64,
     planned: u64,
     /// Runs that were not done, because their tests had hung twice.
@@ -83,6 +88,7 @@ impl<W: Write> Reporter for Jsonl<W> {
         outcome.record.sentences.clear();
         let line = Run {
             status: if passed { "passed" } else { "failed" },
+            skipped: outcome.why_skipped(),
             title: job.case.title,
             kind: job.case.kind.name(),
             replay: replay_line(job, &outcome),
@@ -105,10 +111,11 @@ impl<W: Write> Reporter for Jsonl<W> {
         let summary = Summary {
             summary: verdict(totals),
             passed: totals.passed,
+            skipped: totals.skipped,
             failed: totals.failed,
             planned: totals.planned,
             left_out: totals.left_out(),
-            failure_rate_below: rate_below(totals.failed, totals.done()),
+            failure_rate_below: rate_below(totals.failed, totals.played()),
             wall_seconds: totals.wall().as_secs_f64(),
             seed: self.seed,
         };

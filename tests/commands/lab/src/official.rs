@@ -37,6 +37,7 @@ struct Slot {
 #[derive(Clone, Copy)]
 struct End {
     passed: bool,
+    skipped: bool,
     seconds: f64,
 }
 
@@ -45,6 +46,8 @@ struct End {
 struct Package {
     seconds: f64,
     failed: bool,
+    /// Not all of them were skipped.
+    is_played: bool,
 }
 
 impl<W: Write> Official<W> {
@@ -66,6 +69,7 @@ impl<W: Write> Official<W> {
             let Some(end) = slot.end else { break };
             self.package.seconds += end.seconds;
             self.package.failed |= !end.passed;
+            self.package.is_played |= !end.skipped;
             self.current += 1;
             self.end_package()?;
         }
@@ -78,7 +82,10 @@ impl<W: Write> Official<W> {
         if self.slots.get(self.current).is_some_and(|next| next.case.package() == package) {
             return Ok(());
         }
-        let Package { seconds, failed } = std::mem::take(&mut self.package);
+        let Package { seconds, failed, is_played } = std::mem::take(&mut self.package);
+        if !is_played {
+            return writeln!(self.out, "SKIP\t{package}\t{seconds:.3}s");
+        }
         self.out.write_all(package_end(package, seconds, failed, self.whole.contains(&package)).as_bytes())
     }
 
@@ -115,12 +122,17 @@ impl<W: Write> Reporter for Official<W> {
 
     fn finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
-        let mut text =
-            if passed { pass_line(job.case.title, job.case.name, seconds) } else { report(job, &outcome) };
+        let skipped = outcome.why_skipped().is_some();
+        // A skipped run has said so as its last step, and its report is empty.
+        let mut text = if passed && !skipped {
+            pass_line(job.case.title, job.case.name, seconds)
+        } else {
+            report(job, &outcome)
+        };
         text.insert_str(0, &without_echo(outcome.output.text(), outcome.record.failure.as_ref()));
         let slot = self.slot(job.index);
         slot.text += &text;
-        slot.end = Some(End { passed, seconds });
+        slot.end = Some(End { passed, skipped, seconds });
         self.catch_up()
     }
 

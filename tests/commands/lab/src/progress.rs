@@ -11,8 +11,5 @@ pub(crate) fn bar(plan: &Plan) -> Bar {
 
 /// One run more is over, or left out.
 pub(crate) fn advance(bar: &Bar, totals: &Totals) {
-    bar.show(
-        totals.done() + totals.left_out(),
-        format!("{} passed, {} failed", totals.passed, totals.failed),
-    );
+    bar.show(totals.done() + totals.left_out(), totals.counts());
 }

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use protocol::RunRecord;
+use protocol::{RunRecord, Section};
 use runner::{
     child::{Ended, Step},
     exit::{FAILED, HARNESS_FAULT, PASSED},
@@ -57,6 +57,11 @@ impl Outcome {
         self.record.failure.is_none() && !self.fault
     }
 
+    /// Why it was skipped, if it was. Such a run has not failed, and has shown nothing.
+    pub(super) fn why_skipped(&self) -> Option<&str> {
+        self.record.sections.iter().find_map(Section::why_skipped).filter(|_| self.passed())
+    }
+
     fn is_fault(&self) -> bool {
         self.fault || self.record.failure.as_ref().is_some_and(|failure| failure.kind.is_fault())
     }
@@ -67,7 +72,10 @@ pub(super) struct Totals {
     started: Instant,
     /// Runs that should be done.
     pub(super) planned: u64,
+    /// Runs that have not failed.
     pub(super) passed: u64,
+    /// Those of them that were skipped.
+    pub(super) skipped: u64,
     pub(super) failed: u64,
     pub(super) faults: u64,
     /// Runs that are not worth their time, by part and test.
@@ -94,6 +102,7 @@ impl Totals {
             started: Instant::now(),
             planned: plan.len(),
             passed: 0,
+            skipped: 0,
             failed: 0,
             faults: 0,
             left_out: BTreeMap::new(),
@@ -116,6 +125,7 @@ impl Totals {
             self.first = Some(*job);
         }
         *(if passed { &mut self.passed } else { &mut self.failed }) += 1;
+        self.skipped += u64::from(outcome.why_skipped().is_some());
         self.faults += u64::from(outcome.is_fault());
         self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_to_be_written);
         self.table.add(passed, &outcome.record);
@@ -144,6 +154,17 @@ impl Totals {
 
     pub(super) fn done(&self) -> u64 {
         self.passed + self.failed
+    }
+
+    /// Runs that are over, and were not skipped.
+    pub(super) fn played(&self) -> u64 {
+        self.done() - self.skipped
+    }
+
+    /// How the runs have ended so far, in words.
+    pub(super) fn counts(&self) -> String {
+        let skipped = if self.skipped > 0 { format!(", {} skipped", self.skipped) } else { String::new() };
+        format!("{} passed, {} failed{skipped}", self.passed - self.skipped, self.failed)
     }
 
     pub(super) fn wall(&self) -> Duration {
@@ -184,7 +205,7 @@ impl Totals {
             text += &format!("determinism: {} runs done twice, {} not alike\n", self.done(), self.faults);
         }
         text += &format!("wall {:.3} s\n", self.wall().as_secs_f64());
-        text + &format!("runs: {} passed, {} failed\n", self.passed, self.failed)
+        text + &format!("runs: {}\n", self.counts())
     }
 }
 

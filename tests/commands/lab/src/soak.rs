@@ -61,8 +61,8 @@ impl<W: Write> Reporter for Soak<W> {
     fn close(&mut self, totals: &Totals) -> io::Result<()> {
         self.bar.clear();
         self.out.write_all(totals.table.text().as_bytes())?;
-        if totals.done() > 0 {
-            writeln!(self.out, "{}", confidence::sentence(totals.failed, totals.done()))?;
+        if totals.played() > 0 {
+            writeln!(self.out, "{}", confidence::sentence(totals.failed, totals.played()))?;
         }
         self.out.write_all(totals.closing().as_bytes())?;
         self.out.flush()

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write};
 
-use protocol::{Clock, RunRecord};
+use protocol::{Clock, RunRecord, Section};
 
 use super::confidence::{percent, rate_below};
 
@@ -19,7 +19,7 @@ struct Row {
     wall_seconds_max: f64,
     clock_seconds_max: f64,
     seeds: BTreeSet<u64>,
-    /// Why it was not tried.
+    /// Why a run was skipped. Such runs are in no count.
     skipped: Option<String>,
 }
 
@@ -28,9 +28,10 @@ impl Row {
         self.wall_seconds_max = self.wall_seconds_max.max(record.wall_seconds);
         self.clock_seconds_max = self.clock_seconds_max.max(record.seconds);
         if passed {
-            self.skipped =
-                record.sections.iter().find_map(|section| section.why_skipped()).map(str::to_owned);
-            self.passed += 1;
+            match record.sections.iter().find_map(Section::why_skipped) {
+                Some(why) => self.skipped = Some(why.to_owned()),
+                None => self.passed += 1,
+            }
             return;
         }
         self.failed += 1;
@@ -50,7 +51,7 @@ impl Row {
     }
 
     fn cells(&self) -> [String; 7] {
-        if let Some(reason) = &self.skipped {
+        if let Some(reason) = self.skipped.as_ref().filter(|_| self.passed + self.failed == 0) {
             let nothing = || "-".to_owned();
             let reason = format!("skipped: {reason}");
             return [self.name.to_owned(), nothing(), nothing(), nothing(), nothing(), nothing(), reason];
@@ -91,7 +92,7 @@ impl Table {
     pub(super) fn text(&self) -> String {
         let clock = if self.clock == Clock::Virtual { "virtual max s" } else { "clock max s" };
         let heading = ["test", "passed", "failed", "rate below", "wall max s", clock, "failing seeds"];
-        let ran = self.rows.iter().filter(|row| row.passed + row.failed > 0);
+        let ran = self.rows.iter().filter(|row| row.passed + row.failed > 0 || row.skipped.is_some());
         let cells: Vec<_> = std::iter::once(heading.map(str::to_owned)).chain(ran.map(Row::cells)).collect();
         let width = |column: usize| cells.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
         let widths: [usize; 7] = std::array::from_fn(width);
@@ -110,8 +111,6 @@ fn aligned(row: &[String; 7], widths: &[usize; 7]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use protocol::Section;
-
     use super::*;
 
     fn record(test: &str, seed: u64, wall_seconds: f64, seconds: f64) -> RunRecord {
@@ -150,6 +149,9 @@ mod tests {
         let why = "this needs status(), which is not written yet";
         let skipped = Section::skipped("TestNeeds".into(), why, 0.0);
         table.add(true, &RunRecord { sections: vec![skipped], ..record("TestNeeds", 1, 0.001, 0.0) });
+        // One skipped run hides no other.
+        let skipped = Section::skipped("TestLonger".into(), why, 0.0);
+        table.add(true, &RunRecord { sections: vec![skipped], ..record("TestLonger", 18, 0.001, 0.0) });
         let expected = "\
 test        passed  failed  rate below  wall max s  virtual max s  failing seeds
 TestA            2       0        78 %       0.020          3.500

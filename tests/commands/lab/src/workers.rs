@@ -80,7 +80,7 @@ async fn conduct(plan: Plan) -> io::Result<u8> {
     // Whatever still goes on is not wanted any more. Dropping a run kills its process group.
     workers.shutdown().await;
     let beyond = collected?;
-    totals.beyond = beyond.report(session.plan.beyond.len(), totals.code() == PASSED);
+    totals.beyond = beyond.report(&session.plan, totals.code() == PASSED);
     let first = totals.first.filter(|_| session.plan.is_soak() && totals.interrupted.is_none());
     if let Some(job) = first {
         totals.beyond = smallest::cause(&job, session.plan.jobs.get(), &mut signals).await?;

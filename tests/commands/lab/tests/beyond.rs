@@ -23,12 +23,17 @@ fn a_green_part_is_followed_by_the_extra_tests() {
 
 /// What `lab test PART` says, and its exit code, where the suite offers tests that it does not have: those of these names are called otherwise.
 fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
+    let renamed: String =
+        names.iter().map(|name| format!(" -e s/{name}/{}/", name.replace("Test", "TestAbsent"))).collect();
+    listed_by(&renamed, part)
+}
+
+/// The same, where `sed` with these arguments edits the suite's list of tests.
+fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let suite = folder.path().join("raft-suite");
     let real = rig::folder().join("raft-suite");
-    let renamed: String =
-        names.iter().map(|name| format!(" -e s/{name}/{}/", name.replace("Test", "TestAbsent"))).collect();
-    let script = format!("#!/bin/sh\n'{}' \"$@\" | sed{renamed}\n", real.display());
+    let script = format!("#!/bin/sh\n'{}' \"$@\" | sed{edits}\n", real.display());
     fs::write(&suite, script).expect("it can be written");
     fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
     let lab = Lab::new();
@@ -54,6 +59,19 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
         ],
     );
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
+}
+
+/// Goal: nobody takes an extra test for passed that was skipped, or not run. Method: a fixture that is skipped is listed as an extra test, with and without
+/// another one that fails.
+#[test]
+fn extra_tests_that_were_not_played_are_named() {
+    let extra = r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
+    let skipped = "  skipped: TestFixtureSkipped2A: this needs status(), which is not written yet\n";
+    contains(&listed_by(extra, "2A").1, &[" pass too\n", skipped]);
+    let failing = format!("{extra} -e s/{EXTRA}/TestAbsent2A/");
+    contains(&listed_by(&failing, "2A").1, &["not passed, of ", skipped]);
+    let slow = extra.replace("2true", "2false");
+    contains(&listed_by(&slow, "2A").1, &[" slow; ARGS=--extra runs all\n"]);
 }
 
 /// Goal: a student who fails the course's tests learns which extra ones fail too, for they may name the cause. Method: a part with tests on threads, during which

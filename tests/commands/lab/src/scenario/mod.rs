@@ -148,7 +148,9 @@ fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8)
         Some(failure) if failure.kind == FailureKind::Harness => HARNESS_FAULT,
         Some(_) => FAILED,
     };
-    text += &if code == PASSED {
+    text += &if let Some(why) = played.outcome.why_skipped() {
+        format!("Skipped: {why}\n\n")
+    } else if code == PASSED {
         format!("Answer: {}\n\n", question.answer)
     } else {
         format!("{}\n", played.report)

@@ -42,5 +42,5 @@ pub(super) const CASES: &[Case] = cases! {
 /// What takes the place of each.
 #[cfg(not(feature = "inside"))]
 async fn skipped(sim: simulator::Sim) {
-    sim.skip("this looks inside the reference's service, and here is another one");
+    sim.skip("only the reference's service can be tested so; whether yours does this is not known");
 }
