@@ -30,3 +30,23 @@ fn every_event_of_a_run_of_every_part_is_known() {
     let missing: Vec<_> = TOPICS.iter().filter(|topic| !topics.contains(**topic)).collect();
     assert!(missing.is_empty() && parts.len() >= 8, "{missing:?} never come up in {parts:?}");
 }
+
+/// Goal: a client has one number, in events and in what it appends. Method: the tests that make their clients themselves.
+#[test]
+fn a_client_appends_its_own_number() {
+    for test in ["TestUnreliableOneKey3A", "TestLateAfterSnapshotStrict3B"] {
+        let lab = Lab::new();
+        assert_eq!(lab.run(&["test", test, "--seed=1", "--trace=run.jsonl"]).status.code(), Some(0));
+        let trace = Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
+        let mut appends = 0;
+        for event in &trace.events {
+            if let What::Calls { client, value, .. } = event.what()
+                && let Some((number, _)) = value.strip_prefix("x ").and_then(|rest| rest.split_once(' '))
+            {
+                assert_eq!(client, format!("client {number}"), "{test}");
+                appends += 1;
+            }
+        }
+        assert!(appends > 0, "{test}");
+    }
+}

@@ -62,12 +62,18 @@ impl Client {
         &mut self.clerk
     }
 
-    /// From here on, operations are written down as those of `client`, and everything else calls it so too.
-    pub fn logged(mut self, log: &Log, client: usize) -> Self {
+    /// From here on, reports and events call it by this number: the one in the [`element`]s that it appends.
+    #[must_use]
+    pub fn called(mut self, client: usize) -> Self {
         self.caller.name = format!("client {client}");
         self.config.name_clerk(self.number, &self.caller.name);
-        self.caller.log = Some((log.clone(), client));
         self
+    }
+
+    /// The same, and its operations are written down as those of `client`.
+    pub fn logged(mut self, log: &Log, client: usize) -> Self {
+        self.caller.log = Some((log.clone(), client));
+        self.called(client)
     }
 
     /// The value of a key, empty if there is none.

@@ -51,13 +51,13 @@ async fn speed_3a(sim: Sim) {
 /// Goal: appends of several clients to one key are all there, each once. Method: five clients, ten appends each, lossy network.
 async fn unreliable_one_key_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, true, None).begun();
-    let mut checker = cfg.make_client(&cfg.all());
+    let mut checker = cfg.make_client(&cfg.all()).called(5);
     checker.put("k", "").await;
     let clients = (0..5).map(|me| {
         let cfg = cfg.clone();
         tokio::spawn(async move {
             cfg.sim().scatter().await;
-            let mut clerk = cfg.make_client(&cfg.all());
+            let mut clerk = cfg.make_client(&cfg.all()).called(me);
             for n in 0..10 {
                 clerk.append("k", &element(me, n)).await;
             }
