@@ -119,10 +119,14 @@ fn the_whole_stack_is_there_for_who_asks() {
         text(&command.env("RUST_BACKTRACE", value).output().expect("lab can be started").stdout)
     };
     contains(
-        &run("1"),
-        &["stack of that panic:\n", "Network::make_end\n", "/library/core/src/panicking.rs:"],
+        &run("full"),
+        &["stack of that panic:\n", "Network::make_end", "/library/core/src/panicking.rs:"],
     );
-    assert!(!run("0").contains("stack of that panic"));
+    // Many have this one set all the time.
+    let (usual, without) = (run("1"), run("0"));
+    contains(&usual, &["    called from ", "    the whole stack: RUST_BACKTRACE=full\n"]);
+    assert!(usual.lines().nth(2).is_some_and(|line| line.starts_with("--- FAIL")), "{usual}");
+    assert!(!usual.contains("panicking.rs") && !without.contains("stack"), "{usual}{without}");
 }
 
 #[test]
@@ -140,9 +144,18 @@ fn what_is_optional_and_absent_is_skipped_and_said() {
         &text,
         &[
             "... Skipped: TestFixtureSkipped2A: this needs status(), which is not written yet\n",
-            "runs: 1 passed, 0 failed",
+            "SKIP\t6.824/raft\t",
+            "runs: 0 passed, 0 failed, 1 skipped\n",
         ],
     );
+    assert!(!text.contains("PASS"), "{text}");
+    let both = expect(0, &["test", "TestFixtureSkipped2A", "TestInitialElection2A"]);
+    contains(&both, &["PASS\nok", "runs: 1 passed, 0 failed, 1 skipped\n"]);
+    let many = expect(0, &["test", "TestFixtureSkipped2A", "--runs", "3"]);
+    contains(&many, &["skipped: this needs status()", "runs: 0 passed, 0 failed, 3 skipped\n"]);
+    assert!(!many.contains("confidence"), "{many}");
+    let lines = expect(0, &["test", "TestFixtureSkipped2A", "--format", "jsonl"]);
+    contains(&lines, &[r#""skipped":"this needs status()"#, r#""skipped":1"#]);
 }
 
 /// Goal: nobody takes half a trace for the whole. Method: a disk that has room for its beginning.

@@ -3,12 +3,7 @@
 //! A stack is mostly made of what nobody has to look at: the standard library, tokio, the framework. Shown is what is left: lines of the
 //! labs, or, where no line of a lab is on the stack, lines of the tests.
 
-use std::{
-    backtrace::{Backtrace, BacktraceStatus},
-    fmt, fs,
-    path::Path,
-    sync::OnceLock,
-};
+use std::{backtrace::Backtrace, fmt, fs, path::Path, sync::OnceLock};
 
 /// More lines do not say more.
 const SHOWN_MAX: usize = 6;
@@ -91,12 +86,15 @@ fn names_sleep(stack: &str) -> bool {
     functions.into_iter().any(|name| name.starts_with("std::thread::") && name.ends_with("::sleep"))
 }
 
-/// The whole stack, if `RUST_BACKTRACE` asks for it.
-pub(crate) fn asked_for() -> Option<String> {
-    let stack = Backtrace::capture();
-    let is_full = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value == "full");
-    (stack.status() == BacktraceStatus::Captured)
-        .then(|| if is_full { format!("{stack:#}") } else { stack.to_string() })
+/// The whole stack, if `RUST_BACKTRACE=full` asks for it. Many have `1` set all the time, and a hundred frames would bury the report.
+pub(crate) fn whole_stack() -> Option<Backtrace> {
+    std::env::var_os("RUST_BACKTRACE").filter(|value| value == "full").map(|_| Backtrace::force_capture())
+}
+
+/// A line for the report, if `RUST_BACKTRACE` asks for a stack and gets only the lines of labs and tests.
+pub(crate) fn how_to_see_more() -> Option<String> {
+    let is_asked = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0" && value != "full");
+    is_asked.then(|| "the whole stack: RUST_BACKTRACE=full".to_owned())
 }
 
 /// Reads what the standard library writes: the name of a function in one line, its place in the next. Frames outside the workspace are

@@ -158,7 +158,7 @@ fn install_panic_hook(sim: &Sim) {
         let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
         if !is_echo {
             eprintln!("panic at {file}:{line}: {message}");
-            places::asked_for().into_iter().for_each(|stack| eprintln!("stack of that panic:\n{stack}"));
+            places::whole_stack().into_iter().for_each(|stack| eprintln!("stack of that panic:\n{stack}"));
         }
         let callers = if sim.failure().is_none() { callers(file, line) } else { Vec::new() };
         sim.note_failure_with(kind, message, file, line, callers);
@@ -180,6 +180,7 @@ fn callers(file: &str, line: u32) -> Vec<String> {
     if let Some(sent_at) = tasks::sent_at() {
         all.extend(callers("the request was sent at", &sent_at).into_iter().take(1));
     }
+    all.extend(places::how_to_see_more());
     all
 }
 
