@@ -40,3 +40,11 @@ fn a_wrong_index_is_reported_with_what_is_at_which_index() {
         ],
     );
 }
+
+/// Goal: a report begins with what is wrong, and not with a place in the framework. Method: an append that is sent again as a new request.
+#[test]
+fn a_broken_invariant_has_no_place() {
+    let report = report("TestFixtureTwice3A");
+    contains(&report, &["s)\n    Exactly once (Lab 3, §8): an append of \"x 0 0 y\""]);
+    assert!(!report.contains("Passed"), "its last Get shows the error: {report}");
+}

@@ -36,13 +36,11 @@ pub(crate) struct Broken {
     pub(crate) rule: &'static str,
     /// The failure message: one line.
     pub(crate) message: String,
-    /// The file of the check; empty if the message says enough.
-    pub(crate) file: &'static str,
 }
 
 impl From<Violation> for Broken {
     fn from(violation: Violation) -> Self {
-        Broken { rule: violation.rule, message: violation.message(), file: violation.file }
+        Broken { rule: violation.rule, message: violation.message() }
     }
 }
 
@@ -83,7 +81,7 @@ impl Checks {
 
     /// Somebody else has found this rule of the paper broken, and says all about it.
     pub fn found(&self, rule: &'static str, message: String) {
-        self.note(Some(Broken { rule, message, file: "" }));
+        self.note(Some(Broken { rule, message }));
     }
 
     /// Adds a function that may know why a test fails, though nobody can prove it.
@@ -130,6 +128,11 @@ impl Checks {
     /// Waits for a violation, or a storm.
     pub(crate) async fn violated(&self) {
         self.shared.violated.notified().await;
+    }
+
+    /// Whether a broken rule waits to be reported.
+    pub(crate) fn is_broken(&self) -> bool {
+        lock(&self.shared.broken).is_some()
     }
 
     /// The first broken rule, once.

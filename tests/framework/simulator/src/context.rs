@@ -190,8 +190,8 @@ impl Sim {
         std::panic::resume_unwind(Box::new("the run has failed"))
     }
 
-    /// Ends the run, which has neither passed nor failed: the solution lacks something that it need not have. The output says so, and a run that
-    /// was skipped counts as passed.
+    /// Ends the run, which has neither passed nor failed: the solution lacks something that it need not have. The output says so, and the exit
+    /// code is that of a pass.
     pub fn skip(&self, reason: impl Display) -> ! {
         self.passed(Section::skipped(self.shared.spec.test.clone(), reason, self.now().as_secs_f64()));
         self.shared.skipped.store(true, Ordering::Release);
@@ -260,8 +260,11 @@ impl Sim {
         tracing::trace!(target: "tests", topic = "TEST", text = %text, "scene");
     }
 
-    /// Announces that a section has ended well.
+    /// Announces that a section has ended well, unless its last step has broken a rule.
     pub fn passed(&self, section: Section) {
+        if self.shared.checks.is_broken() {
+            return;
+        }
         self.announce(&Message::Passed(section.clone()));
         self.shared.notes.lock().sections.push(section);
     }
@@ -281,7 +284,7 @@ impl Sim {
     /// If a check has found an invariant broken, that is the failure.
     pub(crate) fn note_violation(&self) {
         if let Some(broken) = self.shared.checks.take() {
-            self.keep_failure(FailureKind::Check, broken.message, broken.file, 1, Vec::new());
+            self.keep_failure(FailureKind::Check, broken.message, "", 0, Vec::new());
         }
         if let Some(Storm { whose, places }) = self.shared.checks.take_storm() {
             self.keep_failure(FailureKind::Storm, format!("a storm of messages: {whose}"), "", 0, places);
@@ -304,15 +307,11 @@ impl Sim {
     ) {
         let file = &*places::plain(file);
         let broken = self.shared.checks.take();
-        let (reason, check) = match broken {
-            Some(broken) => (Some(broken.message), broken.file),
-            None => (self.explanation(kind), ""),
-        };
-        match reason {
+        match broken.map(|broken| broken.message).or_else(|| self.explanation(kind)) {
             Some(reason) => {
                 let place = if file.is_empty() { String::new() } else { format!(", at {file}:{line}") };
                 let message = format!("{reason}\nthen{place}: {message}");
-                self.keep_failure(FailureKind::Check, message, check, 1, places);
+                self.keep_failure(FailureKind::Check, message, "", 0, places);
             }
             None => self.keep_failure(kind, message, file, line, places),
         }
@@ -372,41 +371,6 @@ impl Sim {
     }
 }
 
-/// For unit tests, also of the crates that stand on this one.
-#[doc(hidden)]
-impl Sim {
-    /// A run that nobody watches.
-    pub fn unwatched(seed: u64) -> Sim {
-        Sim::unwatched_by(seed, None)
-    }
-
-    /// The same, in which a schedule is played.
-    pub fn playing(schedule: &str) -> Sim {
-        let sim = Sim::unwatched(1);
-        let scheduler = Scheduler::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
-        Sim::unwatched_by(1, scheduler)
-    }
-
-    /// The invariant that servers of this run have broken, if they have.
-    pub fn broken(&self) -> Option<&'static str> {
-        Some(self.shared.checks.take()?.rule)
-    }
-
-    fn unwatched_by(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
-        let spec = RunSpec {
-            nonce: String::new(),
-            part: "sim".into(),
-            test: "A".into(),
-            seed,
-            clock: Clock::Virtual,
-            trace: protocol::TraceMode::Off,
-            wall_limit_seconds: f64::INFINITY,
-            seconds_max: None,
-            play: Play::Chance,
-        };
-        Sim::new(spec, "", Wire::terminal(), Checks::default(), scheduler)
-    }
-}
-
 #[cfg(test)]
 mod tests;
+mod unwatched;

@@ -9,6 +9,7 @@ use super::config::Config;
 pub(super) const CASES: &[Case] = cases! {
     "3A" Fixture "TestFixtureRestart3A" restart "Test (3A): living servers are started";
     "3A" Fixture "TestFixtureStale3A" stale "Test: a client that writes down what was there before (3A)";
+    "3A" Fixture "TestFixtureTwice3A" twice "Test: an append that is carried out twice (3A)";
     "3A" Fixture "TestFixtureNoMajority3A" no_majority "Test: a Put that no majority can ever commit (3A)";
 };
 
@@ -26,6 +27,16 @@ async fn stale(sim: Sim) {
     log.add(1, call, Op::Get, ["k", "", "old"]);
     writer.put("k", "newer").await;
     log.must_be_linearizable(&sim, sim.title());
+    cfg.finish();
+}
+
+/// Goal: an append that is carried out twice. Method: the second time, the clerk is called without the test's knowledge.
+async fn twice(sim: Sim) {
+    let cfg = Config::make(&sim, 3, false, None).begun();
+    let mut client = cfg.make_client(&cfg.all());
+    client.append("k", "x 0 0 y").await;
+    client.bare().append("k", "x 0 0 y").await;
+    client.get("k").await;
     cfg.finish();
 }
 

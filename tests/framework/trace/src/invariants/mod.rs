@@ -60,8 +60,6 @@ pub struct Violation {
     pub rule: &'static str,
     /// Which servers have broken it, and how.
     pub why: String,
-    /// The file of the check.
-    pub file: &'static str,
 }
 
 impl Violation {
@@ -74,7 +72,7 @@ impl Violation {
 /// Makes a [`Violation`] of the invariant `RULE` of the file that calls it.
 macro_rules! violation {
     ($($why:tt)+) => {
-        Some($crate::invariants::Violation { rule: RULE, why: format!($($why)+), file: file!() })
+        Some($crate::invariants::Violation { rule: RULE, why: format!($($why)+) })
     };
 }
 use violation;

@@ -225,5 +225,5 @@ fn judged(what: String, support: Support, saved: String) -> Option<Violation> {
     } else {
         (RULE, format!("{what}, but only {saved}: a majority is {majority}"))
     };
-    Some(Violation { rule, why, file: file!() })
+    Some(Violation { rule, why })
 }

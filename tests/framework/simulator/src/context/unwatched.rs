@@ -1,0 +1,43 @@
+//! Runs for unit tests, also of the crates that stand on this one.
+
+use std::sync::Arc;
+
+use protocol::{Clock, Play, RunSpec};
+
+use super::Sim;
+use crate::{checks::Checks, scheduler::Scheduler, wire::Wire};
+
+#[doc(hidden)]
+impl Sim {
+    /// A run that nobody watches.
+    pub fn unwatched(seed: u64) -> Sim {
+        Sim::unwatched_by(seed, None)
+    }
+
+    /// The same, in which a schedule is played.
+    pub fn playing(schedule: &str) -> Sim {
+        let sim = Sim::unwatched(1);
+        let scheduler = Scheduler::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
+        Sim::unwatched_by(1, scheduler)
+    }
+
+    /// The invariant that servers of this run have broken, if they have.
+    pub fn broken(&self) -> Option<&'static str> {
+        Some(self.shared.checks.take()?.rule)
+    }
+
+    fn unwatched_by(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
+        let spec = RunSpec {
+            nonce: String::new(),
+            part: "sim".into(),
+            test: "A".into(),
+            seed,
+            clock: Clock::Virtual,
+            trace: protocol::TraceMode::Off,
+            wall_limit_seconds: f64::INFINITY,
+            seconds_max: None,
+            play: Play::Chance,
+        };
+        Sim::new(spec, "", Wire::terminal(), Checks::default(), scheduler)
+    }
+}
