@@ -24,6 +24,7 @@ use std::{
     time::Duration,
 };
 
+use labrpc::tasks;
 use protocol::Clock;
 use rand::{RngExt, rngs::SmallRng};
 use tokio::runtime::Handle;
@@ -119,12 +120,17 @@ impl Preemption {
     ) -> Preempted<T, M> {
         let ((turns, their_turns), (their_stops, stops)) = (channel(), channel());
         let (mutex, owner, runtime) = (self.mutex, self.owner.clone(), Handle::current());
-        let seed = self.rng.lock().random();
+        let (seed, server) = (self.rng.lock().random(), tasks::current());
         let thread = thread::spawn(move || {
             entropy::seed_this_thread(seed);
             let (_owner, _inside) = (owner, runtime.enter());
             let unlocks_left = Cell::new(nth);
-            Rc::new(Second { mutex, unlocks_left, turns: their_turns, stops: their_stops }).carry_out(call)
+            let second = Rc::new(Second { mutex, unlocks_left, turns: their_turns, stops: their_stops });
+            // The call's events, and the tasks that it spawns, are those of the same server as on the run's thread.
+            match server {
+                Some(server) => tasks::on_behalf_of(server, || second.carry_out(call)),
+                None => second.carry_out(call),
+            }
         });
         let first = Arc::new(Lock::new(First { turns, stops, last: Stop::Pending }));
         let mut done = None;
@@ -301,6 +307,22 @@ mod tests {
         };
         preemption(&list).run(1, call, meanwhile).await;
         assert_eq!(*later.lock(), [1, 2, 3]);
+    }
+
+    /// Goal: events of a preempted handler have their server. Method: the call asks whose it is, before and after it stands still.
+    #[tokio::test(start_paused = true)]
+    async fn a_preempted_call_is_still_its_servers() {
+        let list = Shared::default();
+        let preemption = preemption(&list);
+        let call = async move {
+            let before = tasks::current();
+            drop(list.lock());
+            [before, tasks::current()]
+        };
+        let mut run = pin!(preemption.run(1, call, async {}));
+        let preempted = poll_fn(|cx| tasks::on_behalf_of("2", || run.as_mut().poll(cx))).await;
+        assert_eq!(preempted.output, [Some("2".into()), Some("2".into())]);
+        assert!(preempted.meanwhile.is_some());
     }
 
     /// Goal: nothing else is taken for a mutex and written to.
