@@ -3,6 +3,7 @@
 use std::{collections::HashMap, fs, path::Path, rc::Rc};
 
 use proc_macro2::{TokenStream, TokenTree};
+use regex_lite::Regex;
 use runner::workspace::sources;
 use staff::handout::{Lab, Scope, find};
 
@@ -143,6 +144,39 @@ fn a_blank_handout_has_nothing_of_the_solution() {
                     found.expect("it is there")
                 );
             }
+        }
+    }
+}
+
+/// Goal: the chapters of a blank handout name no function of ours, and no section that has gone or has lost its subject. Method: each `Type::function` must be
+/// in its code, and each link within a page must have its heading.
+#[test]
+fn its_chapters_name_what_it_has() {
+    let function = Regex::new(r"`([A-Z]\w+)::[a-z_]+").expect("a valid expression");
+    let section = Regex::new(r"\]\(#([^)]+)\)").expect("a valid expression");
+    for lab in Lab::ALL {
+        let handout = made(Scope::blank(lab));
+        let texts = |kind: &'static str| {
+            let files =
+                handout.files().filter(move |(path, _)| path.extension().is_some_and(|is| is == kind));
+            files.map(|(path, bytes)| (path, String::from_utf8_lossy(bytes)))
+        };
+        // The framework's invariants are called like types of the solution.
+        let code = texts("rs").filter(|(path, _)| !path.starts_with("tests/framework/trace"));
+        let code: String = code.map(|(_, text)| text).collect();
+        for (path, page) in texts("md").filter(|(path, _)| path.starts_with("docs")) {
+            let place = format!("{}: {}", lab.folder(), path.display());
+            // Other pages have examples with types of their own.
+            for found in function.captures_iter(&page).filter(|_| place.contains("/lab-")) {
+                assert!(code.contains(&found[1]), "{place}: {}", &found[0]);
+            }
+            let words = |text: &str| text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
+            let headings: Vec<String> =
+                page.lines().filter(|line| line.starts_with('#')).map(words).collect();
+            for found in section.captures_iter(&page) {
+                assert!(headings.contains(&words(&found[1])), "{place}: {}", &found[0]);
+            }
+            assert!(lab.folder() == "shardkv" || !page.contains("Where was the shard?"), "{place}");
         }
     }
 }
