@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use linearizability::{
     Model, Operation, PENDING,
     kv::{Input, KvModel, Op},
+    part::Part,
     register::{RegisterInput, RegisterModel, RegisterOutput},
 };
 
@@ -232,6 +233,16 @@ impl Model for CasModel {
 
     fn only_reads(&self, input: &CasInput, output: &RegisterOutput) -> bool {
         RegisterModel.only_reads(&input.what, output)
+    }
+
+    fn forgets(&self, input: &CasInput, output: &RegisterOutput) -> bool {
+        RegisterModel.forgets(&input.what, output)
+    }
+
+    /// As for one register: a part has one key.
+    fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
+        // What a write answers says nothing.
+        Some(part.classes(|input, output| (input.what, (!self.forgets(input, output)).then_some(*output))))
     }
 
     fn describe_operation(&self, input: &CasInput, output: &RegisterOutput) -> String {

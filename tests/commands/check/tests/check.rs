@@ -112,6 +112,24 @@ fn registers_and_compare_and_set() {
     contains(&printed, &["line 6, client 1, from 9 to 10: read('') -> 1"]);
 }
 
+/// Goal: many operations at once are no obstacle for registers. Method: forty writes and forty equal compare-and-sets overlap, and a read finds what nobody
+/// has written; a search of all their orders would not end.
+#[test]
+fn many_operations_at_once_are_decided() {
+    let read = r#"{"client":0,"op":"read","value":99,"call":5,"return":6}"#;
+    let writes: fn(u64) -> String = |n| format!(r#""op":"write","value":{n},"return":null"#);
+    let equal: fn(u64) -> String =
+        |n| format!(r#""op":"cas","value":[{},{}],"return":null"#, n % 2, 1 - n % 2);
+    for operation in [writes, equal] {
+        let first = r#"{"client":0,"op":"write","value":0,"call":1,"return":2}"#;
+        let others: Vec<_> =
+            (1..=40).map(|n| format!(r#"{{"client":{n},"call":3,{}}}"#, operation(n))).collect();
+        let history = [first, &others.join("\n"), read].join("\n");
+        let (code, printed, complaints, _) = check(history, &["--model", "cas", "--memory", "10"]);
+        assert_eq!(code, Some(1), "{printed}{complaints}");
+    }
+}
+
 /// Goal: a write that was certainly not done changes nothing, and one whose outcome nobody knows may be done or not. Method: each with
 /// reads that show which it was.
 #[test]
