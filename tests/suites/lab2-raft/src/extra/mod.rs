@@ -8,6 +8,7 @@ mod quiet_leader;
 mod random_faults;
 mod refused_snapshot;
 mod safety;
+mod saved_terms;
 mod single_messages;
 mod snapshot_boundary;
 mod snapshots;
@@ -29,6 +30,7 @@ pub(super) fn cases() -> Vec<Case> {
         refused_snapshot::CASES,
         snapshot_boundary::CASES,
         storage::CASES,
+        saved_terms::CASES,
         timers::CASES,
         busy_service::CASES,
         preempted::CASES,
