@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `patch` | reads the mutants |
 //! | `workspace` | puts a mutant into a copy of the reference, and builds it |
-//! | `trial`, `unit` | find the first test of a lab that fails, or the unit test |
+//! | `trial`, `unit` | find the first test of a lab that fails; the unit test, or the script |
 //! | `results` | results, of this call and of earlier ones |
 //! | `search` | what is found without a test, and how small a failure becomes |
 //! | `page` | lines for the terminal, and the page of the documentation |
@@ -21,7 +21,7 @@ mod workspace;
 
 use std::{
     fs, io,
-    path::{Path, PathBuf},
+    path::Path,
     time::{Duration, Instant},
 };
 
@@ -66,6 +66,12 @@ impl From<io::Error> for Stop {
     }
 }
 
+impl From<String> for Stop {
+    fn from(reason: String) -> Self {
+        Stop::Refused(reason)
+    }
+}
+
 /// Tries every mutant that is meant, and returns the exit code.
 pub(super) fn run(options: cli::Zoo) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
@@ -95,11 +101,11 @@ fn error(reason: &str, code: u8) -> u8 {
 
 async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
     let root = handout::find().ok_or_else(|| Stop::Refused("no workspace found here or above".into()))?;
-    let all = patch::read_all(&root.join(FOLDER)).map_err(Stop::Refused)?;
-    let patches = patch::choose(&all, &options.names).map_err(Stop::Refused)?;
+    let all = patch::read_all(&root.join(FOLDER))?;
+    let patches = patch::choose(&all, &options.names)?;
     // All of them first: a stale patch should not show after half an hour.
     for patch in &patches {
-        patch.changes(&root).map_err(Stop::Refused)?;
+        patch.changes(&root)?;
     }
     if let Some(class) = &options.submissions {
         return hand_in(&root, &patches, class);
@@ -107,7 +113,6 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
     if options.search {
         return search::conduct(options, &root, &patches).await.map(|()| PASSED);
     }
-    let target = root.join(HERE);
     let mut results = Results::open(&root)?;
     let mut rows = Vec::new();
     let mut unbuilt = Vec::new();
@@ -119,7 +124,7 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
                 untried.push(patch.name.as_str());
                 continue;
             }
-            None => match attempt(options, &root, &target, patch).await {
+            None => match attempt(options, &root, patch).await {
                 Ok(outcome) => results.add(outcome)?,
                 // The others are worth knowing all the same.
                 Err(Stop::NoBuild(name)) => {
@@ -142,22 +147,19 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
 /// Writes each mutant as a submission of its own.
 fn hand_in(root: &Path, patches: &[&Patch], class: &Path) -> Result<u8, Stop> {
     // What another call has left there would be graded with the rest.
-    fs::create_dir(class)
-        .map_err(|error| Stop::Refused(format!("{} cannot be made: {error}", class.display())))?;
-    let of_labs: Vec<_> = patches.iter().filter(|patch| patch.group.is_of_a_lab()).collect();
+    fs::create_dir(class).map_err(|error| format!("{} cannot be made: {error}", class.display()))?;
+    let of_labs: Vec<_> = patches.iter().filter(|patch| patch.group != Group::Given).collect();
     for patch in &of_labs {
-        Scratch::new(root, class.join(patch.name.replace('/', "-")), patch).hand_in(patch)?;
+        Scratch::new(root, patch).hand_in(&class.join(patch.name.replace('/', "-")))?;
     }
     line(&format!("{}: {} submissions", class.display(), of_labs.len()))?;
     Ok(PASSED)
 }
 
 /// Builds the reference with this patch, and tests it until a test fails.
-async fn attempt(options: &cli::Zoo, root: &Path, target: &Path, patch: &Patch) -> Result<Outcome, Stop> {
+async fn attempt(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<Outcome, Stop> {
     let started = Instant::now();
-    // A copy for each: going from one to the other would build nearly all of it again.
-    let copy = target.join(if patch.group == Group::Alternative { "workspace-second" } else { "workspace" });
-    let scratch = Scratch::new(root, copy, patch);
+    let scratch = Scratch::new(root, patch);
     let outcome = |verdicts, built_after: Duration| Outcome {
         mutant: patch.name.clone(),
         patch: patch.digest(),
@@ -166,15 +168,13 @@ async fn attempt(options: &cli::Zoo, root: &Path, target: &Path, patch: &Patch) 
         seconds: started.elapsed().as_secs_f64(),
     };
     if let Some(krate) = patch.unit_tested() {
-        let program = scratch.build_unit_tests(patch, krate).await?;
+        let tests = scratch.build_unit_tests(krate).await?;
         let built_after = started.elapsed();
-        let verdicts = unit::verdicts(&program, &scratch.copy, krate, &patch.expect).await?;
-        return Ok(outcome(verdicts, built_after));
+        return Ok(outcome(unit::verdicts(tests, krate, patch).await?, built_after));
     }
-    let programs = patch.programs();
-    let suites = scratch.build(patch, &programs).await?;
+    let suites = scratch.build().await?;
     let built_after = started.elapsed();
-    let real_time = programs.contains(&"mapreduce-suite");
+    let real_time = patch.programs().contains(&"mapreduce-suite");
     let harmless_seeds = if real_time { HARMLESS_RUNS } else { HARMLESS_SEEDS };
     let seeds = if real_time { options.seeds.get().min(REAL_TIME_RUNS) } else { options.seeds.get() };
     let trial = Trial {
@@ -186,7 +186,7 @@ async fn attempt(options: &cli::Zoo, root: &Path, target: &Path, patch: &Patch) 
         jobs: options.jobs,
         real_time,
     };
-    let mut verdicts = if scratch.is_alternative {
+    let mut verdicts = if patch.group == Group::Alternative {
         trial.official().await?
     } else {
         trial.verdicts(options.official_seeds.get()).await?
@@ -195,16 +195,12 @@ async fn attempt(options: &cli::Zoo, root: &Path, target: &Path, patch: &Patch) 
         && !trial.real_time
         && detection.kind != Kind::Threaded
     {
-        detection.first_bad = Some(trial.first_bad(detection, &trace_of(target, patch)?).await?);
+        let traces = root.join(HERE).join("traces");
+        fs::create_dir_all(&traces)?;
+        let trace = traces.join(patch.name.replace('/', "-") + ".jsonl");
+        detection.first_bad = Some(trial.first_bad(detection, &trace).await?);
     }
     Ok(outcome(verdicts, built_after))
-}
-
-/// Where the trace of the failing run is kept.
-fn trace_of(target: &Path, patch: &Patch) -> io::Result<PathBuf> {
-    let folder = target.join("traces");
-    fs::create_dir_all(&folder)?;
-    Ok(folder.join(patch.name.replace('/', "-") + ".jsonl"))
 }
 
 fn report(
@@ -214,7 +210,8 @@ fn report(
     untried: usize,
 ) -> Result<u8, Stop> {
     if let Some(file) = &options.markdown {
-        write_page(file, &page::markdown(rows, all, untried))?;
+        let cannot = |error| format!("cannot write {}: {error}", file.display());
+        fs::write(file, page::markdown(rows, all, untried)).map_err(cannot)?;
         if options.names.is_empty() {
             results::publish(root, rows.iter().map(|(_, outcome)| outcome))?;
         }
@@ -226,9 +223,4 @@ fn report(
         Verdict::Undetected { .. } => patch.group == Group::Harmless || patch.uncaught.is_some(),
     };
     Ok(if rows.iter().all(as_it_should) { PASSED } else { FAILED })
-}
-
-fn write_page(file: &PathBuf, text: &str) -> Result<(), Stop> {
-    let cannot = |error| Stop::Refused(format!("cannot write {}: {error}", file.display()));
-    fs::write(file, text).map_err(cannot)
 }

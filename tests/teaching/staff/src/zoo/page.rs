@@ -5,7 +5,7 @@ use std::fmt::Write;
 use protocol::Kind;
 
 use super::{
-    patch::{Group, Patch},
+    patch::{FOLDERS, Group, Patch},
     results::{Detection, Outcome, Verdict, Verdicts},
 };
 
@@ -60,40 +60,35 @@ fn shortly(verdict: &Verdict) -> String {
 
 /// What was unexpected, and the figures.
 pub(super) fn summary(rows: &[Row<'_>]) -> String {
-    let mut text = String::new();
+    let mut lines = Vec::new();
     for (patch, outcome) in rows {
-        match &outcome.verdicts.all {
-            Verdict::Detected(detection) if patch.group == Group::Harmless => {
-                writeln!(text, "{} is harmless, but {} fails", patch.name, detection.test).expect(FITS);
-            }
-            Verdict::Undetected { seeds } if patch.group != Group::Harmless => {
+        let (name, is_harmless) = (&patch.name, patch.group == Group::Harmless);
+        let detection = match &outcome.verdicts.all {
+            Verdict::Detected(detection) => detection,
+            Verdict::Undetected { seeds } => {
                 let known = if patch.uncaught.is_some() { ", as is known" } else { "" };
-                writeln!(text, "{} is undetected after {seeds} seeds{known}", patch.name).expect(FITS);
+                lines.extend(
+                    (!is_harmless).then(|| format!("{name} is undetected after {seeds} seeds{known}")),
+                );
+                continue;
             }
-            Verdict::Detected(detection) if !patch.expect.contains(&detection.test) => {
-                writeln!(
-                    text,
-                    "{} was expected to be detected by other tests than {}",
-                    patch.name, detection.test
-                )
-                .expect(FITS);
-            }
-            _ => {}
+        };
+        let test = &detection.test;
+        if is_harmless {
+            lines.push(format!("{name} is harmless, but {test} fails"));
+        } else if patch.script.is_none() && !patch.expect.contains(test) {
+            lines.push(format!("{name} was expected to be detected by other tests than {test}"));
         }
-        if let Verdict::Detected(detection) = &outcome.verdicts.all
-            && !patch.is_named_by(detection)
-        {
+        if !patch.is_named_by(detection) {
             let wanted = patch.first_bad.as_deref().unwrap_or("anything at all");
             let said = detection.first_bad.as_deref().unwrap_or_default();
-            let name = &patch.name;
-            writeln!(
-                text,
+            lines.push(format!(
                 "{name}: `lab logs --first-bad` was expected to say `{wanted}`, and says `{said}`"
-            )
-            .expect(FITS);
+            ));
         }
     }
-    text + &figures(rows)
+    lines.push(figures(rows));
+    lines.join("\n")
 }
 
 const FITS: &str = "a String takes everything";
@@ -105,7 +100,7 @@ fn figures(rows: &[Row<'_>]) -> String {
     let passed =
         harmless.iter().filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none()).count();
     let mut text = format!("{} of {} mutants detected", seeds.len(), mutants.len());
-    let in_labs = mutants.iter().filter(|(patch, _)| patch.group.is_of_a_lab()).count();
+    let in_labs = mutants.iter().filter(|(patch, _)| patch.group != Group::Given).count();
     if in_labs > 0 {
         write!(text, ", {plain} of the {in_labs} in the labs by what `make test-…` runs").expect(FITS);
         write!(text, ", {official} by the official tests alone").expect(FITS);
@@ -183,8 +178,9 @@ pub(super) fn markdown(rows: &[Row<'_>], all: &[Patch], untried: usize) -> Strin
     let mut text = PREFACE.to_owned();
     let others = if untried == 0 { String::new() } else { format!(" {untried} more have no result yet.") };
     writeln!(text, "\n{}.{others}\n\n{KINDS}", figures(rows)).expect(FITS);
-    for (group, title) in Group::all().filter(|(group, _)| *group != Group::Harmless) {
-        let rows: Vec<&Row<'_>> = rows.iter().filter(|(patch, _)| patch.group == group).collect();
+    for (folder, group, title) in FOLDERS.into_iter().filter(|(_, group, _)| *group != Group::Harmless) {
+        let is_inside = |(patch, _): &&Row<'_>| patch.name.split('/').next() == Some(folder);
+        let rows: Vec<&Row<'_>> = rows.iter().filter(is_inside).collect();
         if !rows.is_empty() {
             text += &group_row(group, title, &rows);
         }
@@ -214,7 +210,7 @@ fn group_row(group: Group, title: &str, rows: &[&Row<'_>]) -> String {
     let (mutants, all) = (rows.len(), seeds.len());
     let most = seeds.iter().max().map(u64::to_string).unwrap_or_default();
     let median = median(seeds).map(|median| median.to_string()).unwrap_or_default();
-    if !group.is_of_a_lab() {
+    if group == Group::Given {
         return format!("| {title} | {mutants} | | | {all} | {median} | {most} |\n");
     }
     format!("| {title} | {mutants} | {official} | {plain} | {all} | {median} | {most} |\n")

@@ -32,6 +32,8 @@ pub(super) struct Patch {
     /// Which tests are relevant, as `lab test --extra` takes them. Without any, the unit tests of the crate that is changed are.
     #[serde(default)]
     pub(super) tests: Vec<String>,
+    /// What runs instead of both, for errors that only real processes or sockets show.
+    pub(super) script: Option<Script>,
     /// The tests that should detect it; the one that does first is among them.
     #[serde(default)]
     pub(super) expect: Vec<String>,
@@ -47,71 +49,46 @@ pub(super) struct Patch {
     unguarded: Rc<[Edit]>,
 }
 
-/// A folder of mutants.
+/// A shell's lines that test a mutant, in the copy of the workspace.
+#[derive(Debug, Deserialize, Hash)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Script {
+    /// Must succeed: what does not compile is no proof.
+    pub(super) build: String,
+    /// Must fail.
+    pub(super) run: String,
+}
+
+/// What the mutants of a folder change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub(super) enum Group {
-    /// Lab 2: elections and the log.
-    Raft,
-    /// Lab 2: snapshots, and what is saved.
-    Snapshots,
-    /// Lab 2: messages that come late, twice, or in another term.
-    Replies,
-    /// Lab 2: timers, and that it goes on.
-    Timers,
-    /// Lab 1.
-    MapReduce,
-    /// Lab 3.
-    Lab3,
-    /// Labs 3 and 4: exactly once, and reads.
-    Sessions,
-    /// Lab 4.
-    Lab4,
-    /// Lab 4B: shard transfers.
-    Moves,
-    /// What only real servers use: storage, reads without the log, TCP, the clients' protocol.
-    RealServers,
-    /// The test framework itself.
-    Framework,
-    /// All labs: errors in the alternative implementations.
+    /// What students write, in the reference.
+    Lab,
+    /// The same in the alternative implementations.
     Alternative,
-    /// Changes that must pass all tests.
+    /// What no student writes. The reference's own guards stay: its unit tests rely on them.
+    Given,
+    /// Nothing that matters: they must pass all tests.
     #[default]
     Harmless,
 }
 
-/// Each group with its folder and its title, in the order of the page.
-const GROUPS: [(Group, &str, &str); 13] = [
-    (Group::Raft, "raft", "Raft: elections and the log"),
-    (Group::Snapshots, "snapshots", "Raft: snapshots and persistence"),
-    (Group::Replies, "replies", "Raft: late, twice, in another term"),
-    (Group::Timers, "timers", "Raft: timers and liveness"),
-    (Group::MapReduce, "mapreduce", "Lab 1: MapReduce"),
-    (Group::Lab3, "lab-3", "Lab 3"),
-    (Group::Sessions, "sessions", "Services: exactly once, and reads"),
-    (Group::Lab4, "lab-4", "Lab 4"),
-    (Group::Moves, "moves", "Lab 4B: shards that move"),
-    (Group::RealServers, "real-servers", "Real servers: storage, reads, transport, clients"),
-    (Group::Framework, "framework", "Test framework: simulator, invariants, checker"),
-    (Group::Alternative, "second", "Another design, official tests alone"),
-    (Group::Harmless, "harmless", "What is harmless"),
+/// Each folder with its group and its title, in the order of the page.
+pub(super) const FOLDERS: [(&str, Group, &str); 13] = [
+    ("raft", Group::Lab, "Raft: elections and the log"),
+    ("snapshots", Group::Lab, "Raft: snapshots and persistence"),
+    ("replies", Group::Lab, "Raft: late, twice, in another term"),
+    ("timers", Group::Lab, "Raft: timers and liveness"),
+    ("mapreduce", Group::Lab, "Lab 1: MapReduce"),
+    ("lab-3", Group::Lab, "Lab 3"),
+    ("sessions", Group::Lab, "Services: exactly once, and reads"),
+    ("lab-4", Group::Lab, "Lab 4"),
+    ("moves", Group::Lab, "Lab 4B: shards that move"),
+    ("real-servers", Group::Given, "Real servers: storage, reads, transport, clients"),
+    ("framework", Group::Given, "Test framework: simulator, invariants, checker"),
+    ("second", Group::Alternative, "Another design, official tests alone"),
+    ("harmless", Group::Harmless, "What is harmless"),
 ];
-
-impl Group {
-    /// All groups, with their titles.
-    pub(super) fn all() -> impl Iterator<Item = (Group, &'static str)> {
-        GROUPS.into_iter().map(|(group, _, title)| (group, title))
-    }
-
-    /// What its folder was called in a release: people may have commands with that name.
-    fn earlier_folder(self) -> Option<&'static str> {
-        matches!(self, Group::MapReduce | Group::Lab3).then_some("labs-1-3")
-    }
-
-    /// Whether students write what is broken there. In the rest, the reference's own guards stay: its unit tests rely on them.
-    pub(super) fn is_of_a_lab(self) -> bool {
-        !matches!(self, Group::RealServers | Group::Framework)
-    }
-}
 
 /// Takes away what the reference checks of itself: a student's code has no such guards, and a test must detect a mutant without them. Comes
 /// before the edits of every mutant, the harmless ones too; the alternative implementations have none.
@@ -143,17 +120,22 @@ pub(super) type Changes = BTreeMap<PathBuf, String>;
 pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
     let mut patches = Vec::new();
     let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(UNGUARDED))?.edits.into();
-    for (group, name, _) in GROUPS {
+    for (name, group, _) in FOLDERS {
         let inner = folder.join(name);
         let entries =
             fs::read_dir(&inner).map_err(|error| format!("no mutants in {}: {error}", inner.display()))?;
         let mut files: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
         files.retain(|file| file.extension().is_some_and(|extension| extension == "toml"));
         files.sort();
+        let is_guarded = matches!(group, Group::Alternative | Group::Given);
         for file in files {
-            let is_guarded = group == Group::Alternative || !group.is_of_a_lab();
+            let name = format!("{name}/{}", file.file_stem().unwrap_or_default().display());
             let unguarded = if is_guarded { Rc::default() } else { Rc::clone(&unguarded) };
-            patches.push(Patch { unguarded, ..read(&file, group, name)? });
+            let patch = Patch { name, group, unguarded, ..parse(&file)? };
+            if patch.edits.is_empty() && group != Group::Harmless {
+                return Err(format!("{}: a mutant without an [[edit]] changes nothing", file.display()));
+            }
+            patches.push(patch);
         }
     }
     Ok(patches)
@@ -165,24 +147,16 @@ fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, String> {
     toml::from_str(&text).map_err(|error| cannot(&error))
 }
 
-fn read(file: &Path, group: Group, folder: &str) -> Result<Patch, String> {
-    let mut patch: Patch = parse(file)?;
-    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
-    patch.name = format!("{folder}/{stem}");
-    patch.group = group;
-    if patch.edits.is_empty() && group != Group::Harmless {
-        return Err(format!("{}: a mutant without an [[edit]] changes nothing", file.display()));
-    }
-    Ok(patch)
-}
-
 /// The mutants of these names, or of these folders; without a name all.
 pub(super) fn choose<'a>(all: &'a [Patch], names: &[String]) -> Result<Vec<&'a Patch>, String> {
     let is_meant = |patch: &Patch, name: &str| {
         let (folder, inside) = patch.name.split_once('/').unwrap_or_default();
         let in_folder =
             |known: &str| name.trim_end_matches('/') == known || name == format!("{known}/{inside}");
-        inside == name || in_folder(folder) || patch.group.earlier_folder().is_some_and(in_folder)
+        // Two folders were one in a release: people may have commands with its name.
+        inside == name
+            || in_folder(folder)
+            || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")
     };
     if let Some(unknown) = names.iter().find(|name| !all.iter().any(|patch| is_meant(patch, name))) {
         let nearest = most_alike(all.iter().map(|patch| patch.name.as_str()), unknown);
@@ -245,6 +219,7 @@ impl Patch {
     pub(super) fn digest(&self) -> String {
         let mut hasher = DefaultHasher::new();
         (&self.tests, &self.first_bad).hash(&mut hasher);
+        self.script.iter().for_each(|script| script.hash(&mut hasher));
         for edit in self.unguarded.iter().chain(&self.edits) {
             (&edit.file, &edit.find, &edit.replace).hash(&mut hasher);
         }

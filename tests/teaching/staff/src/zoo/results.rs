@@ -1,14 +1,14 @@
 //! The result of each mutant, kept in a file, so that an interrupted call can be resumed. Published results are next to the mutants, for other machines.
 
 use std::{
-    fs::{self, File, OpenOptions},
+    fs::{self, OpenOptions},
     io::{self, Write},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use grading::Lock;
 use protocol::Kind;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{Stop, patch::Patch};
 
@@ -76,7 +76,7 @@ pub(super) struct Detection {
 
 /// The file with all of them, one per line; of one mutant, the last counts.
 pub(super) struct Results {
-    file: File,
+    path: PathBuf,
     all: Vec<Outcome>,
     _lock: Lock,
 }
@@ -88,20 +88,15 @@ impl Results {
         let folder = root.join(HERE);
         fs::create_dir_all(&folder)?;
         let path = folder.join("results.jsonl");
-        let mut file = OpenOptions::new().create(true).append(true).open(&path)?;
+        OpenOptions::new().create(true).append(true).open(&path)?;
         let Some(lock) = Lock::take(&path)? else {
             return Err(Stop::Refused(format!(
                 "another `lab zoo` is at work in {}: wait until it has ended",
                 folder.display()
             )));
         };
-        let text = fs::read_to_string(&path).unwrap_or_default();
-        let mut all = outcomes(&fs::read_to_string(root.join(PUBLISHED)).unwrap_or_default());
-        all.extend(outcomes(&text));
-        if !text.is_empty() && !text.ends_with('\n') {
-            file.write_all(b"\n")?;
-        }
-        Ok(Results { file, all, _lock: lock })
+        let all = [read(&root.join(PUBLISHED)), read(&path)].concat();
+        Ok(Results { path, all, _lock: lock })
     }
 
     /// The result of this very patch, if there is one.
@@ -112,17 +107,23 @@ impl Results {
 
     /// Writes a result down.
     pub(super) fn add(&mut self, outcome: Outcome) -> io::Result<Outcome> {
-        let mut line = serde_json::to_vec(&outcome)?;
-        line.push(b'\n');
-        self.file.write_all(&line)?;
+        append(&self.path, &outcome)?;
         self.all.push(outcome.clone());
         Ok(outcome)
     }
 }
 
 /// One per line. A line that was cut by an interruption is no result.
-fn outcomes(text: &str) -> Vec<Outcome> {
+pub(super) fn read<T: DeserializeOwned>(file: &Path) -> Vec<T> {
+    let text = fs::read_to_string(file).unwrap_or_default();
     text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+}
+
+/// Adds one, on a line of its own even if the last one was cut.
+pub(super) fn append(file: &Path, result: &impl Serialize) -> io::Result<()> {
+    let is_cut = fs::read(file).is_ok_and(|bytes| bytes.last().is_some_and(|last| *last != b'\n'));
+    let line = format!("{}{}\n", if is_cut { "\n" } else { "" }, serde_json::to_string(result)?);
+    OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())
 }
 
 /// Writes what has been found, for later calls.

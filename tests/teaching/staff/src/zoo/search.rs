@@ -1,28 +1,20 @@
 //! `lab zoo --search`: what `lab explore` finds without any test, and how small `lab shrink` makes what the tests find.
 
-use std::{
-    fs::{self, OpenOptions},
-    io::{self, Write},
-    path::Path,
-    process::Stdio,
-};
+use std::{io, path::Path};
 
 use protocol::Kind;
-use runner::{output::line, suites};
+use runner::output::line;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::process::Command;
 
 use super::{
     Stop, attempt,
     patch::{Group, Patch},
-    results::{Detection, HERE, Results, Verdict, Verdicts},
+    results::{self, Detection, HERE, Results, Verdict, Verdicts},
+    trial,
     workspace::Scratch,
 };
 use crate::cli;
-
-/// What has no fault to be found, or is found by the official tests alone.
-const NOT_SEARCHED: [Group; 4] = [Group::Harmless, Group::Alternative, Group::RealServers, Group::Framework];
 
 /// As the documentation says: so many faults at most, in so many seconds.
 const FAULTS: &str = "3";
@@ -74,13 +66,11 @@ impl Said {
 
 /// Builds one mutant after the other, searches, and prints the results.
 pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> Result<(), Stop> {
-    let target = root.join(HERE);
     let mut tested = Results::open(root)?;
-    let file = target.join("searched.jsonl");
-    let earlier = fs::read_to_string(&file).unwrap_or_default();
-    let earlier: Vec<Outcome> = earlier.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+    let file = root.join(HERE).join("searched.jsonl");
+    let earlier: Vec<Outcome> = results::read(&file);
     let mut all = Vec::new();
-    let searched = patches.iter().filter(|patch| !NOT_SEARCHED.contains(&patch.group));
+    let searched = patches.iter().filter(|patch| patch.group == Group::Lab);
     let searched = searched.filter_map(|patch| Some((*patch, parts(patch)?)));
     for (patch, parts) in searched.step_by(options.every.get()) {
         let known = earlier.iter().rfind(|known| known.mutant == patch.name && known.patch == patch.digest());
@@ -90,7 +80,7 @@ pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch])
         }
         let verdicts = match tested.known(patch) {
             Some(outcome) => outcome.verdicts,
-            None => match attempt(options, root, &target, patch).await {
+            None => match attempt(options, root, patch).await {
                 Ok(outcome) => tested.add(outcome)?.verdicts,
                 Err(Stop::NoBuild(name)) => {
                     line(&format!("{name}: does not build"))?;
@@ -99,13 +89,9 @@ pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch])
                 Err(stop) => return Err(stop),
             },
         };
-        let scratch =
-            Scratch { reference: root.to_owned(), copy: target.join("workspace"), is_alternative: false };
-        let suites = scratch.build(patch, &patch.programs()).await?;
-        let outcome = search(patch, &suites, &scratch.copy, &parts, &verdicts).await?;
-        let mut text = serde_json::to_vec(&outcome).map_err(io::Error::from)?;
-        text.push(b'\n');
-        OpenOptions::new().create(true).append(true).open(&file)?.write_all(&text)?;
+        let scratch = Scratch::new(root, patch);
+        let outcome = search(patch, &scratch.build().await?, &scratch.copy, &parts, &verdicts).await?;
+        results::append(&file, &outcome)?;
         line(&lines(&outcome))?;
         all.push(outcome);
     }
@@ -160,9 +146,7 @@ fn invariant(message: &str) -> String {
 }
 
 async fn ask(suites: &Path, folder: &Path, arguments: &[&str]) -> io::Result<Option<Said>> {
-    let mut command = Command::new(std::env::current_exe()?.with_file_name("lab"));
-    suites::elsewhere(&mut command, suites).args(arguments).current_dir(folder).kill_on_drop(true);
-    let output = command.stdin(Stdio::null()).stderr(Stdio::null()).output().await?;
+    let output = trial::lab(suites, folder)?.args(arguments).kill_on_drop(true).output().await?;
     let last = output.stdout.split(|byte| *byte == b'\n').rfind(|line| !line.is_empty());
     Ok(last.and_then(|line| Said::read(&serde_json::from_slice(line).ok()?)))
 }

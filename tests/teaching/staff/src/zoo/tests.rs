@@ -47,7 +47,8 @@ fn every_test_that_is_named_exists() {
                 .expect
                 .iter()
                 .for_each(|test| assert!(has_unit_test(krate, test), "{}: no {test}", patch.name));
-            assert_eq!(patch.expect.is_empty(), patch.uncaught.is_some(), "{}", patch.name);
+            let needs_none = patch.uncaught.is_some() || patch.script.is_some();
+            assert_eq!(patch.expect.is_empty(), needs_none, "{}", patch.name);
             continue;
         }
         let relevant = select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));

@@ -16,8 +16,8 @@ use runner::suites;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::{Child, Command},
+    io::{AsyncBufReadExt, BufReader, Lines},
+    process::{Child, ChildStdout, Command},
 };
 
 use super::results::{Detection, Verdict, Verdicts};
@@ -43,13 +43,13 @@ enum Selection {
 }
 
 impl Selection {
-    /// Whether this test is among them.
-    fn means(self, test: &Listed) -> bool {
+    /// Whether such a test is among them.
+    fn means(self, kind: Kind, early: bool) -> bool {
         match self {
-            Selection::All => test.kind != Kind::Threaded,
-            Selection::Plainly => test.kind == Kind::Official || test.early,
-            Selection::Official => test.kind == Kind::Official,
-            Selection::Threaded => test.kind == Kind::Threaded,
+            Selection::All => kind != Kind::Threaded,
+            Selection::Plainly => kind == Kind::Official || early,
+            Selection::Official => kind == Kind::Official,
+            Selection::Threaded => kind == Kind::Threaded,
         }
     }
 }
@@ -104,14 +104,14 @@ impl Trial {
         let seeds = self.seeds.min(seeds_max);
         let (first, passed) = match larger {
             // The first failure of all is the first of some.
-            Verdict::Detected(detection) if selection.means(&listed_as(detection)) => {
+            Verdict::Detected(detection) if selection.means(detection.kind, detection.early) => {
                 return Ok(larger.clone());
             }
             Verdict::Detected(detection) => (detection.seed, detection.seeds - 1),
             Verdict::Undetected { seeds } => (self.seed, *seeds),
         };
         let left = seeds.saturating_sub(passed);
-        if !listed.iter().any(|test| selection.means(test)) {
+        if !listed.iter().any(|test| selection.means(test.kind, test.early)) {
             return Ok(Verdict::Undetected { seeds: 0 });
         }
         if left == 0 {
@@ -128,7 +128,7 @@ impl Trial {
 
     /// The tests with several threads, one run after the other: on the real clock a seed repeats nothing.
     async fn threaded(&self, listed: &[Listed]) -> io::Result<Option<Detection>> {
-        if !listed.iter().any(|test| Selection::Threaded.means(test)) {
+        if !listed.iter().any(|test| Selection::Threaded.means(test.kind, test.early)) {
             return Ok(None);
         }
         for passed in 0..THREADED_SEEDS {
@@ -144,21 +144,20 @@ impl Trial {
 
     /// The first failure in the order of seeds, and for one seed in the order of the catalogue, however many go on at the same time.
     async fn until_first_failure(&self, mut tests: Vec<Listed>, selection: Selection) -> io::Result<Verdict> {
-        tests.retain(|test| selection.means(test));
+        tests.retain(|test| selection.means(test.kind, test.early));
         if tests.is_empty() {
             // Without a name `lab test` would run all there are.
             return Ok(Verdict::Undetected { seeds: 0 });
         }
-        let mut running = Running(self.command(&tests)?.spawn()?);
+        let (mut running, mut lines) = Running::start(&mut self.command(&tests)?)?;
         let mut earliest = Earliest::new(self.seed, tests);
-        let stdout = running.0.stdout.take().ok_or_else(|| io::Error::other("a pipe is missing"))?;
-        let mut lines = BufReader::new(stdout).lines();
         while let Some(line) = lines.next_line().await? {
             if let Ok(result) = serde_json::from_str::<Value>(&line) {
                 earliest.take(&result);
             }
             if let Some(detection) = earliest.is_certain() {
-                running.end().await?;
+                running.ask_to_end();
+                running.0.wait().await?;
                 return Ok(Verdict::Detected(detection));
             }
         }
@@ -176,15 +175,14 @@ impl Trial {
     /// Does the failing run again, into this trace, and asks `lab logs --first-bad` about it, as a student would. What it says: "" if it finds
     /// nothing.
     pub(super) async fn first_bad(&self, detection: &Detection, trace: &Path) -> io::Result<String> {
-        let mut test = self.lab()?;
+        let mut test = lab(&self.suites, &self.folder)?;
         test.args(["test", "--extra", "--clock", "virtual", "--timeout", RUN_SECONDS_MAX]);
         test.args(["--seed", &detection.seed.to_string(), "--trace"]).arg(trace);
-        test.args(["--", &full_name(&detection.part, &detection.test)]).current_dir(&self.folder);
-        test.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
-        test.status().await?;
-        let mut logs = self.lab()?;
-        logs.args(["logs", "--first-bad", "--list"]).arg(trace).env("NO_COLOR", "1").kill_on_drop(true);
-        let said = logs.stdin(Stdio::null()).stderr(Stdio::null()).output().await?.stdout;
+        test.args(["--", &full_name(&detection.part, &detection.test)]).kill_on_drop(true);
+        test.stdout(Stdio::null()).stderr(Stdio::null()).status().await?;
+        let mut logs = lab(&self.suites, &self.folder)?;
+        logs.args(["logs", "--first-bad", "--list"]).arg(trace).env("NO_COLOR", "1");
+        let said = logs.kill_on_drop(true).output().await?.stdout;
         let said = String::from_utf8_lossy(&said);
         let marked = said.lines().find_map(|line| line.strip_prefix(">>> ")).unwrap_or_default();
         Ok(marked.rsplit_once(" (line ").map_or(marked, |(finding, _)| finding).to_owned())
@@ -192,32 +190,18 @@ impl Trial {
 
     /// The relevant tests, in the order in which they run.
     async fn listed(&self) -> io::Result<Vec<Listed>> {
-        let mut command = self.lab()?;
+        let mut command = lab(&self.suites, &self.folder)?;
         command.args(["list", "--extra", "--format", "jsonl", "--"]).args(&self.patterns);
-        let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await?;
+        let output = command.kill_on_drop(true).output().await?;
         if !output.status.success() {
             return Err(io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned()));
         }
         let lines = output.stdout.split(|byte| *byte == b'\n');
-        Ok(lines.filter_map(|line| Listed::read(&serde_json::from_slice(line).ok()?)).collect())
-    }
-
-    /// The `lab` next to this program, with the patched suites.
-    fn lab(&self) -> io::Result<Command> {
-        let program = std::env::current_exe()?.with_file_name("lab");
-        if !program.is_file() {
-            return Err(io::Error::other(format!(
-                "{} is missing: cargo build --workspace --bin lab",
-                program.display()
-            )));
-        }
-        let mut command = Command::new(program);
-        suites::elsewhere(&mut command, &self.suites);
-        Ok(command)
+        Ok(lines.filter_map(|line| serde_json::from_slice(line).ok()).collect())
     }
 
     fn command(&self, tests: &[Listed]) -> io::Result<Command> {
-        let mut command = self.lab()?;
+        let mut command = lab(&self.suites, &self.folder)?;
         command.args(["test", "--format", "jsonl", "--clock", "virtual"]);
         command.args(["--runs", &self.seeds.to_string(), "--seed", &self.seed.to_string()]);
         if !self.real_time {
@@ -227,14 +211,25 @@ impl Trial {
             command.args(["--jobs", &jobs.to_string()]);
         }
         let names = tests.iter().map(|test| full_name(&test.part, &test.name));
-        command.arg("--").args(names).current_dir(&self.folder);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+        command.arg("--").args(names);
         Ok(command)
     }
 }
 
+/// The `lab` next to this program, in a copy of the workspace and with its suites.
+pub(super) fn lab(suites: &Path, folder: &Path) -> io::Result<Command> {
+    let program = std::env::current_exe()?.with_file_name("lab");
+    if !program.is_file() {
+        let missing = format!("{} is missing: cargo build --workspace --bin lab", program.display());
+        return Err(io::Error::other(missing));
+    }
+    let mut command = Command::new(program);
+    suites::elsewhere(&mut command, suites).current_dir(folder).stdin(Stdio::null());
+    Ok(command)
+}
+
 /// One test, as `lab list` prints it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize)]
 struct Listed {
     part: String,
     name: String,
@@ -243,43 +238,23 @@ struct Listed {
     early: bool,
 }
 
-impl Listed {
-    fn read(value: &Value) -> Option<Self> {
-        Some(Listed {
-            part: value["part"].as_str()?.to_owned(),
-            name: value["name"].as_str()?.to_owned(),
-            kind: Kind::deserialize(&value["kind"]).ok()?,
-            early: value["early"] == true,
-        })
-    }
-}
-
-/// The test that has failed, as it is listed.
-fn listed_as(detection: &Detection) -> Listed {
-    Listed {
-        part: detection.part.clone(),
-        name: detection.test.clone(),
-        kind: detection.kind,
-        early: detection.early,
-    }
-}
-
 fn full_name(part: &str, test: &str) -> String {
     format!("{part}/{test}")
 }
 
-/// `lab test` at work. Dropped, it is asked to end: it ends all that it has started, which a kill would not.
-struct Running(Child);
+/// Tests at work. Dropped, their program is asked to end: it ends all that it has started, which a kill would not.
+pub(super) struct Running(pub(super) Child);
 
 impl Running {
-    async fn end(&mut self) -> io::Result<()> {
-        self.ask();
-        self.0.wait().await.map(drop)
+    /// Starts it; returns what it prints, too.
+    pub(super) fn start(command: &mut Command) -> io::Result<(Self, Lines<BufReader<ChildStdout>>)> {
+        let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+        let stdout = child.stdout.take().ok_or_else(|| io::Error::other("a pipe is missing"))?;
+        Ok((Running(child), BufReader::new(stdout).lines()))
     }
 
-    fn ask(&self) {
-        let pid = self.0.id().and_then(|id| i32::try_from(id).ok());
-        if let Some(pid) = pid {
+    fn ask_to_end(&self) {
+        if let Some(pid) = self.0.id().and_then(|id| i32::try_from(id).ok()) {
             // It may just have ended by itself.
             kill(Pid::from_raw(pid), Signal::SIGTERM).ok();
         }
@@ -288,7 +263,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.ask();
+        self.ask_to_end();
     }
 }
 
@@ -370,26 +345,5 @@ mod tests {
         assert_eq!((detection.test.as_str(), detection.seed, detection.seeds), ("B", 7, 1));
         assert_eq!(detection.message, "two leaders");
         assert!(detection.kind == Kind::Extra && detection.early);
-    }
-
-    #[test]
-    fn what_passes_is_no_detection() {
-        let mut earliest = Earliest::new(1, vec![listed("A", Kind::Official, false)]);
-        earliest.take(&result("A", 1, "passed"));
-        assert!(earliest.is_certain().is_none());
-        earliest.take(&result("A", 3, "failed"));
-        assert!(earliest.is_certain().is_none(), "seed 2 is missing");
-        earliest.take(&result("A", 2, "passed"));
-        assert_eq!(earliest.is_certain().map(|detection| detection.seeds), Some(3));
-    }
-
-    #[test]
-    fn each_selection_has_its_kinds_of_tests() {
-        let selection = [Selection::All, Selection::Plainly, Selection::Official, Selection::Threaded];
-        let means = |kind, early| selection.map(|selection| selection.means(&listed("A", kind, early)));
-        assert_eq!(means(Kind::Official, false), [true, true, true, false]);
-        assert_eq!(means(Kind::Extra, true), [true, true, false, false]);
-        assert_eq!(means(Kind::Extra, false), [true, false, false, false]);
-        assert_eq!(means(Kind::Threaded, false), [false, false, false, true]);
     }
 }

@@ -1,14 +1,15 @@
-//! Runs the unit tests of a crate: what no student writes, and no lab's test runs, is tested there.
+//! Runs the unit tests of a crate, or a script: what no student writes, and no lab's test runs, is tested there.
 
-use std::{io, path::Path, process::Stdio};
+use std::{io, path::Path};
 
 use protocol::Kind;
-use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::Command,
-};
+use tokio::process::Command;
 
-use super::results::{Detection, Verdict, Verdicts};
+use super::{
+    patch::Patch,
+    results::{Detection, Verdict, Verdicts},
+    trial::Running,
+};
 
 /// The end of what the tests' program says of a test after a minute. All of a crate take some seconds.
 const HANGS: &str = " has been running for over 60 seconds";
@@ -16,30 +17,24 @@ const HANGS: &str = " has been running for over 60 seconds";
 /// Some messages show whole values.
 const MESSAGE_CHARACTERS: usize = 200;
 
-/// Runs `program`, which has the tests of `krate`. Of several that fail, one of the `expected` counts, or else any.
-pub(super) async fn verdicts(
-    program: &Path,
-    copy: &Path,
-    krate: &Path,
-    expected: &[String],
-) -> io::Result<Verdicts> {
-    let mut command = Command::new(program);
-    command.current_dir(copy.join(krate)).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut running = command.kill_on_drop(true).spawn()?;
-    let stdout = running.stdout.take().ok_or_else(|| io::Error::other("a pipe is missing"))?;
-    let (mut lines, mut said) = (BufReader::new(stdout).lines(), String::new());
+/// Runs the unit tests of `krate`, or the script of a mutant.
+pub(super) async fn verdicts(mut tests: Command, krate: &Path, patch: &Patch) -> io::Result<Verdicts> {
+    let (mut running, mut lines) = Running::start(&mut tests)?;
+    let mut said = String::new();
     let mut failure = None;
     while let Some(line) = lines.next_line().await? {
         if let Some(test) = line.strip_suffix(HANGS) {
             failure = Some((test.trim_start_matches("test ").to_owned(), HANGS.trim().to_owned()));
-            running.kill().await?;
+            running.0.kill().await?;
             break;
         }
         said += &line;
         said.push('\n');
     }
-    let passed = running.wait().await?.success();
-    let all = match failure.or_else(|| failed(&said, expected)) {
+    let passed = running.0.wait().await?.success();
+    let script = patch.script.as_ref().filter(|_| !passed);
+    let of_script = script.map(|script| (script.run.clone(), said.lines().last().unwrap_or_default().into()));
+    let all = match failure.or_else(|| failed(&said, &patch.expect)).or(of_script) {
         Some((test, message)) => Verdict::Detected(Detection {
             test,
             part: krate.display().to_string(),
@@ -58,15 +53,17 @@ pub(super) async fn verdicts(
     Ok(Verdicts { all, plain: none.clone(), official: none })
 }
 
-/// The test that failed, and the first line of its message. They are listed as they have ended: of several, the first by name counts.
+/// The test that failed, and the first line of its message. Of several, one of the `expected` counts, and then the first by name.
 fn failed(said: &str, expected: &[String]) -> Option<(String, String)> {
-    let failures = said.split("\n---- ").skip(1).filter_map(|text| {
-        let (test, text) = text.split_once(" stdout ----")?;
-        let mut lines = text.lines().skip_while(|line| !line.contains(" panicked at ")).skip(1);
-        let message = lines.next().unwrap_or_default().chars().take(MESSAGE_CHARACTERS).collect();
-        Some((test.to_owned(), message))
-    });
-    failures.min_by_key(|(test, _)| (!expected.contains(test), test.clone()))
+    let failed = said
+        .lines()
+        .filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED")?.split(' ').next());
+    let test = failed.min_by_key(|test| (!expected.iter().any(|one| one == test), *test))?;
+    // Messages come at the end, and so not at all if a later test aborts the program.
+    let text = said.split(&format!("\n---- {test} stdout ----")).nth(1).unwrap_or_default();
+    let message = text.lines().skip_while(|line| !line.contains(" panicked at ")).nth(1);
+    let message = message.unwrap_or("no message").chars().take(MESSAGE_CHARACTERS);
+    Some((test.to_owned(), message.collect()))
 }
 
 #[cfg(test)]
@@ -75,10 +72,11 @@ mod tests {
 
     #[test]
     fn an_expected_failure_counts_before_others() {
-        const SAID: &str = "running 3 tests\ntest a ... FAILED\n\nfailures:\n\n\
+        const SAID: &str = "test a ... FAILED\ntest b::c - should panic ... FAILED\n\nfailures:\n\n\
             ---- a stdout ----\n\nthread 'a' (7) panicked at src/a.rs:1:2:\nno leader\n  left: 1\n\n\
             ---- b::c stdout ----\nseed 3\nthread 'b::c' (8) panicked at src/b.rs:1:2:\ntwo leaders\n\n\
             failures:\n    a\n    b::c\n";
+        assert_eq!(failed("test a ... FAILED\n", &[]), Some(("a".into(), "no message".into())));
         let failed = |expected: &str| failed(SAID, &[expected.to_owned()]).expect("two have failed");
         assert_eq!(failed("b::c"), ("b::c".into(), "two leaders".into()));
         assert_eq!(failed("d"), ("a".into(), "no leader".into()));

@@ -10,10 +10,11 @@ use std::{
 };
 
 use runner::{build, workspace::sources};
+use tokio::process::Command;
 
 use super::{
     Stop,
-    patch::{Changes, Group, Patch},
+    patch::{Changes, Group, Patch, Script},
     results::HERE,
 };
 use handout::inside;
@@ -35,44 +36,63 @@ const ALTERNATIVES: [(&str, &str); 4] = [
     ("shardkv", "tests/solutions/classic-shardkv"),
 ];
 
-/// The reference, and its copy.
-pub(super) struct Scratch {
-    pub(super) reference: PathBuf,
+/// The reference, and its copy with one mutant.
+pub(super) struct Scratch<'a> {
+    reference: &'a Path,
+    patch: &'a Patch,
     pub(super) copy: PathBuf,
-    /// Whether the copy has the alternative implementations in the place of the reference.
-    pub(super) is_alternative: bool,
+    /// Where third-party crates are built: they are the reference's own.
+    shared: PathBuf,
+    /// Where the programs of the copy go.
+    own: PathBuf,
 }
 
 /// Files of the copy, and where they come from.
 type Files = BTreeMap<PathBuf, PathBuf>;
 
-impl Scratch {
-    /// For this mutant: each is in one of the two solutions.
-    pub(super) fn new(reference: &Path, copy: PathBuf, patch: &Patch) -> Self {
-        Self { reference: reference.to_owned(), copy, is_alternative: patch.group == Group::Alternative }
+impl<'a> Scratch<'a> {
+    pub(super) fn new(reference: &'a Path, patch: &'a Patch) -> Self {
+        // A copy for each solution: going from one to the other would build nearly all of it again.
+        let name = if patch.group == Group::Alternative { "workspace-second" } else { "workspace" };
+        let (here, shared) = (reference.join(HERE), build::target(reference));
+        Self { reference, patch, copy: here.join(name), shared, own: here.join("target") }
     }
 
-    /// Builds programs of the reference with this patch; returns the folder where they are. Third-party crates are the reference's own.
-    pub(super) async fn build(&self, patch: &Patch, programs: &[&str]) -> Result<PathBuf, Stop> {
-        self.put(&patch.changes(&self.reference).map_err(Stop::Refused)?)?;
-        let (shared, own) = (build::target(&self.reference), self.reference.join(HERE).join("target"));
-        let built = build::of_copy(&self.copy, programs, &shared, &own).await?;
-        built.ok_or_else(|| Stop::NoBuild(patch.name.clone()))
+    /// Builds the programs of the relevant tests; returns the folder where they are.
+    pub(super) async fn build(&self) -> Result<PathBuf, Stop> {
+        self.put()?;
+        self.built(build::of_copy(&self.copy, &self.patch.programs(), &self.shared, &self.own).await?)
     }
 
-    /// The same for the unit tests of one crate; returns their program.
-    pub(super) async fn build_unit_tests(&self, patch: &Patch, krate: &Path) -> Result<PathBuf, Stop> {
-        self.put(&patch.changes(&self.reference).map_err(Stop::Refused)?)?;
-        let (shared, own) = (build::target(&self.reference), self.reference.join(HERE).join("target"));
-        let built = build::unit_tests(&self.copy, krate, &shared, &own).await?;
-        built.ok_or_else(|| Stop::NoBuild(patch.name.clone()))
+    /// Builds the mutant's script, or else the unit tests of `krate`; returns what runs them.
+    pub(super) async fn build_unit_tests(&self, krate: &Path) -> Result<Command, Stop> {
+        self.put()?;
+        if let Some(Script { build, run }) = &self.patch.script {
+            let is_built = self.shell(build).status().await?.success();
+            return self.built(is_built.then(|| self.shell(&format!("{run} 2>&1"))));
+        }
+        let program = build::unit_tests(&self.copy, krate, &self.shared, &self.own).await?;
+        let mut command = Command::new(self.built(program)?);
+        command.current_dir(self.copy.join(krate));
+        Ok(command)
     }
 
-    /// Makes the copy what the reference is, with these changes.
-    fn put(&self, changes: &Changes) -> io::Result<()> {
-        let files = self.files()?;
+    fn built<T>(&self, built: Option<T>) -> Result<T, Stop> {
+        built.ok_or_else(|| Stop::NoBuild(self.patch.name.clone()))
+    }
+
+    fn shell(&self, line: &str) -> Command {
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("exec {line}")]).current_dir(&self.copy);
+        command.env("CARGO_BUILD_BUILD_DIR", &self.shared).env("CARGO_TARGET_DIR", &self.own);
+        command
+    }
+
+    /// Makes the copy what the reference is, with the mutant's changes.
+    fn put(&self) -> Result<(), Stop> {
+        let (files, changes) = (self.files()?, self.patch.changes(self.reference)?);
         for (file, from) in &files {
-            let content = self.read(from, changes)?;
+            let content = self.read(from, &changes)?;
             let content = if self.knows_the_reference(file) {
                 inside::left_out(&String::from_utf8_lossy(&content)).into_bytes()
             } else if file == Path::new("Cargo.toml") {
@@ -86,18 +106,16 @@ impl Scratch {
         FOLDERS
             .iter()
             .try_for_each(|folder| list(&self.copy, Path::new(folder), Path::new(folder), &mut copied))?;
-        copied
-            .keys()
-            .filter(|file| !files.contains_key(*file))
-            .try_for_each(|gone| fs::remove_file(self.copy.join(gone)))
+        let mut gone = copied.keys().filter(|file| !files.contains_key(*file));
+        Ok(gone.try_for_each(|gone| fs::remove_file(self.copy.join(gone)))?)
     }
 
-    /// Makes the copy the submission of a student with this error.
-    pub(super) fn hand_in(&self, patch: &Patch) -> Result<(), Stop> {
-        let changes = patch.changes(&self.reference).map_err(Stop::Refused)?;
+    /// Writes the submission of a student with this error into a folder.
+    pub(super) fn hand_in(&self, folder: &Path) -> Result<(), Stop> {
+        let changes = self.patch.changes(self.reference)?;
         for (file, from) in self.files()? {
             if LABS.iter().any(|lab| file.starts_with(lab)) {
-                write_if_other(&self.copy.join(file), &self.read(&from, &changes)?)?;
+                write_if_other(&folder.join(file), &self.read(&from, &changes)?)?;
             }
         }
         Ok(())
@@ -126,10 +144,11 @@ impl Scratch {
     fn files(&self) -> io::Result<Files> {
         let mut files: Files = FILES.iter().map(|file| (file.into(), file.into())).collect();
         for folder in FOLDERS.map(Path::new) {
-            let second =
-                ALTERNATIVES.iter().find(|(first, _)| self.is_alternative && folder == Path::new(first));
+            let second = ALTERNATIVES
+                .iter()
+                .find(|(first, _)| self.patch.group == Group::Alternative && folder == Path::new(first));
             let from = second.map_or(folder, |(_, second)| Path::new(second));
-            list(&self.reference, from, folder, &mut files)?;
+            list(self.reference, from, folder, &mut files)?;
         }
         Ok(files)
     }
@@ -137,7 +156,7 @@ impl Scratch {
     /// Whether this is the manifest of tests that know how the reference is built.
     fn knows_the_reference(&self, file: &Path) -> bool {
         let mut manifests = ALTERNATIVES.iter().flat_map(|(first, _)| inside::manifests(first));
-        self.is_alternative && manifests.any(|manifest| file == manifest)
+        self.patch.group == Group::Alternative && manifests.any(|manifest| file == manifest)
     }
 }
 
