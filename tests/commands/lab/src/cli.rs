@@ -320,12 +320,4 @@ mod tests {
     fn the_definition_is_consistent() {
         Cli::command().debug_assert();
     }
-
-    #[test]
-    fn time_limits_are_positive_and_finite() {
-        assert_eq!(usage::seconds("0.5"), Ok(Duration::from_millis(500)));
-        for bad in ["0", "-1", "nan", "inf", "1e300", "two", ""] {
-            assert!(usage::seconds(bad).is_err(), "{bad}");
-        }
-    }
 }

@@ -109,15 +109,6 @@ mod tests {
     }
 
     #[test]
-    fn it_says_what_was_proved() {
-        let said = "0 of 3,000 failed: failure rate below 0.1 % with 95 % confidence";
-        assert_eq!(sentence(0, 3000), said);
-        assert!(rate_below(0, 3000) < 0.001);
-        assert!(sentence(0, 2000).contains("below 0.15 %"), "{}", sentence(0, 2000));
-        assert!(sentence(0, 1).contains("below 95 %"), "{}", sentence(0, 1));
-    }
-
-    #[test]
     fn rates_are_rounded_up() {
         for (rate, text) in [(1.0, "100 %"), (0.5, "50 %"), (0.1234, "13 %"), (0.012_01, "1.3 %")] {
             assert_eq!(percent(rate), text);

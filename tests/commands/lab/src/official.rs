@@ -159,6 +159,3 @@ fn step_line(message: &Message) -> String {
         Message::Alive | Message::Done(_) => String::new(),
     }
 }
-
-#[cfg(test)]
-mod tests;

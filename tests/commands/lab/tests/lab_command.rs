@@ -167,6 +167,8 @@ fn wrong_numbers_end_with_2_and_the_usage() {
         ["test", "--jobs", "none"],
         ["test", "--clock", "sundial"],
         ["test", "--timeout", "0"],
+        ["test", "--timeout", "nan"],
+        ["test", "--timeout", "1e300"],
         ["test", "--nonsense", "1"],
     ] {
         contains(&refused(2, &arguments), &["Usage: lab test"]);
@@ -272,6 +274,7 @@ fn json_has_one_line_per_run_and_a_summary() {
 fn many_runs_end_in_a_table() {
     let text = expect(1, &["test", "TestFixtureCheck", "TestCarelessCode", "--runs", "12", "--seed", "100"]);
     contains(&text, &["test ", "failing seeds", "100 101 102 103 104 … and 7 more"]);
+    contains(&text, &["\n12 of 24 failed: failure rate below 69 % with 95 % confidence\n"]);
     assert_eq!(text.matches("\n    replay: ").count(), 10, "the first ten failures are printed in full");
     assert_eq!(text.matches("\n--- FAIL: ").count(), 12);
     contains(&text, &["the smallest cause of the first failure, SEED=100:\n"]);
@@ -353,7 +356,7 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
         let output = child.wait_with_output().expect("it ends");
         assert_eq!(output.status.code(), Some(code));
         let text = text(&output.stdout);
-        contains(&text, &["failing seeds", "TestCarelessCode ", "interrupted: 1 of 2 runs done"]);
+        contains(&text, &["--- PASS: TestCarelessCode ", "failing seeds", "interrupted: 1 of 2 runs done"]);
         assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
         all_end(&runs);
     }

@@ -107,7 +107,9 @@ fn versions_that_are_too_old_or_of_another_kind_are_missing() {
 
 #[test]
 fn what_only_some_need_does_not_keep_anybody_from_beginning() {
-    let all = [("rustc", "rustc 9.9.9"), ("make", "GNU Make 4.4"), ("cc", "cc 1"), ("cargo", "cargo 1")];
+    // As text, this version would come before the one that is needed.
+    let all =
+        [("rustc", "rustc 1.100.0-nightly"), ("make", "GNU Make 4.4"), ("cc", "cc 1"), ("cargo", "cargo 1")];
     let output = examine(&all);
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{text}");

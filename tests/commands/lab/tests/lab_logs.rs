@@ -221,3 +221,28 @@ fn a_leader_that_steps_down_says_why() {
     let page = fs::read_to_string(lab.folder.path().join("run.html")).expect("the page is there");
     assert!(page.contains(&format!("steps down: {why}")), "the page says so too");
 }
+
+/// Goal: one key, shard or client is followed through all groups, in the order of time. Method: a real run in which all shards move.
+#[test]
+fn a_key_a_shard_and_a_client_have_their_histories() {
+    let lab = rig::Lab::new();
+    assert!(lab.run(&["test", "4B/TestJoinLeave", "--seed=1", "--trace=run.jsonl"]).status.success());
+    let history = |option: &str| stdout(&lab.run(&["logs", "run.jsonl", option]));
+    let key = history("--key=0");
+    let lines = [
+        "key '0' is in shard 8",
+        "configuration 1 gives shard 8 to group 100",
+        "client 0 calls put('0', ",
+        "client 0 is answered by server-100-",
+        " gives shard 8 to group 101",
+        "the contents of shard 8 come from server-100-",
+        "client 0 is answered by server-101-",
+    ];
+    rig::contains(&key, &lines);
+    assert!(lines.map(|line| key.find(line)).is_sorted(), "{key}");
+    rig::contains(&history("--shard=8"), &["is answered by server-100-", "is answered by server-101-"]);
+    rig::contains(&history("--client=0"), &["), its call 1\n", "), its call 2\n"]);
+    for unknown in ["--key=80", "--client=9"] {
+        assert_eq!(lab.run(&["logs", "run.jsonl", unknown]).status.code(), Some(2), "{unknown}");
+    }
+}

@@ -53,3 +53,25 @@ pub fn package_end(package: &str, seconds: f64, failed: bool, whole: bool) -> St
         format!("PASS\nok  \t{package}\t{seconds:.3}s\n")
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use protocol::{Failure, FailureKind};
+
+    use super::*;
+
+    /// Goal: scripts for the course's tests find its words, also those that no quick run prints.
+    #[test]
+    fn rare_words_of_the_course_are_kept() {
+        assert_eq!(
+            [true, false].map(|whole| package_end(SCRIPT, 1.0, false, whole)),
+            ["*** PASSED ALL TESTS\n", ""]
+        );
+        let (warning, line) = ("warning: term changed".into(), "  ... Passed".into());
+        let section = Section { warning, line, ..Section::skipped(String::new(), "", 0.0) };
+        assert_eq!(passed_line(&section), "warning: term changed  ... Passed\n");
+        let failure = Failure::new(FailureKind::Apply, "apply error: server 1".into(), 0.0);
+        let report = crate::failure::report_of("TestX", &failure);
+        assert!(report.starts_with("apply error: server 1\n--- FAIL: TestX (0.00s)\n"), "{report}");
+    }
+}

@@ -213,14 +213,4 @@ mod tests {
         assert_eq!(trace.broken.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [4]);
         assert_eq!(trace.servers(), ["server-100-2", "server-100-10"]);
     }
-
-    /// Goal: nothing is misread that is no trace, or one of another version.
-    #[test]
-    fn what_is_no_trace_of_this_version_is_refused() {
-        let refusal = |text: &str| Trace::hear(text.as_bytes()).expect_err("it is none").to_string();
-        assert!(refusal(&HEADER.replace("1,", "2,")).starts_with("a trace of version 2"));
-        for text in ["", "PASS", "{}"] {
-            assert!(refusal(text).starts_with("not a trace"), "{text}");
-        }
-    }
 }

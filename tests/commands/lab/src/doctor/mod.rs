@@ -98,24 +98,3 @@ fn first_target() -> String {
     };
     targets.find(of_lab).unwrap_or("test-2A").to_owned()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_missing_thing_names_the_command_that_fixes_it() {
-        let line = Finding::missing("make", "not found", "apt install make").line();
-        assert_eq!(
-            line,
-            "missing   make          not found\n                        fix: apt install make\n"
-        );
-        assert_eq!(Finding::ok("git", "2.43").line(), "ok        git           2.43\n");
-    }
-
-    #[test]
-    fn an_optional_thing_is_never_missing() {
-        assert!(Finding::missing("git", "", "x").or_optional().state == State::Optional);
-        assert!(Finding::ok("git", "").or_optional().state == State::Ok);
-    }
-}

@@ -98,19 +98,3 @@ fn is_at_least(said: &str, min: &str) -> bool {
     let version = said.split_whitespace().nth(1).unwrap_or_default();
     numbers(version) >= numbers(min)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn versions_are_compared_as_numbers() {
-        for good in ["rustc 1.93.0 (abc 2026-01-01)", "rustc 1.100.0", "rustc 2.0.0", "rustc 1.94.0-nightly"]
-        {
-            assert!(is_at_least(good, "1.93"), "{good}");
-        }
-        for bad in ["rustc 1.92.9", "rustc 1.9.0", "rustc", ""] {
-            assert!(!is_at_least(bad, "1.93"), "{bad}");
-        }
-    }
-}

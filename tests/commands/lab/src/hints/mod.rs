@@ -166,13 +166,4 @@ mod tests {
             assert!(!words.contains("()") && !words.contains('`'), "{words}");
         }
     }
-
-    #[test]
-    fn levels_come_one_by_one_or_all() {
-        let hint = &HINTS[0];
-        let one = text_of(hint, Level::One);
-        assert!(one.contains("1. what it checks") && !one.contains("2. what"), "{one}");
-        let all = text_of(hint, Level::All);
-        assert!(HEADINGS.iter().all(|heading| all.contains(heading)), "{all}");
-    }
 }

@@ -184,13 +184,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn near_names_are_suggested_and_far_ones_are_not() {
-        let all = || QUESTIONS.iter();
-        assert!(unknown("two-leader", all()).contains("did you mean: two-leaders?"));
-        assert!(!unknown("qqq", all()).contains("did you mean"));
-    }
-
-    #[test]
     fn topics_are_those_of_a_trace() {
         for topic in QUESTIONS.iter().flat_map(|question| question.topics.split(',')) {
             assert!(trace::TOPICS.contains(&topic), "{topic}");

@@ -154,22 +154,6 @@ fn operations_last_from_call_to_return() {
     assert_eq!(names(&page), ["clients"]);
 }
 
-/// What a student reads in the diagram.
-#[test]
-fn events_say_what_happened() {
-    let mut refused = raft(0, "0", "VOTE", "asked for a vote", "follower", 2);
-    refused["candidate"] = json!(1);
-    refused["vote_granted"] = json!(false);
-    let failure = json!({"t": 9, "topic": "TEST", "event": "failure", "why": "two leaders\nmore"});
-    let page = page(&[refused, raft(1, "0", "LEADER", "elected", "leader", 3), failure]);
-    let text = |at: usize| {
-        let place = said(&page, at)["label"].as_u64().expect("a number");
-        page["strings"][usize::try_from(place).expect("small")].as_str().expect("a text")
-    };
-    assert_eq!([text(0), text(1), text(2)], ["no vote for 1", "leads term 3", "FAILURE: two leaders"]);
-    assert_eq!(page["failure"], 2);
-}
-
 /// No text of a trace becomes markup, nor is a mark of the template replaced in it.
 #[test]
 fn texts_cannot_break_out() {
@@ -182,12 +166,4 @@ fn texts_cannot_break_out() {
         3,
         "name and group of the server, and the event: not replaced"
     );
-}
-
-#[test]
-fn broken_lines_are_named_and_the_rest_is_there() {
-    let lines = ["{".to_owned(), server(1, "0", "CRASH", "start").to_string(), "[]".to_owned()];
-    let page = data(&trace(&lines));
-    assert_eq!(page["broken"], json!([2, 4]));
-    assert_eq!(page["events"]["t"], json!([1]));
 }

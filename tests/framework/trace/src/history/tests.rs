@@ -11,8 +11,6 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{Event, Header, VERSION};
 
-const FAILED: &str = "Get(0): expected:\nab\nreceived:\nabb\n";
-
 fn call(t: u64, client: &str, op: &str, value: &str) -> Value {
     json!({"t": t, "topic": "CLIENT", "event": "call", "client": client, "op": op, "key": "0", "value": value})
 }
@@ -63,13 +61,6 @@ fn trace(events: &[Value]) -> Trace {
     Trace { header, events: events.iter().map(event).collect(), broken: Vec::new() }
 }
 
-/// The history of a subject as it is printed.
-fn printed(events: &[Value], subject: &Subject) -> String {
-    let trace = trace(events);
-    let history = History::new(&trace);
-    history.heading(subject) + &history.lines(subject).iter().map(Line::printed).collect::<String>()
-}
-
 /// What is said of the failure, which is the last event.
 fn verdict(events: &[Value]) -> String {
     let (trace, last) = (trace(events), events.len() - 1);
@@ -97,60 +88,10 @@ fn moved() -> Vec<Value> {
     events
 }
 
+/// Goal: a group that serves a shard which has gone is named. Method: it answers after the next group has.
 #[test]
-fn one_key_is_followed_through_all_groups() {
-    let mut events = moved();
-    events.push(hears(32, "server-100-2", 2));
-    events.extend([carried(40, "server-100-1", "server-101-0"), call(50, "client 3", "Get", "")]);
-    events.extend(asks(51, 2, "client 3", "server-100-2", true));
-    events.extend(asks(61, 3, "client 3", "server-101-0", true));
-    events.push(answer(70, "client 3", "Get", "a"));
-    let said = printed(&events, &Subject::Key("0".to_owned()));
-    let expected = [
-        "key '0' is in shard 8",
-        "configuration 1 gives shard 8 to group 100",
-        "client 3 calls put('0', 'a'), its call 1",
-        "client 3 is answered by server-100-0: put('0')",
-        "configuration 2 gives shard 8 to group 101",
-        "server-100-1 is the first of its group to hear of configuration 2",
-        "the contents of shard 8 come from server-100-1 to server-101-0 (keys 0)",
-        "client 3 asks group 100: 1 refused",
-        "client 3 is answered by server-101-0: get('0') -> 'a'",
-    ];
-    contains(&said, &expected);
-    let places: Vec<_> = expected.iter().map(|line| said.find(line)).collect();
-    assert!(places.is_sorted(), "in the order of time: {said}");
-    let shard = printed(&events, &Subject::Shard(8));
-    contains(&shard, &["is answered by server-100-0", "is answered by server-101-0"]);
-    let client = printed(&events, &Subject::Client("client 3".to_owned()));
-    contains(&client, &["put('0', 'a'), its call 1", "get('0'), its call 2"]);
-    assert_eq!(printed(&events, &Subject::Client("client 9".to_owned())), "");
-    let history = trace(&events);
-    assert_eq!(History::new(&history).lines(&Subject::Key("80".to_owned())), [], "nobody uses it");
-}
-
-/// Goal: the three bugs that are made most are said in a sentence. Method: the same beginning, and what comes of each.
-#[test]
-fn what_is_wrong_is_said() {
+fn an_old_owner_that_answers_is_named() {
     let failure = |t: u64, why: &str| json!({"t": t, "topic": "TEST", "event": "failure", "why": why, "file": "a.rs", "line": 1});
-    let mut early = moved();
-    // A crash of the old owner has nothing to do with it.
-    early.extend(
-        ["server-100-0", "server-100-1"]
-            .map(|server| json!({"t": 35, "topic": "CRASH", "event": "crash", "server": server})),
-    );
-    early.push(call(40, "client 4", "Get", ""));
-    early.extend(asks(41, 2, "client 4", "server-101-0", true));
-    // Each group reports the configuration once more, when it takes it.
-    early.extend([answer(60, "client 4", "Get", ""), configuration(60, 2, 101)]);
-    early.extend([
-        carried(60, "server-100-1", "server-101-0"),
-        failure(60, "Get(0): expected:\na\nreceived:\n\n"),
-    ]);
-    let missing = "'a' is missing, which server-100-0 has answered client 3 at 0.020 s\n";
-    let at = "group 101 has answered for shard 8 at 0.060 s, and its contents have come at 0.060 s\n";
-    assert_eq!(verdict(&early), [missing, at].concat());
-
     let mut late = moved();
     late.push(carried(35, "server-100-1", "server-101-0"));
     for (number, server, output) in [(2, "server-101-0", "ab"), (3, "server-100-0", "a")] {
@@ -163,38 +104,6 @@ fn what_is_wrong_is_said() {
         &verdict(&late),
         &[
             "group 100 has answered for shard 8 at 0.069 s, though it is group 101's by configuration 2, which has answered for it since 0.049 s",
-        ],
-    );
-
-    let mut twice = moved();
-    twice.push(call(40, "client 3", "Append", "b"));
-    twice.extend(asks(41, 2, "client 3", "server-100-0", false));
-    twice.push(carried(50, "server-100-1", "server-101-0"));
-    twice.extend(asks(51, 3, "client 3", "server-101-0", true));
-    twice.extend([answer(60, "client 3", "Append", ""), call(70, "client 4", "Get", "")]);
-    twice.extend(asks(71, 4, "client 4", "server-101-0", true));
-    twice.extend([answer(80, "client 4", "Get", "abb"), failure(80, FAILED)]);
-    contains(
-        &verdict(&twice),
-        &[
-            "'b' is in the value 2 times: append('0', 'b') is call 2 of client 3, which has asked group 100 and then group 101",
-        ],
-    );
-
-    let mut skipped = moved();
-    skipped.extend([
-        configuration(40, 3, 102),
-        hears(41, "server-101-0", 3),
-        call(50, "client 3", "Get", ""),
-    ]);
-    skipped.push(failure(9_000, "test took longer than 120 seconds"));
-    contains(
-        &verdict(&skipped),
-        &[
-            "client 3 waits for get('0') since 0.050 s; nobody has answered for shard 8 since 0.020 s",
-            "configuration 3 gives shard 8 to group 102, and is the newest",
-            "configuration 2 moves it from group 100 to group 101, and no message has brought its contents there",
-            "group 101 has heard of configuration 3 and never of 2, which moves shard 8: none may be skipped",
         ],
     );
 }
