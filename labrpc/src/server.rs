@@ -9,7 +9,7 @@ use std::{
     },
 };
 
-use futures::future::BoxFuture;
+use futures::{FutureExt, future::BoxFuture};
 use labgob::{Tag, fields::Contents};
 use serde::{Serialize, de::DeserializeOwned};
 use tarpc::{RequestName, ServerError, context::Context};
@@ -55,8 +55,9 @@ impl Service {
                     labgob::lent::decode(bytes).map_err(|e| format!("bad request for {label}: {e}"))?;
                 let answer = serve(context, request);
                 let label = label.clone();
-                Ok(Box::pin(async move {
-                    let response = answer.await.unwrap_or_else(|e| panic!("labrpc: {label} failed: {e}"));
+                // Not an async block, which would keep room for `answer` twice.
+                Ok(Box::pin(answer.map(move |response| {
+                    let response = response.unwrap_or_else(|e| panic!("labrpc: {label} failed: {e}"));
                     let reply = labgob::encode(&response)
                         .unwrap_or_else(|e| panic!("labrpc: bad reply of {label}: {e}"));
                     if let Some(shown) = shown {
@@ -64,7 +65,7 @@ impl Service {
                         shown.send(Box::new(response)).ok();
                     }
                     reply
-                }))
+                })))
             }),
         }
     }
