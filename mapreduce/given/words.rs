@@ -2,11 +2,15 @@
 
 use std::sync::LazyLock;
 
-/// Bytes that are looked at together, as one number: where a word ends, a loop over single bytes has to guess, and
-/// mostly guesses wrong.
+/// Bytes that are looked at together, with one bit of a number for each: where a word ends, a loop over single bytes
+/// has to guess, and mostly guesses wrong.
+const BLOCK: usize = u64::BITS as usize;
+/// Bytes that are tested together, as one number.
 const LANE: usize = size_of::<u64>();
 /// The highest bit of each of them.
 const HIGHS: u64 = repeated(0x80);
+/// To multiply by this moves these eight bits into the highest byte.
+const GATHER: u64 = 0x0002_0408_1020_4081;
 
 const fn repeated(byte: u8) -> u64 {
     u64::from_ne_bytes([byte; LANE])
@@ -25,6 +29,9 @@ static LETTERS: LazyLock<Vec<(char, char)>> = LazyLock::new(|| {
 });
 
 fn is_letter(letter: char) -> bool {
+    if letter.is_ascii() {
+        return letter.is_ascii_alphabetic();
+    }
     let index = LETTERS.partition_point(|(_, last)| *last < letter);
     LETTERS.get(index).is_some_and(|(first, _)| *first <= letter)
 }
@@ -45,34 +52,43 @@ pub fn for_each_word(contents: &[u8], mut each: impl FnMut(&str)) {
 }
 
 fn for_each_word_of(text: &str, each: &mut impl FnMut(&str)) {
-    let mut at = 0;
-    loop {
-        at += run(&text.as_bytes()[at..], |bytes| letters(bytes) | bytes);
-        let start = at;
-        at += letters_at(text, at);
-        if at > start {
-            each(&text[start..at]);
-        } else if let Some(gap) = text[at..].chars().next() {
-            at += gap.len_utf8();
-        } else {
-            return;
+    let (blocks, rest) = text.as_bytes().as_chunks();
+    // Its zeros end the last word.
+    let mut last = [0; BLOCK];
+    last[..rest.len()].copy_from_slice(rest);
+    let (mut start, mut ascii_from) = (None, 0);
+    for (number, block) in blocks.iter().chain([&last]).enumerate() {
+        if !block.is_ascii() {
+            ascii_from = (number + 1) * BLOCK;
+        }
+        let inside = possible_letters(block);
+        // A bit for each byte at which a word begins or is over.
+        let mut edges = inside ^ (inside << 1 | u64::from(start.is_some()));
+        while edges != 0 {
+            let at = number * BLOCK + edges.trailing_zeros() as usize;
+            edges &= edges - 1;
+            match start.take() {
+                None => start = Some(at),
+                Some(start) if start >= ascii_from => each(&text[start..at]),
+                Some(start) => for_each_word_of_any_script(&text[start..at], each),
+            }
         }
     }
 }
 
-/// How many bytes there are in front of the first for which `ends` sets the highest bit.
+/// Rare in the books, so kept out of the loop over the others.
+#[cold]
+fn for_each_word_of_any_script(text: &str, each: &mut impl FnMut(&str)) {
+    text.split(|letter| !is_letter(letter)).filter(|word| !word.is_empty()).for_each(each);
+}
+
+/// A bit for each byte: whether it is an ASCII letter, or not ASCII at all.
 #[inline]
-fn run(bytes: &[u8], ends: impl Fn(u64) -> u64) -> usize {
-    let mut at = 0;
-    while let Some(lane) = bytes[at..].first_chunk() {
-        let ends = ends(u64::from_le_bytes(*lane)) & HIGHS;
-        if ends != 0 {
-            return at + ends.trailing_zeros() as usize / 8;
-        }
-        at += LANE;
-    }
-    let is_end = |byte: &u8| ends(u64::from(*byte)) & 0x80 != 0;
-    bytes[at..].iter().position(is_end).map_or(bytes.len(), |more| at + more)
+fn possible_letters(block: &[u8; BLOCK]) -> u64 {
+    block.as_chunks::<LANE>().0.iter().rfold(0, |bits, lane| {
+        let bytes = u64::from_le_bytes(*lane);
+        bits << LANE | ((letters(bytes) | bytes) & HIGHS).wrapping_mul(GATHER) >> 56
+    })
 }
 
 /// The highest bit of each byte that is an ASCII letter; the other bits mean nothing.
@@ -83,23 +99,6 @@ fn letters(bytes: u64) -> u64 {
     let from_a = lower + repeated(0x80 - b'a');
     let beyond_z = lower + repeated(0x7F - b'z');
     from_a & !beyond_z & !bytes
-}
-
-/// How many bytes of letters begin at `start`.
-#[inline]
-fn letters_at(text: &str, start: usize) -> usize {
-    let rest = &text.as_bytes()[start..];
-    let ascii = run(rest, |bytes| !letters(bytes));
-    match rest.get(ascii) {
-        Some(128..) => letters_of_any_script(text, start + ascii) - start,
-        _ => ascii,
-    }
-}
-
-/// Where the word ends that goes on at `at`. Rare in the books, so kept out of the loop over the others.
-#[cold]
-fn letters_of_any_script(text: &str, at: usize) -> usize {
-    text[at..].char_indices().find(|(_, letter)| !is_letter(*letter)).map_or(text.len(), |(end, _)| at + end)
 }
 
 #[cfg(test)]
@@ -145,7 +144,7 @@ mod tests {
     proptest! {
         /// However long words and gaps are, and wherever they begin.
         #[test]
-        fn the_same_as_looking_at_each_character(contents in "([a-z]{0,20}|[ .@{]{0,20}|[éⅧ]|日){0,8}", cut in 0..3_usize) {
+        fn the_same_as_looking_at_each_character(contents in "([a-z]{0,20}|[a-z]{60,140}|[ .@{]{0,20}|[éⅧ]|日){0,20}", cut in 0..3_usize) {
             let contents = &contents.as_bytes()[cut.min(contents.len())..];
             let mut expected = Vec::new();
             for chunk in contents.utf8_chunks() {
