@@ -4,6 +4,7 @@ use std::{
     fs, io,
     io::{Read, Write},
     path::{Path, PathBuf},
+    thread,
 };
 
 use bytes::Bytes;
@@ -43,6 +44,13 @@ pub(super) trait File: Send {
     fn mapped(&self) -> Option<Bytes> {
         None
     }
+}
+
+/// Has another thread drop a value: to free the memory or the file of a large snapshot takes some 100 ms, and saves
+/// must not wait for that. If the machine has no thread for us, they do.
+#[expect(clippy::disallowed_methods, reason = "only real files come that far")]
+pub(super) fn drop_aside(value: impl Send + 'static) {
+    thread::Builder::new().name("raft-free".into()).spawn(|| drop(value)).ok();
 }
 
 /// The machine's.
@@ -88,8 +96,13 @@ impl Folder for RealFolder {
         fs::rename(self.path.join(from), self.path.join(to))
     }
 
+    /// The name goes at once, the space when the file is closed.
     fn remove(&mut self, name: &str) -> io::Result<()> {
-        fs::remove_file(self.path.join(name))
+        let path = self.path.join(name);
+        let file = fs::File::open(&path);
+        fs::remove_file(path)?;
+        drop_aside(file);
+        Ok(())
     }
 
     fn sync(&mut self) -> io::Result<()> {

@@ -4,11 +4,14 @@
 //! crash finds the earlier snapshot and all entries since. Raft compacts its log only when the last slice is synced.
 //! The save that does so has the same bytes, so they are not written again.
 
-use std::io;
+use std::{io, mem};
 
 use bytes::Bytes;
 
-use super::{files::File, frame::SnapshotFile};
+use super::{
+    files::{File, drop_aside},
+    frame::SnapshotFile,
+};
 
 /// The largest slice: the next save waits for it.
 const SLICE_BYTES_MAX: usize = 2 << 20;
@@ -52,7 +55,7 @@ impl SlicedSnapshot {
         if self.written == self.bytes.len()
             && let Some(mapped) = self.file.mapped()
         {
-            self.bytes = mapped;
+            drop_aside(mem::replace(&mut self.bytes, mapped));
         }
         Ok(())
     }
