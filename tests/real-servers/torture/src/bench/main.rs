@@ -3,6 +3,7 @@
 mod etcd;
 mod load;
 mod recovery;
+mod waits;
 
 use std::{
     fs,
@@ -39,6 +40,9 @@ struct Arguments {
     /// Measure nothing but how long a server takes to come up with so many keys, one number after the other
     #[arg(long, value_delimiter = ',', value_name = "KEYS")]
     recovery: Vec<usize>,
+    /// Measure nothing but the longest waits of clients with so many keys: at a snapshot, and next to values of 32 MiB
+    #[arg(long, value_delimiter = ',', value_name = "KEYS", conflicts_with = "recovery")]
+    waits: Vec<usize>,
     /// Where both keep their data
     #[arg(long, value_name = "FOLDER", default_value = "target/bench-cluster")]
     out: PathBuf,
@@ -63,6 +67,9 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     torture::folder::make_empty(out)?;
     if !arguments.recovery.is_empty() {
         return recovery::measure(&arguments.server, out, &arguments.recovery).await;
+    }
+    if !arguments.waits.is_empty() {
+        return waits::measure(&arguments.server, out, &arguments.waits).await;
     }
     let mut ours = Servers::new("kv", &arguments.server, out, SERVERS, None).await?;
     (0..SERVERS).try_for_each(|server| ours.start(server, &[]))?;
