@@ -8,6 +8,7 @@
 
 #![warn(clippy::disallowed_methods)]
 
+mod changes;
 mod controls;
 mod faults;
 mod links;

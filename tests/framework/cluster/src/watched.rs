@@ -9,6 +9,8 @@ use raft::Status;
 use referee::{Rule, Seen};
 use simulator::{Lock, Sim};
 
+use crate::changes;
+
 /// The referee of one group. Clones are the same.
 #[derive(Clone)]
 pub(crate) struct Referee {
@@ -81,22 +83,9 @@ impl Referee {
         }
         let mut states = self.states.lock();
         let State { name, look, last } = &mut states[server];
-        let status = look();
-        if status.is_none() || status == *last {
-            return;
-        }
-        *last = status;
-        if let Some(status) = last {
-            let Status {
-                role, term, commit_index: commit, last_applied: applied, last_index, last_term, ..
-            } = *status;
-            let voted_for = status.voted_for.map(|server| server as u64);
-            let log = if last_index == 0 { String::new() } else { format!("{last_index}:{last_term}") };
-            // Of no incarnation that has said so of itself: what a solution shows here is nothing that it must keep to.
-            let incarnation = u64::MAX;
-            tracing::trace!(
-                target: "tests", topic = "TERM", server = name.as_str(), life = incarnation, role, term, voted_for, commit, log, applied, "{role}"
-            );
+        if let Some(status) = look() {
+            changes::report(name, last.as_ref(), &status);
+            *last = Some(status);
         }
     }
 

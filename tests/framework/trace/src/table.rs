@@ -28,6 +28,8 @@ events! {
             weight: Major, sentence: "{server} votes for {candidate} in term {term}", plural: "vote for {candidate} in term {term}"
             => if is_refusal, label: "no vote for {candidate}[: {why}]",
                 weight: Minor, sentence: "{server} does not vote for {candidate}[: {why}]", plural: "";
+        /// By its `status()`, a server has given its vote.
+        HasVoted = "has voted", line: "has voted for {voted_for}", label: "has voted for {voted_for}";
     }
     "LEADER", effect: Step => {
         /// A server leads its term, with a log up to there.
@@ -53,6 +55,8 @@ events! {
             => if is_range, label: "stores {from}–{last_log_index}", sentence: "{server} stores entries {from} to {last_log_index}";
         /// The entry before the new ones does not match; at `at` the logs may still agree.
         RefusesEntries { prev: u64, at: u64 } = "append refused", label: "lacks entry {prev}";
+        /// By its `status()`, a server's log has another last entry.
+        LogEnds { index: u64 } = "log ends", line: "log ends with entry {index} of term {entry_term}", label: "log up to {index}";
     }
     "COMMIT", effect: Step, label: "commits {index}" => {
         /// A leader has found the entry on a majority.
@@ -60,12 +64,16 @@ events! {
             weight: Major, sentence: "{server} commits entry {index}, which is of term {entry_term}", is_series: true;
         /// A follower has heard that the entry is committed.
         LearnsCommit { index: u64, entry_term: u64 } = "by leader", sentence: "{server} learns that entry {index} is committed";
+        /// By its `status()`, a server has another commit index.
+        HasCommitted { index: u64 } = "committed", line: "committed up to {index}";
     }
     "APPLY", effect: Step => {
         /// These entries go to the service.
         Applies { from: u64, to: u64 } = "commands", label: "applies {to}" => if is_range, label: "applies {from}–{to}";
         /// The leader's snapshot goes to the service.
         AppliesSnapshot { index: u64 } = "snapshot", label: "takes over snapshot {index}";
+        /// By its `status()`, a server's service has got everything up to there.
+        HasApplied { index: u64 } = "applied", line: "applied up to {index}", label: "applies {index}";
     }
     "PERSIST", label: "saves" => {
         /// Term, vote and so many entries go to storage.
@@ -77,6 +85,8 @@ events! {
         /// The state is replaced by the leader's.
         InstallsSnapshot { index: u64 } = "installed from the leader",
             weight: Minor, sentence: "{server} installs a snapshot up to entry {index}";
+        /// By its `status()`, a server has another snapshot.
+        SnapshotEnds { index: u64 } = "snapshot ends", line: "snapshot up to {index}", label: "snapshot up to {index}";
     }
     "NET", weight: Fault => {
         /// A request leaves. All further events of this message have its number, `call`.

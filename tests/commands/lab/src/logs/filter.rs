@@ -62,7 +62,7 @@ impl Filter {
         if trace.events.is_empty() {
             "note: this trace has no events".to_owned()
         } else if trace.events.iter().any(|event| self.topic(event)) {
-            "note: there are such events, but none of them goes with all options".to_owned()
+            "note: no event of this run matches the options".to_owned()
         } else {
             format!(
                 "note: no event is about {}: this run has {there}. A solution can add events of its own: see docs/src/trace.md",
@@ -95,7 +95,8 @@ impl Filter {
 
     fn index(&self, event: &Event) -> bool {
         let Some(wanted) = self.index else { return true };
-        let last = event.number(Name::To).or_else(|| event.number(Name::LastLogIndex));
+        let last =
+            [Name::To, Name::LastLogIndex, Name::Index].into_iter().find_map(|field| event.number(field));
         let in_range = event
             .number(Name::From)
             .is_some_and(|from| from <= wanted && last.is_some_and(|to| wanted <= to));

@@ -48,6 +48,11 @@ pub(super) fn examine(place: &Place) {
     fs::write(&election, rules).expect("it can be written");
     stage.shows("element('outcome').className === ''");
     contains(&typed(place, 0, &test), &["... Passed"]);
+
+    // This solution writes no events: they come from its `status()`.
+    typed(place, 0, &["test-2B", "TEST=TestRejoin2B", "SEED=1", "TRACE=target/rejoin.jsonl"]);
+    let logs = typed(place, 0, &["logs", "FILE=target/rejoin.jsonl", "ARGS=--list --index 2"]);
+    contains(&logs, &["log ends with entry 2 of term", "committed up to 2", "applied up to 2"]);
 }
 
 pub(super) fn read(file: &Path) -> String {

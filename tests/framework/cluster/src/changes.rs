@@ -1,0 +1,93 @@
+//! Events for a solution that writes none: what has changed between two answers of its `status()`.
+
+use raft::Status;
+
+/// One event. It concerns the entries `from` to `index`, if any.
+#[derive(Debug, PartialEq)]
+struct Change {
+    topic: &'static str,
+    name: &'static str,
+    from: Option<u64>,
+    index: Option<u64>,
+}
+
+/// Writes an event for each change of this server. `before` is `None` after its start.
+pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
+    if before == Some(now) {
+        return;
+    }
+    let Status { role, term, commit_index: commit, last_index, last_term, .. } = *now;
+    let voted_for = now.voted_for.map(|server| server as u64);
+    let log = if last_index == 0 { String::new() } else { format!("{last_index}:{last_term}") };
+    // No server has this incarnation, so the invariants ignore these events: much may have happened between two looks.
+    let life = u64::MAX;
+    for Change { topic, name, from, index } in changes(before, now) {
+        let entry_term = (topic == "LOG").then_some(last_term);
+        tracing::trace!(target: "tests", topic, server, life, role, term, voted_for, commit, log, from, index, entry_term, "{name}");
+    }
+}
+
+fn changes(before: Option<&Status>, now: &Status) -> Vec<Change> {
+    let was = |number: fn(&Status) -> u64| before.map_or(0, number);
+    let plain = |topic, name| Change { topic, name, from: None, index: None };
+    let mut changes = Vec::new();
+    if before.is_none_or(|before| (before.term, before.role) != (now.term, now.role)) {
+        changes.push(plain(if now.role == "leader" { "LEADER" } else { "TERM" }, now.role));
+    }
+    if now.voted_for.is_some()
+        && before.is_none_or(|before| (before.term, before.voted_for) != (now.term, now.voted_for))
+    {
+        changes.push(plain("VOTE", "has voted"));
+    }
+    let mut moved = |topic, name, number: fn(&Status) -> u64, is_replaced: bool| {
+        let (old, new) = (was(number), number(now));
+        if old != new || is_replaced {
+            changes.push(Change { topic, name, from: Some(new.min(old + 1)), index: Some(new) });
+        }
+    };
+    moved("SNAP", "snapshot ends", |status| status.first_index.saturating_sub(1), false);
+    moved("LOG", "log ends", |status| status.last_index, was(|status| status.last_term) != now.last_term);
+    moved("COMMIT", "committed", |status| status.commit_index, false);
+    moved("APPLY", "applied", |status| status.last_applied, false);
+    changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FOLLOWER: Status = Status {
+        server: 0,
+        role: "follower",
+        term: 2,
+        voted_for: Some(1),
+        commit_index: 1,
+        last_applied: 1,
+        first_index: 1,
+        last_index: 3,
+        last_term: 1,
+    };
+
+    /// Goal: `lab logs --topic` and `--index` find what a student's server has done. Method: each field of a status changes.
+    #[test]
+    fn each_change_has_its_topic_and_its_entries() {
+        for (now, events) in [
+            (FOLLOWER, ""),
+            (Status { role: "leader", ..FOLLOWER }, "LEADER"),
+            (Status { term: 3, ..FOLLOWER }, "TERM, VOTE"),
+            (Status { term: 3, voted_for: None, ..FOLLOWER }, "TERM"),
+            (Status { last_index: 6, ..FOLLOWER }, "LOG 4..=6"),
+            (Status { last_index: 2, ..FOLLOWER }, "LOG 2..=2"),
+            (Status { last_term: 2, ..FOLLOWER }, "LOG 3..=3"),
+            (Status { commit_index: 3, last_applied: 2, ..FOLLOWER }, "COMMIT 2..=3, APPLY 2..=2"),
+            (Status { first_index: 2, ..FOLLOWER }, "SNAP 1..=1"),
+        ] {
+            let words = |change: &Change| match change.from.zip(change.index) {
+                Some((from, index)) => format!("{} {from}..={index}", change.topic),
+                None => change.topic.to_owned(),
+            };
+            let found: Vec<String> = changes(Some(&FOLLOWER), &now).iter().map(words).collect();
+            assert_eq!(found.join(", "), events, "{now:?}");
+        }
+    }
+}
