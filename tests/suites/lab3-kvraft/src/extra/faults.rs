@@ -42,7 +42,7 @@ async fn healed_get_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a clerk that reaches all servers does not wait for ever for a leader that is cut off from the others. The lab page allows that
+/// Goal: a clerk that reaches all servers does not wait for ever for a leader that is cut off from the others. The course allows that
 /// only to a clerk which is cut off with it. Method: ten times, the leader it has just used is cut off, and the network is not
 /// repaired until the clerk has been served. The official tests repair it after a while, which helps a clerk that waits.
 async fn silent_leader_3a(sim: Sim) {
