@@ -1,18 +1,18 @@
 //! The map of the key/value service. Real servers have one that can be copied cheaply, with the same snapshots.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use labgob::{DecodeError, Decoder, EncodeError, Tag};
 use serde::{Deserialize, Serialize};
 
-/// The name in front of a snapshot.
+/// The name in front of a snapshot: what it was in the first release, a `HashMap`.
 const VALUES: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 
 /// Keys and their values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct Values(HashMap<String, String>);
+pub(crate) struct Values(BTreeMap<String, String>);
 
 impl Values {
     /// The value of a key.
@@ -20,12 +20,9 @@ impl Values {
         self.0.get(key).map(String::as_str)
     }
 
-    /// Replaces a value, in the memory of the old one.
+    /// Replaces a value.
     pub(crate) fn insert(&mut self, key: &str, value: &str) {
-        match self.0.get_mut(key) {
-            Some(old) => value.clone_into(old),
-            None => self.append(key, value),
-        }
+        self.0.insert(key.into(), value.into());
     }
 
     /// Appends to a value. A missing key gets this one.
