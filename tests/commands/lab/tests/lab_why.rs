@@ -116,6 +116,26 @@ fn what_nothing_shows_is_not_explained() {
     );
 }
 
+/// Goal: an election that is long over is no reason. Method: server 2 loses one, follows server 0, and then refuses a candidate.
+#[test]
+fn an_old_election_is_left_out() {
+    let lost = || {
+        let mut run = Run::new();
+        run.vote(50, [2, 0], 1, (0, 0), "");
+        run.append(100, [0, 2], 2, (0, 0));
+        run
+    };
+    let recent = lost().answer(300);
+    assert!(recent.contains("before that, it stood for election in term 1 at 0.050 s"), "{recent}");
+    let mut run = lost();
+    run.vote(200, [1, 2], 3, (0, 0), "term=3 granted=false");
+    assert_eq!(
+        run.answer(2000),
+        "server 2 is not the leader at 2.000 s: it follows server 0, heard from last at 0.101 s; it has not stood for election since\n  \
+         since then it has refused 1 vote, last at 0.201 s; a refusal does not put off its own election (Followers 2; §5.2)\n"
+    );
+}
+
 /// Goal: a server that has never been a candidate has another reason than one that has lost.
 #[test]
 fn who_does_not_stand_is_said_to_follow_or_to_be_down() {

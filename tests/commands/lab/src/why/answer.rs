@@ -7,6 +7,8 @@ use trace::seconds;
 
 use super::replay::{Election, Outcome, Reach, Replay};
 
+const NEVER: &str = "it has never stood for election";
+
 /// Why the server in question does not lead at that time, in microseconds; or that it does.
 pub(super) fn answer(replay: &Replay, at: u64) -> String {
     let standing = replay.standing();
@@ -15,12 +17,38 @@ pub(super) fn answer(replay: &Replay, at: u64) -> String {
     let mut lines = vec![format!("server {name} {verb} at {}: {reason}", seconds(at))];
     lines.extend(cut_off(replay));
     lines.extend(elsewhere(replay, standing));
-    let is_over = matches!(standing, Standing::Leads { .. } | Standing::Deposed { .. } | Standing::Down);
-    if let Some(election) = replay.election.as_ref().filter(|election| !is_over && !is_won(replay, election))
-    {
-        lines.extend(voters(replay, election));
-    }
+    lines.extend(refused_votes(replay, standing));
+    lines.extend(lost_election(replay, standing, at).unwrap_or_default());
     together(replay, lines)
+}
+
+/// Who has not voted for it, if it still stands, or has stood a moment ago.
+fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<String>> {
+    const RECENT_MICROS: u64 = 1_000_000;
+    let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
+    match standing {
+        Standing::Stands => Some(voters(replay, election)),
+        Standing::Follows { .. } | Standing::Voted { .. } if at - election.began < RECENT_MICROS => {
+            Some([vec![format!("  before that, {}", stood(replay))], voters(replay, election)].concat())
+        }
+        _ => None,
+    }
+}
+
+/// The votes that it has refused since its election timer should have started last.
+fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
+    let (Standing::Follows { last: since, .. }
+    | Standing::Voted { at: since, .. }
+    | Standing::Started { at: since }) = standing
+    else {
+        return None;
+    };
+    let later = replay.refused_votes.iter().filter(|at| Duration::from_micros(**at) > since).count();
+    let last = seconds(*replay.refused_votes.last().filter(|_| later > 0)?);
+    let votes = if later == 1 { "vote" } else { "votes" };
+    Some(format!(
+        "  since then it has refused {later} {votes}, last at {last}; a refusal does not put off its own election (Followers 2; §5.2)"
+    ))
 }
 
 /// Whether the server in question is cut off now.
@@ -47,7 +75,7 @@ fn unknown(requests: usize) -> Option<String> {
 
 /// What the server in question is doing instead.
 pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
-    let stood = || stood(replay);
+    let not_stood = if replay.election.is_some() { "it has not stood for election since" } else { NEVER };
     match standing {
         Standing::Leads { term, since } => format!("it has led term {term} since {}", time(since)),
         Standing::Down => match replay.reach(replay.server).down {
@@ -55,30 +83,29 @@ pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
             None => "it has not been started yet".to_owned(),
         },
         Standing::Started { at } => {
-            format!("it started at {}, and has heard from no leader since; {}", time(at), stood())
+            format!("it started at {}, and has heard from no leader since; {not_stood}", time(at))
         }
         Standing::Deposed { term, newer } => {
             format!("it led term {term}, and has learned of term {newer} (All Servers 2; §5.1)")
         }
         Standing::Follows { leader, last } => {
             format!(
-                "it follows server {}, heard from last at {}; {}",
+                "it follows server {}, heard from last at {}; {not_stood}",
                 replay.name(leader),
-                time(last),
-                stood()
+                time(last)
             )
         }
         Standing::Voted { candidate, term, at } => {
             let candidate = replay.name(candidate);
-            format!("it voted for server {candidate} in term {term} at {}; {}", time(at), stood())
+            format!("it voted for server {candidate} in term {term} at {}; {not_stood}", time(at))
         }
-        Standing::Stands => stood(),
+        Standing::Stands => stood(replay),
     }
 }
 
 /// When it has stood for election last, and how that has ended.
 fn stood(replay: &Replay) -> String {
-    let Some(election) = &replay.election else { return "it has never stood for election".to_owned() };
+    let Some(election) = &replay.election else { return NEVER.to_owned() };
     let (term, began) = (election.term, seconds(election.began));
     if is_won(replay, election) {
         return format!("it won the election of term {term} at {began}");

@@ -22,6 +22,8 @@ pub(super) struct Replay {
     asked: BTreeMap<u64, [usize; 2]>,
     /// The last election in which it has stood.
     pub(super) election: Option<Election>,
+    /// When it has refused its vote, in microseconds.
+    pub(super) refused_votes: Vec<u64>,
     pub(super) refusals: Refusals,
     /// Requests from or to it that the paper does not know, or whose replies it does not.
     pub(super) unknown: BTreeSet<u64>,
@@ -84,6 +86,7 @@ impl Replay {
             asked: BTreeMap::new(),
             names,
             election: None,
+            refused_votes: Vec::new(),
             refusals: Refusals::default(),
             unknown: BTreeSet::new(),
         };
@@ -227,6 +230,9 @@ impl Replay {
             Some(false) => Outcome::Refused(at, self.referee.why_refused(call)),
             None => return,
         };
+        if matches!(answer, Outcome::Refused(..)) && self.asked[&call][1] == self.server {
+            self.refused_votes.push(at);
+        }
         // A vote stays one, whatever else is answered to the same question.
         if let Some(outcome) = self.outcome(call)
             && !matches!(outcome, Outcome::Counted | Outcome::Granted(_))
