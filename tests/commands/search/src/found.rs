@@ -47,6 +47,9 @@ pub(crate) struct Account {
     events: PathBuf,
     schedule: PathBuf,
     replay: String,
+    /// The first line of its own failure, if that has other numbers than the original one.
+    #[serde(skip)]
+    own_message: Option<String>,
     /// How it ended when it was played once more, if otherwise.
     otherwise: Option<String>,
 }
@@ -95,6 +98,7 @@ pub(crate) async fn play(
         events,
         schedule,
         replay,
+        own_message: (is_same && otherwise != message).then(|| otherwise.clone()),
         otherwise: (!is_known).then_some(otherwise),
     })
 }
@@ -141,7 +145,7 @@ impl Account {
         let mut text = format!("--- FAIL: {} ({decisions}, {runs})\n", self.test);
         text += &indented(&self.message, 4);
         if !self.decisions.is_empty() {
-            let own = if self.without_test_faults { ", not even the test's own" } else { "" };
+            let own = if self.without_test_faults { ", except where the test restarts a server" } else { "" };
             if self.is_unfinished {
                 text += "    the time is over, and not all of these may be needed:\n";
             } else {
@@ -169,6 +173,9 @@ impl Account {
         if let Some(otherwise) = &self.otherwise {
             text +=
                 &format!("    NOT DETERMINISTIC: played again, this schedule ends otherwise: {otherwise}\n");
+        }
+        if let Some(message) = &self.own_message {
+            text += &format!("    this smaller run fails with: {}\n", shortened(message));
         }
         if !self.summary.is_empty() {
             text += &format!("    what then happens:\n{}", lines(&self.summary));
@@ -245,6 +252,7 @@ mod tests {
             events: "e.jsonl".into(),
             schedule: "e.schedule".into(),
             replay: "make test-4B".to_owned(),
+            own_message: None,
             otherwise: None,
         };
         let printed = account.report(900);
