@@ -1,7 +1,7 @@
 //! What is wrong with a history, where that can be said in a sentence: something done twice or lost, a group that answers without the contents.
 
 use crate::{
-    Event, What, gid_of,
+    Event, Messages, What, gid_of,
     history::{
         History, Subject,
         calls::Call,
@@ -226,7 +226,7 @@ impl History<'_> {
                     self.crashed(gid, since, until)?
                 ))
             };
-            sentences.extend(self.installed(answer, until).or_else(crashed));
+            sentences.extend(self.installed(answer, until).into_iter().chain(crashed()));
         }
         sentences
     }
@@ -237,8 +237,14 @@ impl History<'_> {
         let reads = self.calls.iter().filter(|call| call.op == "Get").filter(answered);
         let server =
             reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
-        let is_it = |event: &&Event| {
-            matches!(event.what(), What::InstallsSnapshot { .. }) && event.server() == server
+        let messages = Messages::new(&self.trace.events);
+        let is_it = |event: &&Event| match event.what() {
+            What::InstallsSnapshot { .. } => event.server() == server,
+            // Of a Raft that writes no events.
+            What::Delivers { .. } => messages.of(event).is_some_and(|message| {
+                message.to == server && message.method.to_lowercase().contains("snapshot")
+            }),
+            _ => false,
         };
         let micros = self.trace.events[since..until].iter().rfind(is_it)?.micros();
         Some(format!(

@@ -22,6 +22,8 @@ pub(super) struct FreshReads {
 struct Key {
     /// What a read must return; `None` if writes have overlapped since it was last known.
     value: Option<String>,
+    /// Where in it the writes begin, as far as that is known.
+    starts: Vec<usize>,
     /// What the last Put has replaced.
     replaced: String,
     /// Somebody writes of whom nothing is known, so nothing is certain any more.
@@ -74,6 +76,7 @@ impl Key {
             value.clone_into(&mut self.text);
         } else {
             self.value = None;
+            self.starts.clear();
         }
     }
 
@@ -88,7 +91,9 @@ impl Key {
         if let Some(value) = &mut self.value {
             if op == "Put" {
                 self.replaced = std::mem::take(value);
+                self.starts.clear();
             }
+            self.starts.push(value.len());
             value.push_str(&self.text);
         }
         None
@@ -104,7 +109,7 @@ impl Key {
             return None;
         }
         let shown = |text: &str| text.chars().take(SHOWN).collect::<String>();
-        if let Some(missing) = missing(value, output).map(shown) {
+        if let Some(missing) = missing(value, &self.starts, output).map(shown) {
             return Some(format!(
                 "has returned an old value, without {missing:?}, which was written before it began"
             ));
@@ -118,10 +123,12 @@ impl Key {
     }
 }
 
-/// What is in `value`, if that is all that `output` lacks.
-fn missing<'a>(value: &'a str, output: &str) -> Option<&'a str> {
+/// What is in `value`, if that is all that `output` lacks. Where writes begin alike, several places fit: then it is one of `starts`.
+fn missing<'a>(value: &'a str, starts: &[usize], output: &str) -> Option<&'a str> {
     let same = value.bytes().zip(output.bytes()).take_while(|(one, other)| one == other).count();
-    let end = output.len() - same;
-    let is_all = output.len() < value.len() && value.as_bytes().ends_with(&output.as_bytes()[same..]);
-    is_all.then(|| &value[value.floor_char_boundary(same)..value.ceil_char_boundary(value.len() - end)])
+    let fits =
+        |at: &usize| output.len() < value.len() && value.as_bytes().ends_with(&output.as_bytes()[*at..]);
+    let start = starts.iter().copied().rfind(|start| *start <= same);
+    let at = start.into_iter().chain([same]).find(fits)?;
+    Some(&value[value.floor_char_boundary(at)..value.ceil_char_boundary(at + value.len() - output.len())])
 }

@@ -296,6 +296,18 @@ fn fresh_reads() {
     assert_eq!(broken(&clients(&[&overlapped[..], &read("yx"), &read("y")].concat())), [RULE]);
 }
 
+/// Goal: a lost append is named as it was written. Method: three that begin alike, of which a read lacks the second.
+#[test]
+fn a_lost_append_is_named_whole() {
+    let append = |text| [("a", "call", "Append", text), ("a", "return", "Append", "")];
+    let read = [("b", "call", "Get", ""), ("b", "return", "Get", "x 1 yx 3 y")];
+    let calls = [append("x 1 y"), append("x 2 y"), append("x 3 y"), read].concat();
+    let mut invariants = Invariants::default();
+    let found = clients(&calls).iter().find_map(|fields| invariants.observe(&event(fields)));
+    let why = found.expect("the read is wrong").why;
+    assert!(why.contains("without \"x 2 y\""), "{why}");
+}
+
 fn served(gid: u64, num: u64, owner: u64) -> Value {
     json!({"topic": "SHARD", "event": "served", "gid": gid, "num": num, "shard": 3, "owner": owner})
 }

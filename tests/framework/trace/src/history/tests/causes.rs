@@ -174,6 +174,15 @@ fn a_snapshot_from_the_leader_is_remembered() {
     contains(&said("1", 4), &["'b' is missing", installed]);
     assert!(!said("2", 4).contains("snapshot"), "it has answered nothing");
     assert!(!said("1", 0).contains("snapshot"), "the change came later");
+
+    let mut events = vec![call(10, "client 3", "Append", "b")];
+    events.extend(asks(11, 1, "client 3", "0", true));
+    events.extend([
+        answer(20, "client 3", "Append", ""),
+        json!({"t": 29, "topic": "NET", "event": "send", "call": 9, "from": "0", "to": "1", "method": "Peer.InstallSnapshot", "bytes": 9}),
+        json!({"t": 30, "topic": "NET", "event": "deliver", "call": 9}),
+    ]);
+    contains(&verdict(&[events, read_wrong(2, "1")].concat()), &[installed]);
 }
 
 /// Goal: who answers before an entry is committed is known by it. Method: the same lost change, with a commit between request and reply and without.
