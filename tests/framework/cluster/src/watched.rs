@@ -6,7 +6,7 @@ use labgob::fields::Contents;
 use labrpc::Listener;
 use protocol::{Clock, Sentence};
 use raft::Status;
-use referee::{Rule, Seen};
+use referee::{Rule, Seen, Standing};
 use simulator::{Lock, Sim};
 
 use crate::changes;
@@ -130,6 +130,13 @@ impl Listener for Ear {
     fn answers(&self, call: u64, reply: &dyn Contents, _: bool) {
         self.referee.look(self.to);
         self.referee.see(Seen::Answers { call, reply });
+    }
+
+    fn is_discarded(&self, _: u64) {
+        let is_down = self.referee.pure.lock().standing(self.to) == Standing::Down;
+        if !is_down {
+            self.referee.look(self.to);
+        }
     }
 
     fn returns(&self, call: u64) {
