@@ -190,7 +190,7 @@ fn an_entry_lacks_a_majority_or_a_leader() {
         "entry 1 is not known to be committed on server 2 at 0.300 s: it leads term 1\n  \
          1 of 3 servers can have accepted it, as far as server 2 has heard\n  \
          server 0 was cut off from 0.105 s on\n  \
-         server 1 has not accepted it\n"
+         server 1 has not answered that it accepts it\n"
     );
     assert!(
         why(leader(&[1]), "1")

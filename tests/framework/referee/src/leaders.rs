@@ -35,7 +35,7 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
         return None;
     }
     let why = format!(
-        "server {} leads term {term} with {votes} of {servers} votes of this term: a majority is {majority}",
+        "server {} leads term {term} when {votes} of {servers} votes of this term have reached it: a majority is {majority}",
         server.name
     );
     Some((Rule::Majority, why))

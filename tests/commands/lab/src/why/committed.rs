@@ -83,7 +83,7 @@ fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
 
 fn missing(reach: Reach) -> String {
     match reach {
-        Reach { down: None, cut: None } => "has not accepted it".to_owned(),
+        Reach { down: None, cut: None } => "has not answered that it accepts it".to_owned(),
         away => apart(away),
     }
 }

@@ -222,7 +222,7 @@ impl History<'_> {
         if sentences.is_empty() {
             let crashed = || {
                 Some(format!(
-                    "{}: is all of it in the log or the snapshot?",
+                    "{}: is all of it saved, and is the snapshot read at the start?",
                     self.crashed(gid, since, until)?
                 ))
             };
@@ -248,7 +248,7 @@ impl History<'_> {
         };
         let micros = self.trace.events[since..until].iter().rfind(is_it)?.micros();
         Some(format!(
-            "{server}, which has answered that, has got a snapshot from the leader at {}: does the service take it over?",
+            "{server}, which has answered the read, has got a snapshot from the leader at {}: does the service take it over?",
             seconds(micros)
         ))
     }
