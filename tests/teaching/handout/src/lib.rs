@@ -360,13 +360,11 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
         Style::Guided => format!("{} functions of part {parts} to be written", handout.stubs.len()),
         Style::Blank => format!("all of part {parts} is to be designed and written"),
     };
-    // The third-party crates that are built here are half of a first build there.
-    let is_built = reference.join("target/debug/deps").is_dir();
-    let reuse = if is_built { format!("reuse FROM={} ", shell::path(&reference)) } else { String::new() };
-    Ok(format!(
-        "{}: {what}\nbegin with {}; then: make -C {} {reuse}test-{first}\n",
-        dir.display(),
-        dir.join(PAGE).display(),
-        shell::path(dir),
-    ))
+    let make = format!("make -C {}", shell::path(dir));
+    let mut text = format!("{}: {what}\n", dir.display());
+    // A command of its own: it discards what is built there, and people repeat the one that tests.
+    if reference.join("target/debug/deps").is_dir() {
+        text += &format!("once, to halve its first build: {make} reuse FROM={}\n", shell::path(&reference));
+    }
+    Ok(text + &format!("begin with {}; then: {make} test-{first}\n", dir.join(PAGE).display()))
 }

@@ -30,7 +30,9 @@ fn bad_questions_are_refused_before_anything_is_written() {
 fn what_is_there_is_never_overwritten() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let out = folder.path().to_str().expect("the path is UTF-8");
-    expect(0, &["handout", "--lab", "2", "--part", "2b", out]);
+    let printed = expect(0, &["handout", "--lab", "2", "--part", "2b", out]);
+    // Students repeat this command, so it must do nothing but test.
+    assert!(printed.ends_with(&format!("then: make -C {out} test-2B\n")), "{printed}");
     let page = || fs::read(folder.path().join("HANDOUT.md")).expect("it is there");
     let before = page();
     contains(&refused(2, &["handout", "--lab", "1", out]), &["exists and is not empty"]);
