@@ -109,7 +109,7 @@ fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Ou
         };
         // Or a server being crashed could acknowledge what it saved into storage that has been replaced.
         if is_dead() {
-            call.listener.iter().for_each(|listener| listener.is_discarded(call.id));
+            call.listener.iter().for_each(|listener| listener.discards(call.id));
             return no_reply(call.id, "died before its reply");
         }
         deliver_reply(&shared, &mut call, &modes, reply).await

@@ -22,7 +22,7 @@ pub trait Listener: Send + Sync {
     /// The reply has reached the caller.
     fn returns(&self, call: u64);
     /// The handler has returned, but the server has died meanwhile, or the end was disabled: there is no reply.
-    fn is_discarded(&self, _call: u64) {}
+    fn discards(&self, _call: u64) {}
 }
 
 /// A message that has arrived.

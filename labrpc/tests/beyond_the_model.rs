@@ -7,7 +7,8 @@ use std::{
     time::Duration,
 };
 
-use labrpc::{Chance, Chooser, Draw, End, Faults, Latency, Network, Server, Service};
+use labgob::fields::Contents;
+use labrpc::{Chance, Chooser, Draw, End, Faults, Latency, Listener, Network, Server, Service};
 use tokio::{
     task::JoinHandle,
     time::{Instant, sleep, timeout},
@@ -92,6 +93,32 @@ async fn a_reply_that_is_held_is_stopped_by_nothing() {
         net.release("end");
         assert_eq!(answer(call).await.as_deref(), Some("old"));
     }
+}
+
+/// Goal: a listener hears of a handler that has run, although nobody gets its reply. Method: the handler disables the end.
+#[tokio::test(start_paused = true)]
+async fn a_discarded_reply_is_noticed() {
+    struct Discarded(Mutex<u32>);
+    impl Listener for Discarded {
+        fn asks(&self, _: u64, _: &dyn Contents) {}
+        fn arrives(&self, _: u64) {}
+        fn answers(&self, _: u64, _: &dyn Contents, _: bool) {}
+        fn returns(&self, _: u64) {}
+        fn discards(&self, _: u64) {
+            *self.0.lock().expect("nobody panics") += 1;
+        }
+    }
+    let ((net, end, _), discarded) = (network(Latency::Jitter), Arc::new(Discarded(Mutex::new(0))));
+    net.listen("end", discarded.clone());
+    assert_eq!(answer(ask(&end, &[1])).await.as_deref(), Some("old"));
+    let inside = net.clone();
+    let disabling = Service::elsewhere(move |_, _| {
+        inside.enable("end", false);
+        Box::pin(async { Vec::new() })
+    });
+    net.add_server("server", Server::new().with(disabling));
+    assert_eq!(answer(ask(&end, &[2])).await, None);
+    assert_eq!(*discarded.0.lock().expect("nobody panics"), 1);
 }
 
 #[tokio::test(start_paused = true)]

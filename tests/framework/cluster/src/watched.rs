@@ -132,7 +132,7 @@ impl Listener for Ear {
         self.referee.see(Seen::Answers { call, reply });
     }
 
-    fn is_discarded(&self, _: u64) {
+    fn discards(&self, _: u64) {
         let is_down = self.referee.pure.lock().standing(self.to) == Standing::Down;
         if !is_down {
             self.referee.look(self.to);
