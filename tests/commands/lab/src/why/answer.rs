@@ -15,9 +15,9 @@ pub(super) fn answer(replay: &Replay, at: u64) -> String {
     let verb = if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
     let (name, reason) = (replay.name(replay.server), reason(replay, standing));
     let mut lines = vec![format!("server {name} {verb} at {}: {reason}", seconds(at))];
+    lines.extend(refused_votes(replay, standing));
     lines.extend(cut_off(replay));
     lines.extend(elsewhere(replay, standing));
-    lines.extend(refused_votes(replay, standing));
     lines.extend(lost_election(replay, standing, at).unwrap_or_default());
     together(replay, lines)
 }

@@ -43,7 +43,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     together(replay, lines)
 }
 
-/// A follower refuses what the leader sends that the server in question is, or follows.
+/// What a follower has refused of the leader: the server in question, or the one that it follows.
 fn refusals(replay: &Replay, follower: usize) -> Option<String> {
     let leader = match replay.standing() {
         Standing::Follows { leader, .. } => leader,
