@@ -91,10 +91,15 @@ suites_of = $(or $(SUITES_$(1)),$(SUITES_$(number_of)),$(FOUNDATION))
 # Most names tell the part, and so which program has the test.
 part_of_test = $(firstword $(foreach part,$(filter-out 1 2 3 4,$(LABS)),$(if $(findstring $(part),$(value TEST)),$(part))))
 
+# Cargo builds nothing again in a workspace that was moved or copied with its `target`, but our programs know where they were built: `lab handout` would
+# hand out the other copy, and a report would lack the lines of a panic. Cargo's list of a program's sources begins with the place of that program.
+if_moved = was=$$(sed -e 's/\\ / /g' -e 's,/lab: .*,,' -e q $(call quoted,$(BUILT)/debug/lab.d) 2>/dev/null); \
+	if [ -n "$$was" ] && ! [ "$$was" -ef $(call quoted,$(BUILT)/debug) ]; then cargo clean --quiet $(manifest) --workspace || exit 3; fi;
+
 # $(call build,raft-suite lab): only what is named is compiled, and no lint stands in the way. The workspace is named too, so that crates
 # from outside have the same features whatever is built: each is compiled once. Who waits for a first build sees how far cargo is. `exec` comes after it, so that Ctrl-C
 # reaches lab.
-build = $(copied) quiet=--quiet; if ! [ -e $(call quoted,$(BUILT)/debug/$(firstword $(1))) ]; then \
+build = $(copied) $(if_moved) quiet=--quiet; if ! [ -e $(call quoted,$(BUILT)/debug/$(firstword $(1))) ]; then \
 		quiet=; echo 'The first build of $(firstword $(1)), and of what it stands on. Later ones take seconds.' >&2; \
 	fi; cargo build $$quiet $(manifest) --workspace $(on_disk) $(addprefix --bin ,$(1)) || exit 3
 # $(call build_for,2A): the command, and the tests of a part; $(call build_for,2A,lab-search): one program more. A student's own tests have a

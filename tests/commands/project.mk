@@ -33,6 +33,7 @@ scenario:
 #  &runs
 test:
 	@$(ours_only)
+	@$(if_moved)
 	cargo test --workspace --no-fail-fast -- --skip ::Test
 	@$(if $(CHECKS),$(MAKE) --no-print-directory $(CHECKS) TEST= ARGS=)
 	@$(call build,$(SUITES) $(MY_TESTS) lab)
