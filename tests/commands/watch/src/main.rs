@@ -17,6 +17,7 @@ mod programs;
 mod round;
 
 use std::{
+    collections::BTreeSet,
     io,
     path::{Path, PathBuf},
     process::{ExitCode, Output},
@@ -34,10 +35,7 @@ use tokio::runtime::Builder;
 
 use watch::Saved;
 
-use self::{
-    keyboard::Keyboard,
-    round::{Memory, Run},
-};
+use self::{keyboard::Keyboard, round::Memory};
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
@@ -119,29 +117,31 @@ impl Watch {
             Err(complaint) => return Ok(Some(refused(&complaint))),
         };
         let runs = self.memory.round(&tests, self.question.seed.unwrap_or_else(seed::random));
+        let mut skipped = BTreeSet::new();
         for run in &runs {
-            if !self.passes(folder, run).await? {
+            let output = programs::run(&self.root, folder, run, self.question.clock.name()).await?;
+            let name = format!("{} (seed {})", run.test, run.seed);
+            if !self.memory.ended(run, output.status.success()) {
+                line(&format!("FAIL  {name}\n{}", report(&output)))?;
                 return Ok(None);
             }
+            if let Some(why) = programs::why_skipped(run, &output) {
+                line(&format!("SKIP  {name}: {why}"))?;
+                skipped.insert(&run.test);
+            } else {
+                line(&format!("ok    {name}"))?;
+            }
         }
-        say(&format!("all green: {} of {} tests passed", tests.len(), tests.len()));
+        let passed = format!("{} of {} tests passed", tests.len() - skipped.len(), tests.len());
+        say(&match skipped.len() {
+            0 => format!("all green: {passed}"),
+            count => format!("{passed}, {count} skipped"),
+        });
         if let Some(found) = programs::explore(&self.root, folder, &self.question).await? {
             say("but a bounded scenario fails:");
             line(&found)?;
         }
         Ok(None)
-    }
-
-    /// Does one run; its whole report is shown if it fails, and one line if not.
-    async fn passes(&mut self, folder: &Path, run: &Run) -> io::Result<bool> {
-        let output = programs::run(&self.root, folder, run, self.question.clock.name()).await?;
-        let passed = self.memory.ended(run, output.status.success());
-        let word = if passed { "ok  " } else { "FAIL" };
-        line(&format!("{word}  {} (seed {})", run.test, run.seed))?;
-        if !passed {
-            line(&report(&output))?;
-        }
-        Ok(passed)
     }
 
     fn say_saved(&self, file: &Path) {

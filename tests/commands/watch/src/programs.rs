@@ -6,6 +6,7 @@ use std::{
     process::{Output, Stdio},
 };
 
+use protocol::Section;
 use runner::{exit::FAILED, suites};
 use serde_json::Value;
 use tokio::process::Command;
@@ -74,4 +75,11 @@ pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> i
     let mut command = lab(folder)?;
     command.args(["test", "--runs=1", "--clock", clock, "--seed", &run.seed.to_string(), "--", &run.test]);
     command.current_dir(root).output().await
+}
+
+/// Why the run with this output was skipped, if it was.
+pub(super) fn why_skipped(run: &Run, output: &Output) -> Option<String> {
+    let (_part, test) = run.test.split_once('/')?;
+    let report = String::from_utf8_lossy(&output.stdout);
+    report.lines().find_map(|line| Section::why_skipped_in(line, test)).map(str::to_owned)
 }

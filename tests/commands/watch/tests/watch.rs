@@ -39,6 +39,7 @@ if [ "$1" = list ]; then exec "$REAL_LAB" "$@"; fi
 if [ "$1" = hint ]; then exec "$REAL_LAB" "$@"; fi
 if [ "$1" = explore ]; then exec "$REAL_LAB" explore TestWorldCounter --jobs=1; fi
 for test; do :; done
+if [ "$test" = 2A/TestFixtureSkipped2A ]; then exec "$REAL_LAB" "$@"; fi
 if [ "$(cat raft/src/rules.rs)" = red ] && [ "$test" = labgob/TestCapital ]; then
     echo '--- FAIL: TestCapital'; exit 1
 fi
@@ -169,6 +170,16 @@ fn what_failed_comes_first_until_it_is_fixed() {
     }
     assert!(third.contains("all green: 3 of 3"), "{third}");
     assert_eq!(watched.end(), Some(130));
+}
+
+#[test]
+fn a_skipped_test_has_not_passed() {
+    let printed = Watched::begin("2A/TestFixtureSkipped2A", "green").waiting(1);
+    let why = "): this needs status(), which is not written yet\n";
+    rig::contains(
+        &printed,
+        &["SKIP  2A/TestFixtureSkipped2A (seed ", why, "--- 0 of 1 tests passed, 1 skipped\n"],
+    );
 }
 
 /// Goal: one key gives a hint, and the next one more of it. Method: Enter, when a test has failed and when none has.

@@ -184,9 +184,14 @@ impl Section {
         Section { title, warning, line, seconds, servers: 0, rpcs: 0, bytes: 0, operations: 0 }
     }
 
+    /// Why `test` was not tried, if a line of its printed report says so.
+    pub fn why_skipped_in<'a>(line: &'a str, test: &str) -> Option<&'a str> {
+        line.strip_prefix(SKIPPED)?.strip_prefix(test)?.strip_prefix(": ")
+    }
+
     /// Why it was not tried, if it was not.
     pub fn why_skipped(&self) -> Option<&str> {
-        self.line.strip_prefix(SKIPPED)?.strip_prefix(&self.title)?.strip_prefix(": ")
+        Self::why_skipped_in(&self.line, &self.title)
     }
 }
 
