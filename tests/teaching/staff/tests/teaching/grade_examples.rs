@@ -130,9 +130,9 @@ fn word<'a>(step: &'a Yaml<'a>, key: &str) -> &'a str {
 /// Goal: a workflow builds only what is new. Method: what it keeps is what it takes back, under a name that knows the compiler, and is kept also when points are missing.
 #[test]
 fn workflows_keep_what_they_have_built() {
-    for (name, job) in [("github/grade.yml", "grade"), ("github/grade-all.yml", "grade")] {
+    for (name, call) in [("github/grade.yml", "make hand-in"), ("github/grade-all.yml", "lab grade")] {
         let workflow = yaml(name);
-        let steps = steps(&workflow, job);
+        let steps = steps(&workflow, "grade");
         let step = |uses: &str| {
             let found = steps.iter().position(|step| word(step, "uses").starts_with(uses));
             found.unwrap_or_else(|| panic!("{name} has no {uses}"))
@@ -147,8 +147,7 @@ fn workflows_keep_what_they_have_built() {
         }
         assert!(word(&steps[kept], "if").starts_with("always()"), "{name}");
         assert!(steps.iter().any(|step| word(step, "run").contains("rustc -vV")), "{name}");
-        let graded =
-            steps.iter().position(|step| word(step, "run").contains("lab grade")).expect("it grades");
+        let graded = steps.iter().position(|step| word(step, "run").contains(call)).expect("it grades");
         assert!(taken < graded && graded < kept, "{name}");
     }
 }
@@ -198,7 +197,6 @@ fn options_exist() {
         "gradescope/setup.sh",
         "gradescope/run_autograder",
         "github/grade-all.yml",
-        "github/grade.yml",
         "gitlab/gitlab-ci.yml",
         "container/Dockerfile",
         "slurm/grade.sbatch",
