@@ -229,7 +229,7 @@ fn compaction_of_another_history_leaves_nothing() {
     });
 }
 
-/// A long random life: appends, truncations, compactions.
+/// A long random sequence: appends, truncations, compactions.
 #[test]
 fn a_log_stays_true_through_many_changes() {
     for seed in 0..50 {

@@ -35,7 +35,7 @@ async fn leader(persister: &Persister) -> (Raft, ApplyReceiver) {
     (raft, applied)
 }
 
-/// Nobody may rely on it any more: neither a service that watches, nor a client with a command. And it lets go of its storage, which the next life needs.
+/// Nobody may rely on it any more: neither a service that watches, nor a client with a command. And it lets go of its storage, which the next incarnation needs.
 #[tokio::test(start_paused = true)]
 async fn a_killed_leader_leads_no_more() {
     let (raft, applied) = leader(&Persister::new()).await;

@@ -214,7 +214,7 @@ fn storage_can_hold_what_was_read() {
     assert_eq!((found.raft_state_size(), found.saves()), (14, 0), "nobody has saved anything there");
 }
 
-/// Goal: who pulls the plug after a save finds it done, and leaves the next life alone. Method: a watcher that reads what there is; saves to a copy in between.
+/// Goal: a power failure after a save finds it done, and leaves the next incarnation alone. Method: a watcher that reads what there is; saves to a copy in between.
 #[test]
 fn a_watcher_finds_each_save_done_and_none_of_a_copy() {
     let (persister, found) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));

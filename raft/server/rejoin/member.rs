@@ -65,7 +65,7 @@ pub(super) struct Member {
     accepts_loss: bool,
     /// Whether it has gone beyond all terms in which it may have voted.
     listens: bool,
-    /// By server, what it has said in this life; `None` for this one.
+    /// By server, what it has said in this incarnation; `None` for this one.
     answers: Vec<Option<Answer>>,
     /// By server, whether it does not run, as far as anybody can tell.
     is_silent: Vec<bool>,

@@ -15,7 +15,7 @@ pub(crate) struct History {
     committed: Vec<(Entry, Term)>,
     /// The commands of these entries, one after the other.
     commands: Vec<u8>,
-    /// Highest commit index of each server in its present life.
+    /// Highest commit index of each server in its present incarnation.
     seen: Vec<(u32, Index)>,
     pub(crate) count: Count,
 }
@@ -49,9 +49,9 @@ impl History {
         let Some((core, status)) = server.up() else { return };
         let mut news = false;
         if status.role == "leader" {
-            news |= self.election_safety(status.term, (me, server.life));
+            news |= self.election_safety(status.term, (me, server.incarnation));
         }
-        news |= self.note_committed(core, me, server.life);
+        news |= self.note_committed(core, me, server.incarnation);
         self.state_machine_safety(&server.state);
         for other in servers.iter().filter_map(|other| other.core.as_ref()) {
             log_matching(core.log(), other.log());
@@ -72,11 +72,11 @@ impl History {
     }
 
     /// Takes down what `me` knows to be committed beyond what all knew; no two may differ in it. True if it is news.
-    fn note_committed(&mut self, core: &Core, me: ServerId, life: u32) -> bool {
+    fn note_committed(&mut self, core: &Core, me: ServerId, incarnation: u32) -> bool {
         let status = core.status();
         let (seen_in, seen) = self.seen[me];
-        assert!(seen_in != life || status.commit_index >= seen, "the commit index goes back");
-        self.seen[me] = (life, status.commit_index);
+        assert!(seen_in != incarnation || status.commit_index >= seen, "the commit index goes back");
+        self.seen[me] = (incarnation, status.commit_index);
         let known = self.committed.len() as Index;
         for index in status.first_index..=status.commit_index.min(known) {
             let entry = core.log().entry(index).expect("a committed entry in the log");

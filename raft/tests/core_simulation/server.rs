@@ -16,8 +16,8 @@ pub(crate) const COMMAND_BYTES: usize = 8;
 pub(crate) struct Server {
     /// `None` while it is down.
     pub(crate) core: Option<Core>,
-    /// How often it has come up. An answer to an earlier life is lost.
-    pub(crate) life: u32,
+    /// How often it has come up. An answer to an earlier incarnation is lost.
+    pub(crate) incarnation: u32,
     /// All commands that were applied, one after the other.
     pub(crate) state: Vec<u8>,
     disk: Saved,
@@ -34,12 +34,12 @@ pub(crate) enum CrashPoint {
 
 impl Server {
     pub(crate) fn new() -> Self {
-        Server { core: None, life: 0, state: Vec::new(), disk: Saved::default() }
+        Server { core: None, incarnation: 0, state: Vec::new(), disk: Saved::default() }
     }
 
     /// Comes up with what the disk holds.
     pub(crate) fn come_up(&mut self, me: usize, servers: usize, seed: u64, now: Time) {
-        self.life += 1;
+        self.incarnation += 1;
         self.state = self.disk.snapshot.to_vec();
         self.core = Some(Core::new(me, servers, self.disk.clone(), seed, now));
     }

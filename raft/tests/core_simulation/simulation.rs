@@ -74,9 +74,9 @@ impl Faults {
 #[derive(Clone, Debug)]
 enum Event {
     /// A request arrives.
-    Request { from: ServerId, life: u32, message: Message },
+    Request { from: ServerId, incarnation: u32, message: Message },
     /// The answer to a request arrives at the server that sent it.
-    Reply { to: ServerId, life: u32, message: Message, reply: Reply },
+    Reply { to: ServerId, incarnation: u32, message: Message, reply: Reply },
     /// A client has a command for everybody who believes to lead.
     Client,
     /// A server crashes.
@@ -198,8 +198,10 @@ impl Simulation {
 
     fn happen(&mut self, event: Event, faults: &Faults) {
         match event {
-            Event::Request { from, life, message } => self.request(from, life, message, faults),
-            Event::Reply { to, life, message, reply } => self.reply(to, life, &message, reply, faults),
+            Event::Request { from, incarnation, message } => self.request(from, incarnation, message, faults),
+            Event::Reply { to, incarnation, message, reply } => {
+                self.reply(to, incarnation, &message, reply, faults)
+            }
             Event::Client => {
                 for me in 0..self.servers.len() {
                     self.command_count += 1;
@@ -256,9 +258,9 @@ impl Simulation {
         });
         let messages = self.servers[me].drain(self.now, crash);
         self.history.check(&self.servers, me);
-        let life = self.servers[me].life;
+        let incarnation = self.servers[me].incarnation;
         for message in messages {
-            self.travel(faults, Event::Request { from: me, life, message });
+            self.travel(faults, Event::Request { from: me, incarnation, message });
         }
     }
 
@@ -267,9 +269,9 @@ impl Simulation {
     /// A message sets out. It may arrive, late or twice; or be lost, and then its sender may learn of it.
     fn travel(&mut self, faults: &Faults, event: Event) {
         if self.happens(faults.lost) {
-            if let (true, Event::Request { from, life, message }) = (self.rng.random(), event) {
+            if let (true, Event::Request { from, incarnation, message }) = (self.rng.random(), event) {
                 let after = Duration::from_millis(self.rng.random_range(0..500));
-                self.schedule(after, Event::Reply { to: from, life, message, reply: Reply::None });
+                self.schedule(after, Event::Reply { to: from, incarnation, message, reply: Reply::None });
             }
             return;
         }
@@ -280,7 +282,7 @@ impl Simulation {
         }
     }
 
-    fn request(&mut self, from: ServerId, life: u32, message: Message, faults: &Faults) {
+    fn request(&mut self, from: ServerId, incarnation: u32, message: Message, faults: &Faults) {
         let me = message.to;
         if self.side[from] != self.side[me] {
             return;
@@ -292,13 +294,13 @@ impl Simulation {
             Request::InstallSnapshot(args) => Reply::Install(core.install_snapshot(args, now)),
         });
         if let Some(reply) = reply {
-            self.travel(faults, Event::Reply { to: from, life, message, reply });
+            self.travel(faults, Event::Reply { to: from, incarnation, message, reply });
         }
     }
 
-    fn reply(&mut self, me: ServerId, life: u32, message: &Message, reply: Reply, faults: &Faults) {
+    fn reply(&mut self, me: ServerId, incarnation: u32, message: &Message, reply: Reply, faults: &Faults) {
         let (from, seq) = (message.to, message.seq);
-        if self.servers[me].life != life || self.side[from] != self.side[me] {
+        if self.servers[me].incarnation != incarnation || self.side[from] != self.side[me] {
             return;
         }
         self.step(me, faults, |core, now| match (&message.request, reply) {

@@ -59,12 +59,12 @@ fn a_state_of_many_pieces_is_stored_whole() {
     persister.save(Change { head: "head".into(), keep: 5..5, append, snapshot });
     let last = seen(&persister);
     drop(persister);
-    for life in 1..4 {
+    for incarnation in 1..4 {
         let now = seen(&open(folder.path()));
         // Not `assert_eq`, which would show all of it.
         assert!(
             now == last,
-            "life {life}: {:?} bytes instead of {lengths:?}",
+            "incarnation {incarnation}: {:?} bytes instead of {lengths:?}",
             now.1.values().map(Bytes::len)
         );
     }

@@ -377,16 +377,16 @@ fn what_was_durable_outlives_the_power() {
         let (folder, mut rng) = (folder(), SmallRng::seed_from_u64(seed));
         let mut states = vec![Default::default()];
         let mut durable = 0;
-        for life in 0..5 {
+        for incarnation in 0..5 {
             let calls = rng.random_range(0..60);
             let Forgetful { persister, mut writer } = match forgetful(folder.path(), &mut rng, calls) {
                 Ok(forgetful) => forgetful,
                 Err(Reason::Io { source, .. }) if source.to_string() == "the power is gone" => continue,
-                Err(error) => panic!("seed {seed}, life {life}: {error}"),
+                Err(error) => panic!("seed {seed}, incarnation {incarnation}: {error}"),
             };
             let now = seen(&persister);
             let Some(at) = states[durable..].iter().rposition(|state| *state == now) else {
-                panic!("seed {seed}, life {life}: {now:?} is none of {:?}", &states[durable..]);
+                panic!("seed {seed}, incarnation {incarnation}: {now:?} is none of {:?}", &states[durable..]);
             };
             // What storage comes up with is durable again: it was written once more.
             states.truncate(durable + at + 1);

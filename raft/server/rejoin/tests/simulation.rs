@@ -25,8 +25,8 @@ use crate::{
 struct Machine {
     /// `None` while it is down.
     up: Option<(Core, Member)>,
-    /// How often it has come up. What is answered to an earlier life is lost.
-    life: u32,
+    /// How often it has come up. What is answered to an earlier incarnation is lost.
+    incarnation: u32,
     disk: Saved,
     note: Memory,
     /// What was on its disk when it was stopped, some time ago.
@@ -36,27 +36,27 @@ struct Machine {
 /// What can happen.
 #[derive(Clone, Debug)]
 enum Event {
-    /// A request arrives, perhaps at the next life of a server.
+    /// A request arrives, perhaps at the next incarnation of a server.
     Request {
         from: ServerId,
-        life: u32,
+        incarnation: u32,
         message: Message,
     },
     /// The answer to a request arrives at the server that sent it.
     Reply {
         to: ServerId,
-        life: u32,
+        incarnation: u32,
         message: Message,
         reply: Reply,
     },
     Question {
         to: ServerId,
-        life: u32,
+        incarnation: u32,
         question: Question,
     },
     Answer {
         to: ServerId,
-        life: u32,
+        incarnation: u32,
         from: ServerId,
         /// `None`: the call has failed.
         answer: Option<Answer>,
@@ -64,7 +64,7 @@ enum Event {
     /// A server asks the others.
     Ask {
         server: ServerId,
-        life: u32,
+        incarnation: u32,
     },
     /// A client has a command for everybody who believes to lead.
     Client,
@@ -103,7 +103,7 @@ impl Simulation {
     pub(super) fn new(servers: usize, seed: u64) -> Self {
         let machine = |_| Machine {
             up: None,
-            life: 0,
+            incarnation: 0,
             disk: Saved::default(),
             note: Memory::of_old(true, servers),
             copy: None,
@@ -182,12 +182,12 @@ impl Simulation {
 
     fn happen(&mut self, event: Event) {
         match event {
-            Event::Request { from, life, message } => self.request(from, life, message),
-            Event::Reply { to, life, message, reply } => self.reply(to, life, &message, reply),
-            Event::Question { to, life, question } => {
+            Event::Request { from, incarnation, message } => self.request(from, incarnation, message),
+            Event::Reply { to, incarnation, message, reply } => self.reply(to, incarnation, &message, reply),
+            Event::Question { to, incarnation, question } => {
                 let from = question.server;
                 if self.side[from] != self.side[to] || self.happens(20) {
-                    return self.hears(from, life, to, None);
+                    return self.hears(from, incarnation, to, None);
                 }
                 let answer = self.step(to, |core, member, _| {
                     let (answer, _) = member.is_asked(&question);
@@ -195,16 +195,16 @@ impl Simulation {
                     Answer { term, log_end, acknowledged: core.acknowledged(&question), ..answer }
                 });
                 if !self.save_note(to) {
-                    return self.hears(from, life, to, None);
+                    return self.hears(from, incarnation, to, None);
                 }
-                self.travel(Event::Answer { to: from, life, from: to, answer });
+                self.travel(Event::Answer { to: from, incarnation, from: to, answer });
             }
-            Event::Answer { to, life, from, answer } => {
+            Event::Answer { to, incarnation, from, answer } => {
                 if self.side[from] == self.side[to] {
-                    self.hears(to, life, from, answer);
+                    self.hears(to, incarnation, from, answer);
                 }
             }
-            Event::Ask { server, life } => self.ask(server, life),
+            Event::Ask { server, incarnation } => self.ask(server, incarnation),
             Event::Client => {
                 for me in 0..self.machines.len() {
                     let command = Bytes::copy_from_slice(&self.rng.random::<u64>().to_be_bytes());
@@ -243,9 +243,9 @@ impl Simulation {
         if self.rng.random_ratio(1, 50) {
             core.snapshot(core.last_applied, Bytes::new());
         }
-        let life = self.machines[me].life;
+        let incarnation = self.machines[me].incarnation;
         for message in ready.messages {
-            self.travel(Event::Request { from: me, life, message });
+            self.travel(Event::Request { from: me, incarnation, message });
         }
         Some(outcome)
     }
@@ -264,7 +264,7 @@ impl Simulation {
         }
     }
 
-    fn request(&mut self, from: ServerId, life: u32, message: Message) {
+    fn request(&mut self, from: ServerId, incarnation: u32, message: Message) {
         let me = message.to;
         if self.side[from] != self.side[me] {
             return;
@@ -284,13 +284,13 @@ impl Simulation {
             }
         });
         if let Some(reply) = reply.flatten() {
-            self.travel(Event::Reply { to: from, life, message, reply });
+            self.travel(Event::Reply { to: from, incarnation, message, reply });
         }
     }
 
-    fn reply(&mut self, me: ServerId, life: u32, message: &Message, reply: Reply) {
+    fn reply(&mut self, me: ServerId, incarnation: u32, message: &Message, reply: Reply) {
         let (from, seq) = (message.to, message.seq);
-        if self.machines[me].life != life || self.side[from] != self.side[me] {
+        if self.machines[me].incarnation != incarnation || self.side[from] != self.side[me] {
             return;
         }
         self.step(me, |core, _, now| match (&message.request, reply) {
@@ -316,8 +316,8 @@ impl Simulation {
         let Some((core, _)) = &machine.up else { return };
         let (term, leads) = core.state();
         if leads {
-            let leader = *self.leaders.entry(term).or_insert((me, machine.life));
-            assert_eq!(leader, (me, machine.life), "Election Safety: two leaders in term {term}");
+            let leader = *self.leaders.entry(term).or_insert((me, machine.incarnation));
+            assert_eq!(leader, (me, machine.incarnation), "Election Safety: two leaders in term {term}");
             for (index, (entry, _)) in
                 (1..).zip(&self.committed).filter(|(_, (_, committed_in))| *committed_in < term)
             {

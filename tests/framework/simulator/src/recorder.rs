@@ -113,7 +113,7 @@ impl Recorder {
             SAYS_ROLES.store(true, Ordering::Relaxed);
         }
         // A crashed server may still write events. Only one that says which incarnation it is can be held to them.
-        let is_vouched_for = krate != "raft" || row.number(Name::Life).is_some();
+        let is_vouched_for = krate != "raft" || row.number(Name::Incarnation).is_some();
         if krate != UNCHECKED && is_vouched_for && row.is_checked() {
             self.checks.observe(row);
         }

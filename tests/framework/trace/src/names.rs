@@ -47,7 +47,7 @@ names! {
     Topic = "topic",
     Event = "event",
     Server = "server",
-    Life = "life",
+    Incarnation = "life",
     Term = "term",
     Role = "role",
     VotedFor = "voted_for",

@@ -21,7 +21,7 @@ use torture::commands::Request;
 use crate::cluster::Reach;
 
 /// A key is in use for so long: then its history is over, and nobody's answers get longer for ever.
-pub(crate) const KEY_LIFE: Duration = Duration::from_secs(3);
+pub(crate) const KEY_LIFETIME: Duration = Duration::from_secs(3);
 /// So many keys are in use at a time.
 pub(crate) const KEYS: u32 = 6;
 /// A client rests so long between two calls: what counts is what happens during a fault, not how often.
@@ -121,8 +121,8 @@ impl Client {
             }
             tokio::time::sleep(REST_MAX.mul_f64(rng.random())).await;
         }
-        let last = self.since.elapsed().as_secs() / KEY_LIFE.as_secs();
-        let keys = (0..=last).flat_map(|life| (0..KEYS).map(move |key| key_name(key, life)));
+        let last = self.since.elapsed().as_secs() / KEY_LIFETIME.as_secs();
+        let keys = (0..=last).flat_map(|generation| (0..KEYS).map(move |key| key_name(key, generation)));
         for key in keys.skip(self.number).step_by(clients) {
             self.call(&mut clerk, Input { op: Op::Get, key, value: String::new() }, None).await;
         }
@@ -138,9 +138,9 @@ impl Client {
             3..5 if key.is_multiple_of(2) => Op::Put,
             _ => Op::Append,
         };
-        let life = self.since.elapsed().as_secs() / KEY_LIFE.as_secs();
+        let generation = self.since.elapsed().as_secs() / KEY_LIFETIME.as_secs();
         let value = if op == Op::Get { String::new() } else { format!("{}.{count} ", self.number) };
-        Input { op, key: key_name(key, life), value }
+        Input { op, key: key_name(key, generation), value }
     }
 
     /// One call, noted whatever becomes of it. `false`: the client has lost patience.
@@ -174,6 +174,6 @@ impl Client {
     }
 }
 
-fn key_name(key: u32, life: u64) -> String {
-    format!("{}{key} in life {life}", if key.is_multiple_of(2) { "mixed " } else { "appended " })
+fn key_name(key: u32, generation: u64) -> String {
+    format!("{}{key} in generation {generation}", if key.is_multiple_of(2) { "mixed " } else { "appended " })
 }

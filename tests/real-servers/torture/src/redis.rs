@@ -19,7 +19,7 @@ use tokio::{
 };
 use torture::commands::{Request, is_refused};
 
-use crate::clients::{KEY_LIFE, KEYS, PATIENCE, REST_MAX, Seen};
+use crate::clients::{KEY_LIFETIME, KEYS, PATIENCE, REST_MAX, Seen};
 
 /// So many numbers are for each client's values.
 const NUMBERS: u64 = 1_000_000;
@@ -49,9 +49,9 @@ impl Program {
         self.servers.rotate_left(first);
         while !self.seen.is_over.load(Ordering::Relaxed) {
             number += 1;
-            let life = self.since.elapsed().as_secs() / KEY_LIFE.as_secs();
+            let generation = self.since.elapsed().as_secs() / KEY_LIFETIME.as_secs();
             let unknown = self.seen.unknown.load(Ordering::Relaxed) / UNKNOWN_MAX;
-            let place = format!("{}-{life}-{unknown}", rng.random_range(0..KEYS));
+            let place = format!("{}-{generation}-{unknown}", rng.random_range(0..KEYS));
             let is_patient = !rng.random_ratio(1, 8);
             self.call(Request::random(&mut rng, place, number), is_patient).await;
             sleep(REST_MAX.mul_f64(rng.random())).await;

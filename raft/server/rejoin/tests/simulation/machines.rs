@@ -8,11 +8,11 @@ impl Simulation {
     pub(super) fn come_up(&mut self, me: ServerId) {
         let (servers, seed) = (self.machines.len(), self.rng.random());
         let machine = &mut self.machines[me];
-        machine.life += 1;
+        machine.incarnation += 1;
         let core = Core::new(me, servers, machine.disk.clone(), seed, self.now);
         machine.up = Some((core, Member::new(me, machine.note.clone(), false)));
-        let life = machine.life;
-        self.schedule(Time::ZERO, Event::Ask { server: me, life });
+        let incarnation = machine.incarnation;
+        self.schedule(Time::ZERO, Event::Ask { server: me, incarnation });
     }
 
     pub(super) fn crashes(&mut self, me: ServerId) -> bool {
@@ -85,8 +85,8 @@ impl Simulation {
 
     // --- What they ask each other ---
 
-    pub(super) fn ask(&mut self, me: ServerId, life: u32) {
-        if self.machines[me].life != life {
+    pub(super) fn ask(&mut self, me: ServerId, incarnation: u32) {
+        if self.machines[me].incarnation != incarnation {
             return;
         }
         if self.happens(50) {
@@ -96,14 +96,14 @@ impl Simulation {
         let Some((core, member)) = &self.machines[me].up else { return };
         let (question, asked) = (member.question(core), member.asks());
         for to in asked {
-            self.travel(Event::Question { to, life, question });
+            self.travel(Event::Question { to, incarnation, question });
         }
-        self.schedule(ASK_INTERVAL, Event::Ask { server: me, life });
+        self.schedule(ASK_INTERVAL, Event::Ask { server: me, incarnation });
     }
 
     /// The answer of another server, or none. It has its consequences.
-    pub(super) fn hears(&mut self, me: ServerId, life: u32, from: ServerId, answer: Option<Answer>) {
-        if self.machines[me].life != life {
+    pub(super) fn hears(&mut self, me: ServerId, incarnation: u32, from: ServerId, answer: Option<Answer>) {
+        if self.machines[me].incarnation != incarnation {
             return;
         }
         self.step(me, |_, member, _| member.hears(from, answer));

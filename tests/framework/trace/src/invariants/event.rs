@@ -60,7 +60,7 @@ impl<'a> State<'a> {
             server,
             topic: event.text(Name::Topic)?,
             what: What::of(event),
-            incarnation: event.number(Name::Life),
+            incarnation: event.number(Name::Incarnation),
             term: event.number(Name::Term)?,
             is_leader: event.text(Name::Role) == Some("leader"),
             voted_for: event.number(Name::VotedFor),

@@ -73,10 +73,18 @@ fn pages_use_the_words_of_the_field() {
 }
 
 /// Of those words, the ones that mean nothing else in code, and some that only code has had.
-const IN_CODE: &str = "told|whoever|anew|mend(?:s|ed|ing)?|beside|headlines?|stor(?:y|ies)|accidents?|pilot|perils|givers?|takers?";
-/// Old names that programs of earlier releases may use: file and word.
-const RELEASED: [(&str, &str); 6] = [
+const IN_CODE: &str = "told|whoever|anew|mend(?:s|ed|ing)?|beside|headlines?|stor(?:y|ies)|accidents?|pilot|perils|givers?|takers?|life|calm";
+/// Old names that programs of earlier releases may use, and keys of traces: how the file's path begins, and the word.
+const RELEASED: [(&str, &str); 14] = [
+    ("labrpc/", "calm"),
     ("labrpc/src/lib.rs", "pilot"),
+    ("raft/given/persister.rs", "life"),
+    ("raft/src/trace.rs", "life"),
+    ("tests/framework/cluster/src/changes.rs", "life"),
+    ("tests/framework/simulator/src/recorder.rs", "life"),
+    ("tests/framework/simulator/src/scheduler/", "calm"),
+    ("tests/isolation/stand-ins/raft/src/process.rs", "life"),
+    ("tests/suites/foundation/src/sim/fixtures.rs", "life"),
     ("tests/framework/clients/src/history.rs", "beside"),
     ("tests/framework/linearizability/src/lib.rs", "told"),
     ("tests/framework/linearizability/src/tests/models.rs", "told"),
@@ -97,7 +105,7 @@ fn code_uses_the_words_of_the_field() {
             else {
                 continue;
             };
-            if !RELEASED.contains(&(&path, &word)) {
+            if !RELEASED.iter().any(|(place, old)| path.starts_with(place) && *old == word) {
                 found.push(format!("{path}:{}: {word}", at + 1));
             }
         }
