@@ -226,12 +226,12 @@ async fn who_writes_first_and_reads_later_is_answered() {
 /// command takes a second.
 #[tokio::test(start_paused = true)]
 async fn so_many_commands_are_under_way_at_a_time() {
-    let times = Arc::new(Mutex::new(vec![SECOND; BATCH_MAX + 1].into()));
+    let times = Arc::new(Mutex::new(vec![SECOND; 2 * BATCH_MAX + 1].into()));
     let store = Slow::<false> { times, term: Some(1), ..Slow::default() };
-    let commands: Vec<String> = (0..=BATCH_MAX).map(|key| format!("GET {key}")).collect();
-    let (commands, start) = (commands.iter().map(String::as_str).collect::<Vec<_>>(), Instant::now());
-    assert_eq!(answers(store, &commands).await.len(), BATCH_MAX + 2);
-    assert_eq!(start.elapsed().as_secs(), 2, "the last one waits for the others");
+    // Writes of one key wait for nothing else. The first round has only what the first read has brought.
+    let (commands, start) = (["SET a 1"; 2 * BATCH_MAX + 1], Instant::now());
+    assert_eq!(answers(store, &commands).await.len(), commands.len() + 1);
+    assert_eq!(start.elapsed().as_secs(), 3, "the last one waits for the others");
 }
 
 /// Goal: all of a transaction or nothing. Method: one part of it is refused, because its keys are kept by two groups;
