@@ -17,6 +17,7 @@ reuse:
 		crate=$${sources%.d}; for file in "$$crate".* "lib$$crate".*; do [ ! -e "$$file" ] || echo "$$file"; done; \
 	done | xargs cp -a -t $(call quoted,$(BUILT)/debug/deps)
 	@cd $(call quoted,$(value FROM)/target/debug) && cp -a build .fingerprint $(call quoted,$(BUILT)/debug)
+	@echo 'The third-party crates are copied. The first test still builds those of this workspace.'
 
 #= When a test fails
 

@@ -154,8 +154,7 @@ fn what_has_become_of_a_change_is_said() {
     let crash = |server: &str| json!({"t": 30, "topic": "CRASH", "event": "crash", "server": server});
     crashed.extend(["0", "1"].map(crash));
     crashed.extend(read_wrong(2, "1"));
-    let gone =
-        "all servers have crashed by 0.030 s: is all of it saved, and is the snapshot read at the start?";
+    let gone = "all servers have crashed by 0.030 s: is all of it in the log or in the snapshot, and are both read at the start?";
     contains(&verdict(&crashed), &["'b' is missing", gone]);
 
     let mut astray = moved();

@@ -222,7 +222,7 @@ impl History<'_> {
         if sentences.is_empty() {
             let crashed = || {
                 Some(format!(
-                    "{}: is all of it saved, and is the snapshot read at the start?",
+                    "{}: is all of it in the log or in the snapshot, and are both read at the start?",
                     self.crashed(gid, since, until)?
                 ))
             };

@@ -95,7 +95,7 @@ fn a_change_that_was_seen_later_was_lost_later() {
     events.extend(done(60, "client 4", ("Get", "", "ab"), "server-101-0"));
     events.push(json!({"t": 70, "topic": "CRASH", "event": "crash", "server": "server-101-0"}));
     events.extend(read_wrong(3, "server-101-0"));
-    let crashed = "all servers of group 101 have crashed by 0.070 s: is all of it saved, and is the snapshot read at the start?\n";
+    let crashed = "all servers of group 101 have crashed by 0.070 s: is all of it in the log or in the snapshot, and are both read at the start?\n";
     assert_eq!(verdict(&events), missing("server-100-0", 40) + crashed);
 }
 
