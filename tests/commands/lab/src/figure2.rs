@@ -117,7 +117,11 @@ fn table(rows: &[Row]) -> String {
         };
         text += &format!("{times:>8}  {} ({})\n{details}", row.sentence.says, row.sentence.place);
     }
-    text + &count(rows) + "\n"
+    text += &(count(rows) + "\n");
+    if rows.iter().all(|row| matches!(row.state(), State::NotMet)) {
+        text += "no request was recognised: that needs the names of Figure 2 for its fields, see docs/src/debugging.md\n";
+    }
+    text
 }
 
 fn count(rows: &[Row]) -> String {

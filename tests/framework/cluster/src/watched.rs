@@ -33,12 +33,14 @@ impl Referee {
         let names: Vec<String> = names.into_iter().collect();
         let state = |name: &String| State { name: name.clone(), look: Box::new(|| None), last: None };
         let states = Arc::new(Lock::new(names.iter().map(state).collect()));
-        let pure = Arc::new(Lock::new(referee::Referee::new(names, &[])));
+        let pure = Arc::new(Lock::new(referee::Referee::new(names)));
         // On the real clock, times say how busy the machine is.
         if sim.clock() == Clock::Virtual {
             let asked = pure.clone();
             sim.checks().explain_by(move |now| Some(asked.try_lock()?.explain(now)?.to_string()));
         }
+        let asked = pure.clone();
+        sim.checks().advise_by(move || asked.try_lock()?.not_understood());
         let counted = pure.clone();
         sim.checks().count_by(move || sentences(&counted.lock()));
         Referee { pure, sim: sim.clone(), states }

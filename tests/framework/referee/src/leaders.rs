@@ -181,7 +181,7 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             campaign.refused[call.to] = prev.filter(|_| is_refused).map(|prev| (prev, at));
         }
         // Whatever it was, it may have been a vote.
-        None => campaign.is_unread |= reply.vote == Some(true),
+        Some(Request::Question) | None => campaign.is_unread |= reply.vote == Some(true),
         _ => {}
     }
 }

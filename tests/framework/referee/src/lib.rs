@@ -25,6 +25,7 @@ mod spread;
 mod standing;
 mod suspicions;
 mod timers;
+mod understood;
 
 use std::{collections::VecDeque, fmt, time::Duration};
 
@@ -36,12 +37,12 @@ pub use figure::Rule;
 use group::Group;
 use messages::{Place, Reply, Request};
 use names::Names;
-pub use names::Own;
 pub use said::Said;
 use server::Before;
 pub use spread::{Replication, Spread};
 pub use standing::{Ballot, Standing};
 use timers::Reason;
+use understood::Understood;
 
 /// What has happened between the servers of a group, by their numbers.
 #[derive(Clone, Copy)]
@@ -166,6 +167,7 @@ impl Call {
 /// Watches one group of servers.
 pub struct Referee {
     names: Names,
+    understood: Understood,
     group: Group,
     calls: FxHashMap<u64, Call>,
     /// The numbers of requests, oldest first: many are never answered.
@@ -177,10 +179,11 @@ pub struct Referee {
 const CALLS_MAX: usize = 4096;
 
 impl Referee {
-    /// For servers of these names, and messages whose fields have these names besides the usual ones.
-    pub fn new(names: impl IntoIterator<Item = String>, own: Own) -> Self {
+    /// For servers of these names.
+    pub fn new(names: impl IntoIterator<Item = String>) -> Self {
         Referee {
-            names: Names::new(own),
+            names: Names::default(),
+            understood: Understood::default(),
             group: Group::new(names),
             calls: FxHashMap::default(),
             sent: VecDeque::new(),
@@ -195,7 +198,12 @@ impl Referee {
 
     /// How often servers have been in a position to break this rule, and have not.
     pub fn kept(&self, rule: Rule) -> u32 {
-        self.group.kept.times(rule)
+        if self.understood.is_lacking() { 0 } else { self.group.kept.times(rule) }
+    }
+
+    /// A sentence for the student if the requests are not recognised as Figure 2's. Then no rule is checked.
+    pub fn not_understood(&self) -> Option<String> {
+        self.understood.advice()
     }
 
     /// The rule that was found broken first.
@@ -208,8 +216,9 @@ impl Referee {
         let (rule, why) = match seen {
             // What a crashed server still says, nobody hears.
             Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
-            Seen::Asks { call, from, to, request, .. } => {
-                let request = messages::request(request, &mut self.names);
+            Seen::Asks { call, from, to, request: contents, .. } => {
+                let request = messages::request(contents, &mut self.names);
+                self.understood.note(request.as_ref(), contents);
                 let sent =
                     Call { from, to, request, before: None, conflict: None, reply: None, accepted: i64::MIN };
                 let broken = self.asked(&sent, at);
@@ -224,7 +233,7 @@ impl Referee {
             }
             Seen::Arrives { call, to } => {
                 match self.calls.get(&call) {
-                    Some(_) => self.arrived(call),
+                    Some(_) => self.arrived(call, at),
                     // What it does to the log is unknown.
                     None => self.group.servers[to].is_unreadable(),
                 }
@@ -257,7 +266,8 @@ impl Referee {
                 all_servers::applies(&mut self.group, server, index, at)
                     .or_else(|| all_servers::other_command(&mut self.group, server, index, command))
             }
-        }?;
+        }
+        .filter(|_| !self.understood.is_lacking())?;
         self.broken.get_or_insert(rule);
         Some(Finding { rule, why, at })
     }
@@ -266,7 +276,7 @@ impl Referee {
     pub fn explain(&mut self, at: Duration) -> Option<Finding> {
         timers::look(&mut self.group, at);
         all_servers::look(&mut self.group, at);
-        let found = self.group.suspicions.best(at)?;
+        let found = self.group.suspicions.best(at).filter(|_| !self.understood.is_lacking())?;
         self.broken.get_or_insert(found.rule);
         Some(Finding { rule: found.rule, why: found.why.clone(), at: found.first })
     }
@@ -280,11 +290,14 @@ impl Referee {
                 all_servers::leads(group, call.from, *term, at);
                 leaders::leads(group, call.from, *term)
             }
-            None => None,
+            Some(Request::Question) | None => {
+                group.servers[call.from].other_request = at;
+                None
+            }
         }
     }
 
-    fn arrived(&mut self, number: u64) {
+    fn arrived(&mut self, number: u64, at: Duration) {
         let Some(call) = self.calls.get_mut(&number) else { return };
         let conflict = match &call.request {
             Some(Request::Append { .. }) => call
@@ -294,7 +307,13 @@ impl Referee {
                 install_snapshot::arrived(&mut self.group, number, call, *term, *last);
                 None
             }
-            _ => None,
+            Some(Request::Vote { .. } | Request::Question) => None,
+            // It may be a leader's, and bring a snapshot.
+            None => {
+                self.group.servers[call.to].other_request = at;
+                self.group.servers[call.to].is_unreadable();
+                None
+            }
         };
         let server = &self.group.servers[call.to];
         // What arrives twice may be answered as it was the first time, but not by a server that has crashed since.
@@ -323,7 +342,7 @@ impl Referee {
                 group.servers[call.to].confirmed.answers(number, true);
                 None
             }
-            None => None,
+            Some(Request::Question) | None => None,
         };
         if let Some(Request::Append { term, .. } | Request::Install { term, .. }) = call.request {
             call.accepted = group.servers[call.to].confirmed.accepted(term);

@@ -34,6 +34,8 @@ pub(crate) enum Request {
     },
     /// A leader sends a snapshot up to there.
     Install { term: u64, last: Option<Place> },
+    /// It looks like a request for a vote, and may be none, as in pre-vote.
+    Question,
 }
 
 /// A reply. What it lacks is unknown.
@@ -69,9 +71,14 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
         let entries = read.entries.filter(|_| read.left_out == 0);
         return Some(Request::Append { term, prev, entries, count, commit });
     }
-    // A question with a mark that the paper does not know may be no vote at all, as in pre-vote.
-    let is_vote = (last.is_some() || is_called("vote")) && !is_called("prevote") && !read.is_marked;
-    is_vote.then_some(Request::Vote { term, last })
+    let is_question = is_called("prevote") || read.is_marked;
+    let request = if is_question { Request::Question } else { Request::Vote { term, last } };
+    (last.is_some() || is_called("vote")).then_some(request)
+}
+
+/// What a request is called.
+pub(crate) fn method(contents: &dyn Contents) -> &'static str {
+    Reading::of(contents, &mut Names::default()).method
 }
 
 /// Reads a reply.
@@ -358,7 +365,7 @@ mod tests {
     fn requests_are_known_by_their_fields() {
         let entries = vec![Item { term: 2, command: vec![1] }, Item { term: 3, command: vec![1] }];
         let args = Args { term: 3, prev_log_index: -1, prev_log_term: 0, entries, leader_commit: -1 };
-        let read = request(&Call::AppendEntries { args }, &mut Names::new(&[]));
+        let read = request(&Call::AppendEntries { args }, &mut Names::default());
         let Some(Request::Append { term: 3, prev, entries: Some(entries), count: Some(2), commit: Some(-1) }) =
             read
         else {
@@ -368,21 +375,22 @@ mod tests {
         assert_eq!(entries.iter().map(|entry| entry.term).collect::<Vec<_>>(), [2, 3]);
         assert!(entries[0].command.is_some() && entries[0].command == entries[1].command, "{entries:?}");
         let heartbeat = Request::Append { term: 4, prev: None, entries: None, count: None, commit: None };
-        assert_eq!(request(&Call::Heartbeat { term: 4 }, &mut Names::new(&[])), Some(heartbeat));
-        assert_eq!(request(&Call::Hello { to: 1 }, &mut Names::new(&[])), None);
+        assert_eq!(request(&Call::Heartbeat { term: 4 }, &mut Names::default()), Some(heartbeat));
+        assert_eq!(request(&Call::Hello { to: 1 }, &mut Names::default()), None);
     }
 
     #[test]
     fn a_question_is_no_vote() {
-        let vote = |trial| request(&Call::RequestVote { term: 4, candidate: 1, trial }, &mut Names::new(&[]));
+        let vote =
+            |trial| request(&Call::RequestVote { term: 4, candidate: 1, trial }, &mut Names::default());
         assert_eq!(vote(false), Some(Request::Vote { term: 4, last: None }));
-        assert_eq!(vote(true), None, "a mark that nobody knows");
+        assert_eq!(vote(true), Some(Request::Question), "a mark that nobody knows");
     }
 
     #[test]
     fn the_term_of_a_reply_is_not_that_of_its_hint() {
-        let read = reply(&Answer { conflict: Some(Hint { term: 1 }), term: 7 }, &mut Names::new(&[]));
+        let read = reply(&Answer { conflict: Some(Hint { term: 1 }), term: 7 }, &mut Names::default());
         assert_eq!((read.term, read.is_free_of_conflict), (Some(7), false));
-        assert!(reply(&Answer { conflict: None, term: 7 }, &mut Names::new(&[])).is_free_of_conflict);
+        assert!(reply(&Answer { conflict: None, term: 7 }, &mut Names::default()).is_free_of_conflict);
     }
 }

@@ -30,20 +30,13 @@ impl Field {
 /// Letters of the longest name that is looked up.
 const LETTERS_MAX: usize = 24;
 
-/// A solution's own names for the paper's: each pair is its name, and the paper's.
-pub type Own = &'static [(&'static str, &'static str)];
-
 /// Looks names up. Each stands at one place of the program, by which it is known again: there are as many of them as entries travel.
+#[derive(Default)]
 pub(crate) struct Names {
-    own: Own,
     known: FxHashMap<usize, Option<Field>>,
 }
 
 impl Names {
-    pub(crate) fn new(own: Own) -> Self {
-        Names { own, known: FxHashMap::default() }
-    }
-
     /// The field of this name.
     pub(crate) fn field(&mut self, name: &'static str) -> Option<Field> {
         if name.is_empty() {
@@ -51,13 +44,12 @@ impl Names {
         }
         // One name may begin at the place of another one.
         let place = name.as_ptr().addr().wrapping_mul(256) + name.len();
-        *self.known.entry(place).or_insert_with(|| field(name, self.own))
+        *self.known.entry(place).or_insert_with(|| field(name))
     }
 }
 
 /// The field of this name.
-fn field(name: &str, own: Own) -> Option<Field> {
-    let name = own.iter().find(|(known, _)| *known == name).map_or(name, |(_, paper)| paper);
+fn field(name: &str) -> Option<Field> {
     let mut letters = [0; LETTERS_MAX];
     let mut length = 0;
     for byte in name.bytes().filter(|byte| *byte != b'_') {
@@ -89,12 +81,10 @@ mod tests {
 
     #[test]
     fn names_are_known_in_any_spelling() {
-        let known = |name: &str| field(name, &[("epoch", "term")]);
         for name in ["lastLogIndex", "last_log_index", "LastLogIndex", "LAST_LOG_INDEX"] {
-            assert_eq!(known(name), Some(Field::LastLogIndex), "{name}");
+            assert_eq!(field(name), Some(Field::LastLogIndex), "{name}");
         }
-        assert_eq!(known("epoch"), Some(Field::Term), "a name of the solution's own");
-        assert_eq!(field("epoch", &[]), None);
-        assert_eq!(known(&"a_very_long_name".repeat(9)), None);
+        assert_eq!(field("epoch"), None);
+        assert_eq!(field(&"a_very_long_name".repeat(9)), None);
     }
 }

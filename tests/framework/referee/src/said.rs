@@ -159,7 +159,7 @@ mod tests {
             let call = Call::AppendEntries { args };
             let text = in_words(&call);
             let said = Said { method: "Service.append_entries", text: &text };
-            [request(&call, &mut Names::new(&[])), request(&said, &mut Names::new(&[]))]
+            [request(&call, &mut Names::default()), request(&said, &mut Names::default())]
         };
         for (entries, bytes) in [(0, 0), (1, 2), (6, 3)] {
             let [own, replayed] = said(entries, bytes);
@@ -171,7 +171,7 @@ mod tests {
             "{replayed:?}"
         );
         let answer = Said { method: "", text: "conflict(term=1) term=7 vote_granted=false" };
-        let answer = reply(&answer, &mut Names::new(&[]));
+        let answer = reply(&answer, &mut Names::default());
         assert_eq!((answer.term, answer.vote), (Some(7), Some(false)));
     }
 
@@ -181,7 +181,7 @@ mod tests {
         for text in
             [")]", "=", "a==", "\"", "\"\\", "<", "<<9", "((((", "é=…", "… 9", "term=1 )) [", "a\"b\"c"]
         {
-            request(&Said { method: "x", text }, &mut Names::new(&[]));
+            request(&Said { method: "x", text }, &mut Names::default());
         }
     }
 }

@@ -31,6 +31,8 @@ pub(crate) struct Server {
     pub(crate) commit_max: i64,
     /// Why it does not stand for election, and since when. `None`: it is dead.
     pub(crate) put_off: Option<(Reason, Duration)>,
+    /// When it has last sent or got a request that may take the place of a candidacy, or of a leader's message.
+    pub(crate) other_request: Duration,
     /// Another server has answered it in this higher term.
     pub(crate) outdated: Option<(u64, Duration)>,
     pub(crate) applied: Applied,
@@ -199,6 +201,7 @@ impl Server {
             confirmed: Confirmed::default(),
             commit_max: i64::MIN,
             put_off: None,
+            other_request: Duration::ZERO,
             outdated: None,
             applied: Applied::default(),
             leads: None,

@@ -101,8 +101,10 @@ impl Referee {
 
     /// Whether this request is one that the paper knows, and so is its reply, if there is one.
     pub fn is_known(&self, call: u64) -> bool {
-        let is_known =
-            |call: &Call| call.request.is_some() && call.reply.is_none_or(|reply| reply.term.is_some());
+        let is_known = |call: &Call| {
+            !matches!(call.request, Some(Request::Question) | None)
+                && call.reply.is_none_or(|reply| reply.term.is_some())
+        };
         self.calls.get(&call).is_some_and(is_known)
     }
 }

@@ -1,5 +1,6 @@
 //! Each rule is found broken where it is, and not where a correct design looks like it.
 
+mod other_names;
 mod suspicions;
 
 use serde::Serialize;
@@ -32,7 +33,7 @@ impl Watched {
     }
 
     fn of(servers: usize) -> Self {
-        let referee = Referee::new((0..servers).map(|server| server.to_string()), &[]);
+        let referee = Referee::new((0..servers).map(|server| server.to_string()));
         Watched { referee, calls: 0, found: Vec::new() }
     }
 

@@ -107,7 +107,9 @@ pub(crate) fn look(group: &mut Group, at: Duration) {
             };
             group.suspicions.note(number, at, Rule::AskAll, why);
         }
-        if let Some((_, since)) = server.put_off.filter(|(_, since)| *since + LONG < at) {
+        if let Some((_, since)) =
+            server.put_off.filter(|(_, since)| server.other_request.max(*since) + LONG < at)
+        {
             let silent = (at - since).as_secs_f64();
             let why = || {
                 format!(

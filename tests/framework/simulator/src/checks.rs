@@ -50,11 +50,15 @@ type Counter = Arc<dyn Fn() -> Vec<Sentence> + Send + Sync>;
 /// Says what looks wrong at this time, if anything does, in the words of a failure message. Must not block.
 type Explainer = Arc<dyn Fn(Duration) -> Option<String> + Send + Sync>;
 
+/// Says what would make the report of a failure better, if anything would. Must not block.
+type Adviser = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+
 #[derive(Default)]
 struct Shared {
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<Broken>>,
     explainers: Mutex<Vec<Explainer>>,
+    advisers: Mutex<Vec<Adviser>>,
     counters: Mutex<Vec<Counter>>,
     storm: Mutex<Option<Storm>>,
     violated: Notify,
@@ -87,6 +91,17 @@ impl Checks {
     /// Adds a function that may know why a test fails, though nobody can prove it.
     pub fn explain_by(&self, explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static) {
         lock(&self.shared.explainers).push(Arc::new(explainer));
+    }
+
+    /// Adds a function that may know why a failure is not explained.
+    pub fn advise_by(&self, adviser: impl Fn() -> Option<String> + Send + Sync + 'static) {
+        lock(&self.shared.advisers).push(Arc::new(adviser));
+    }
+
+    /// Why a failure is not explained, if that is known.
+    pub(crate) fn advice(&self) -> Option<String> {
+        let advisers = lock(&self.shared.advisers).clone();
+        advisers.iter().find_map(|advise| advise())
     }
 
     /// Adds a function that counts how often the paper's sentences are kept, in one group of servers. All groups have the same sentences.

@@ -303,9 +303,10 @@ impl Sim {
         message: String,
         file: &str,
         line: u32,
-        places: Vec<String>,
+        mut places: Vec<String>,
     ) {
         let file = &*places::plain(file);
+        places.extend(self.shared.checks.advice());
         let broken = self.shared.checks.take();
         match broken.map(|broken| broken.message).or_else(|| self.explanation(kind)) {
             Some(reason) => {

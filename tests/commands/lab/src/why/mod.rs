@@ -48,9 +48,11 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
         };
         return Ok(logs::usage(&message));
     };
-    let answer = match question.index.filter(|_| question.not == cli::Role::Committed) {
-        Some(index) => committed::answer(&replay, index.get(), at),
-        None => answer::answer(&replay, at),
+    let index = question.index.filter(|_| question.not == cli::Role::Committed);
+    let answer = match (replay.referee.not_understood(), index) {
+        (Some(advice), _) => advice + "\n",
+        (None, Some(index)) => committed::answer(&replay, index.get(), at),
+        (None, None) => answer::answer(&replay, at),
     };
     let look = format!(
         "look: make logs FILE={} ARGS='--messages --around {:.3}'\n",

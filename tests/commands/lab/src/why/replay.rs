@@ -80,7 +80,7 @@ impl Replay {
         names.retain(|name| group(name) == group(server));
         let number = names.iter().position(|name| name == server)?;
         let mut replay = Replay {
-            referee: Referee::new(names.clone(), &[]),
+            referee: Referee::new(names.clone()),
             server: number,
             reach: vec![Reach::default(); names.len()],
             asked: BTreeMap::new(),
