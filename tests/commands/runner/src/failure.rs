@@ -74,7 +74,9 @@ fn explained(failure: &Failure) -> String {
         }
         FailureKind::Check => "a check of the test failed",
         FailureKind::Panic => "a task of the code under test panicked",
-        FailureKind::Apply => "the commands applied differ between servers or are out of order",
+        FailureKind::Apply => {
+            "a server has handed its service a wrong command or snapshot, or in the wrong order"
+        }
         FailureKind::TimeLimit => "the test took longer than 120 s on its own clock",
         FailureKind::Deadlock => "no task can ever run again",
         FailureKind::Hang => "nothing gets on: an endless loop, or a call that blocks and never returns",

@@ -7,7 +7,7 @@ use std::{
 
 use rustc_hash::FxHashMap;
 use serde::Serialize;
-use trace::{Fields, Name};
+use trace::{Fields, Name, VALUE_CHARACTERS};
 use tracing::{
     Event,
     callsite::Identifier,
@@ -15,9 +15,6 @@ use tracing::{
 };
 
 use crate::filter::Filter;
-
-/// Characters of a client's value on tape, the last ones: of appended values, the beginning is old news.
-const VALUE_CHARACTERS: usize = 40;
 
 /// An event's fields; the message goes under `event`. There are hundreds of thousands in a run, so all texts share one allocation.
 pub(crate) struct Row {

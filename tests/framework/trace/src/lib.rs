@@ -38,7 +38,7 @@ pub use messages::{Message, Messages};
 pub use names::Name;
 pub use read::{Event, Refusal, Trace};
 pub use row::{Fields, Weight};
-pub use table::{TOPICS, What};
+pub use table::{TOPICS, VALUE_CHARACTERS, What};
 pub use words::{Sentence, cut, paper_name, seconds};
 
 /// The version of the format. A reader refuses any other.

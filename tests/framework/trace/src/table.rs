@@ -152,7 +152,7 @@ events! {
             label: "not linearizable: client {client}, {op}";
         /// The run has failed.
         Fails { why: &'a str, file: &'a str = "", line: u64 = 0 } = "failure", label: "FAILURE: {why}",
-            weight: Failure, sentence: By(failure);
+            line: "failure: {why}[, at {file}:{line}]", weight: Failure, sentence: By(failure);
     }
     "NOTE" => {}
 }
@@ -200,11 +200,19 @@ fn client(event: &Event) -> Option<String> {
     }
 }
 
+/// Characters of a client's value in a trace, the last ones: of appended values, the beginning is known from earlier events.
+pub const VALUE_CHARACTERS: usize = 40;
+
+/// A client's value, with a sign if the trace may have only its end.
+fn marked(value: &str) -> String {
+    format!("{}{value}", if value.chars().count() == VALUE_CHARACTERS { "…" } else { "" })
+}
+
 /// What a client asks for, as the linearizability checker writes it: `get('k')`. Where the machine is no map, its command is all there is.
 pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}')"),
-        op @ ("put" | "append") => format!("{op}('{key}', '{value}')"),
+        op @ ("put" | "append") => format!("{op}('{key}', '{}')", marked(value)),
         _ => op.to_owned(),
     }
 }
@@ -212,9 +220,9 @@ pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
 /// The same with its answer: `get('k') -> 'v'`.
 pub(crate) fn result(op: &str, key: &str, output: &str) -> String {
     match op.to_lowercase().as_str() {
-        "get" => format!("get('{key}') -> '{output}'"),
+        "get" => format!("get('{key}') -> '{}'", marked(output)),
         op @ ("put" | "append") => format!("{op}('{key}')"),
-        _ => format!("{op} -> {output}"),
+        _ => format!("{op} -> {}", marked(output)),
     }
 }
 

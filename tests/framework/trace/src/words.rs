@@ -179,11 +179,23 @@ mod tests {
     }
 
     #[test]
+    fn the_end_of_a_long_value_is_marked() {
+        let line = |output: &str| {
+            let fields = json!({"topic": "CLIENT", "event": "return", "client": "c", "op": "Get", "key": "k", "output": output});
+            event(fields).log_line()
+        };
+        let end = "é".repeat(crate::VALUE_CHARACTERS);
+        assert_eq!(line(&end), format!("CLIENT c is answered: get('k') -> '…{end}'"));
+        assert_eq!(line("é"), "CLIENT c is answered: get('k') -> 'é'");
+    }
+
+    #[test]
     fn optional_fields_may_be_missing() {
         let configuration =
             event(json!({"topic": "SHARD", "event": "configuration", "num": 2, "shards": "[100, 101]"}));
         assert_eq!(configuration.what(), What::Configuration { num: 2, gid: None, shards: vec![100, 101] });
         let failure = event(json!({"topic": "TEST", "event": "failure", "why": "no leader"}));
         assert_eq!(failure.what(), What::Fails { why: "no leader", file: "", line: 0 });
+        assert_eq!(failure.log_line(), "TEST failure: no leader");
     }
 }

@@ -4,13 +4,11 @@
 //! there is certainly wrong. All else is for the search for an order, when the test is over.
 
 use super::{Violation, tables::Table, violation};
-use crate::What;
+use crate::{VALUE_CHARACTERS, What};
 
 const RULE: &str = "Linearizability (Lab 3, §8)";
 /// Characters of a value that a message shows.
 const SHOWN: usize = 20;
-/// Characters of a long value that are in a recorded trace.
-const TAPED: usize = 40;
 
 #[derive(Default)]
 pub(super) struct FreshReads {
@@ -105,13 +103,13 @@ impl Key {
             return None;
         };
         // Of a long value, a trace has the end.
-        if value == output || value.ends_with(output) && output.len() >= TAPED {
+        if value == output || value.ends_with(output) && output.len() >= VALUE_CHARACTERS {
             return None;
         }
         let shown = |text: &str| text.chars().take(SHOWN).collect::<String>();
         if let Some(missing) = missing(value, &self.starts, output).map(shown) {
             return Some(format!(
-                "has returned an old value, without {missing:?}, which was written before it began"
+                "has returned a value without {missing:?}, which was written before it began"
             ));
         }
         if self.replaced == output && !output.is_empty() {

@@ -254,7 +254,7 @@ fn what_an_old_value_lacks_is_named() {
         call(50, "client 2", "Get", ""),
         answer(60, "client 2", "Get", "old"),
     ];
-    let why = "Linearizability (Lab 3, §8): a read of key \"0\" has returned an old value, without \"new\", which was written before it began";
+    let why = "Linearizability (Lab 3, §8): a read of key \"0\" has returned a value without \"new\", which was written before it began";
     events.push(failure(60, why));
     contains(&verdict(&events), &["'new' is missing, which"]);
 }
