@@ -187,6 +187,12 @@ async fn what_comes_too_late_is_not_begun() {
     let answers = answers(store.clone(), &["SET k v", "GET k"]).await;
     assert!(answers[0].starts_with("-UNCERTAIN "), "{answers:?}");
     assert!(answers[1].starts_with("-CLUSTERDOWN "), "{answers:?}");
+    // The same behind reads, which leave nothing to be settled.
+    let times = Arc::new(Mutex::new([2 * ANSWER_MAX; 4].into()));
+    let store = Slow::<false> { times: times.clone(), ..Slow::default() };
+    let answers = self::answers(store, &["GET k", "GET k", "SET k v"]).await;
+    assert!(answers[2].starts_with("-CLUSTERDOWN "), "{answers:?}");
+    assert_eq!(times.lock().expect("no panic").len(), 2, "only the reads were begun");
 }
 
 /// Goal: a client waits no longer than it should, whatever else it waits for. Method: a server that passes on one
