@@ -16,7 +16,8 @@ pub fn folder() -> &'static Path {
     FOLDER.get_or_init(|| {
         build();
         let test = env::current_exe().expect("a test knows its program");
-        test.ancestors().nth(2).expect("it is in target/debug/deps").to_owned()
+        // A benchmark is in `target/release/deps`.
+        test.ancestors().nth(3).expect("it is in target/debug/deps").join("debug")
     })
 }
 
