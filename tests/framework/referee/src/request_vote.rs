@@ -76,6 +76,13 @@ fn forgotten_entries(group: &Group, candidate: usize, term: u64, last: Place) ->
     if !group.indices.of_votes_agree() || term <= server.log.by || last >= known {
         return None;
     }
+    if last.term == 0 && Some(last.index) > group.indices.before_first() {
+        let why = format!(
+            "server {} asks for votes with last index {} and last term 0: an entry keeps its term when it is in a snapshot",
+            server.name, last.index
+        );
+        return Some((Rule::UpToDate, why));
+    }
     let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
     let (rule, since) = lost(server).unwrap_or((late, ""));
     let (name, last, known) = (&server.name, end(last), entry(known));

@@ -328,6 +328,15 @@ fn a_conflict_may_be_before_what_is_known() {
     assert_eq!(run.found, []);
 }
 
+#[test]
+fn a_last_term_of_0_is_no_empty_log() {
+    let mut run = Watched::new();
+    run.elect(0, 1, (0, 0));
+    run.send(0, 1, &append(1, (0, 0), &[1, 1], 0), true);
+    run.ask(1, 2, &Vote { term: 2, last_log_index: 2, last_log_term: 0 });
+    assert!(run.found[0].why.contains("with last index 2 and last term 0"), "{:?}", run.found);
+}
+
 #[derive(Serialize)]
 struct PreVote {
     term: u64,

@@ -25,7 +25,7 @@ impl Goal {
     /// As `lab hint` shows it.
     pub(super) fn text(&self) -> String {
         let Goal { part, name, function, file, words } = self;
-        let words = super::text::wrapped(words);
+        let words = super::text::wrapped(&words.replace(" Error: ", " One error that it detects: "));
         format!("{part} {name} (ours: one level only)\n{words}  in {}, fn {function}\n", file.display())
     }
 }

@@ -34,6 +34,9 @@ impl History<'_> {
         let mut sentences = Vec::new();
         let early = if self.has_shards() { self.too_early(shard) } else { None };
         if let (Some(key), Some(read)) = (key, read) {
+            if let Some(sentence) = self.of_another_key(key, &read) {
+                return sentence;
+            }
             sentences.extend(self.doubled(key, &read));
             sentences.extend(self.lost(key, read, early.is_none()).into_iter().flatten());
         }
@@ -47,6 +50,24 @@ impl History<'_> {
             sentences.extend(self.silence(shard));
         }
         sentences.iter().map(|sentence| format!("{sentence}\n")).collect()
+    }
+
+    /// The value has nothing that was written to this key, and something of another one. Short texts are alike by chance.
+    fn of_another_key(&self, key: &str, read: &Read<'_>) -> Option<String> {
+        const BYTES_MIN: usize = 5;
+        let is_there = |call: &&Call<'_>| !call.value.is_empty() && read.text.contains(call.value);
+        if self.writes(key).any(|call| is_there(&call) || call.value.contains(read.text)) {
+            return None;
+        }
+        let other = self
+            .calls
+            .iter()
+            .filter(is_there)
+            .find(|call| call.key != key && call.value.len() >= BYTES_MIN)?;
+        Some(format!(
+            "'{}' is in the value, and was written to key '{}': has a handler got the result of another command?\n",
+            other.value, other.key
+        ))
     }
 
     /// What is in a value more often than clients have asked for.

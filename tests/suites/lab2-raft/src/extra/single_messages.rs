@@ -31,9 +31,10 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
         let (_, term) = cfg.require_leader(&others).await;
         others.iter().for_each(|&i| cfg.link(old, i, true));
         let start = Instant::now();
-        while cfg.alive(old).get_state().1 {
-            let message =
-                format!("server {old} still leads term {old_term}, answered by servers of term {term}");
+        while let (now, true) = cfg.alive(old).get_state() {
+            let message = format!(
+                "server {old}, elected in term {old_term}, was answered in term {term}, and still says that it leads, in term {now}"
+            );
             sim.check(start.elapsed() < ELECTION_TIMEOUT, message);
             cfg.sleep_ms(1).await;
         }

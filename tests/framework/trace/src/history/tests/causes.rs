@@ -259,6 +259,24 @@ fn what_an_old_value_lacks_is_named() {
     contains(&verdict(&events), &["'new' is missing, which"]);
 }
 
+/// Goal: nothing is said to be lost if the answer belongs to another call. Method: a read returns what another key has.
+#[test]
+fn the_value_of_another_key_is_recognised() {
+    let mut events = vec![
+        call(10, "client 1", "Append", "x 1 0 y"),
+        answer(15, "client 1", "Append", ""),
+        call(20, "client 2", "Append", "x 2 0 y"),
+        call(50, "client 1", "Get", ""),
+        answer(60, "client 1", "Get", "x 2 0 y"),
+        failure(60, "get wrong value, key 0, wanted:\nx 1 0 y\n, got\nx 2 0 y"),
+    ];
+    events[2]["key"] = "2".into();
+    assert_eq!(
+        verdict(&events).trim_end(),
+        "'x 2 0 y' is in the value, and was written to key '2': has a handler got the result of another command?"
+    );
+}
+
 /// Goal: a shard that its group has forgotten before the next one had it is looked for where it was sent. Method: it is sent once, never served, and is to go on.
 #[test]
 fn a_shard_that_was_sent_and_never_served_is_detected() {
