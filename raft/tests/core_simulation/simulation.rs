@@ -200,7 +200,7 @@ impl Simulation {
         match event {
             Event::Request { from, incarnation, message } => self.request(from, incarnation, message, faults),
             Event::Reply { to, incarnation, message, reply } => {
-                self.reply(to, incarnation, &message, reply, faults)
+                self.reply(to, incarnation, &message, reply, faults);
             }
             Event::Client => {
                 for me in 0..self.servers.len() {
