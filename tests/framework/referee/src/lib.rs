@@ -347,7 +347,8 @@ impl Referee {
         if let Some(Request::Append { term, .. } | Request::Install { term, .. }) = call.request {
             call.accepted = group.servers[call.to].confirmed.accepted(term);
         }
-        call.reply = Some(known.1);
+        // Of a request that arrives twice, either answer may reach the caller: a vote stays one.
+        call.reply = call.reply.filter(|first| first.vote == Some(true)).or(Some(known.1));
         broken
     }
 }

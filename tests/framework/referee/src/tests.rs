@@ -2,6 +2,7 @@
 
 mod other_names;
 mod suspicions;
+mod twice;
 
 use serde::Serialize;
 

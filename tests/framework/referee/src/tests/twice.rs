@@ -1,0 +1,16 @@
+//! Requests that the network delivers twice.
+
+use super::*;
+
+/// Goal: a leader is not accused of lacking a vote that it has got. Method: a voter grants it, and refuses the copy of the request.
+#[test]
+fn either_answer_may_reach_the_candidate() {
+    let mut run = Watched::new();
+    let call = run.ask(0, 2, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
+    run.see(Seen::Answers { call, reply: &Voted { term: 1, vote_granted: true } });
+    run.see(Seen::Arrives { call, to: 2 });
+    run.see(Seen::Answers { call, reply: &Voted { term: 1, vote_granted: false } });
+    run.see(Seen::Returns { call });
+    run.see(Seen::Leads { server: 0, term: 1 });
+    assert_eq!(run.found, []);
+}
