@@ -53,12 +53,12 @@ pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Dura
     if leader.leads.is_some_and(|(known, _)| known == term) {
         leader.sent = leader.sent.max(append.last());
     }
+    leader.end_max = None;
     // An old request may leave late, after a newer leader has changed the log.
     if leader.term.term > term || leader.log.by > term {
         return broken;
     }
     leader.log.by = leader.log.by.max(term);
-    leader.end_max = None;
     let (Some(prev), Some(entries)) = (prev, entries) else { return broken };
     let conflict = leader.log.conflict(prev, entries);
     let was_accepted = conflict.is_some_and(|place| leader.log.is_acknowledged(place.index));

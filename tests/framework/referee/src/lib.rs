@@ -310,8 +310,9 @@ impl Referee {
             Some(Request::Vote { .. } | Request::Question) => None,
             // It may be a leader's, and bring a snapshot.
             None => {
-                self.group.servers[call.to].other_request = at;
-                self.group.servers[call.to].is_unreadable();
+                let server = &mut self.group.servers[call.to];
+                (server.other_request, server.end_max) = (at, None);
+                server.log.forget();
                 None
             }
         };

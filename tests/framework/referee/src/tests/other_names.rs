@@ -77,3 +77,17 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
         assert_eq!(watched.referee.explain(2 * LATER).map(|found| found.rule), Some(Rule::Timeout));
     }
 }
+
+/// Goal: a leader's log grows, whatever else has reached it. Method: servers greet each other first, as real ones do; the first follower leads later.
+#[test]
+fn a_further_request_leaves_no_wrong_end_of_the_log() {
+    let mut watched = started();
+    watched.exchange(0, 1, &Own::Transplant { term: 0, floor: 0 }, &Installed { term: 0 });
+    watched.elect(0, 1, (0, 0));
+    watched.send(0, 1, &append(1, (0, 0), &[1], 0), true);
+    watched.elect(1, 2, (1, 1));
+    watched.send(1, 0, &append(2, (1, 1), &[2], 0), true);
+    watched.elect(0, 3, (2, 2));
+    watched.send(0, 1, &append(3, (2, 2), &[3], 0), true);
+    assert_eq!(watched.found, []);
+}
