@@ -119,7 +119,7 @@ fn table(rows: &[Row]) -> String {
     }
     text += &(count(rows) + "\n");
     if rows.iter().all(|row| matches!(row.state(), State::NotMet)) {
-        text += "no request was recognised: that needs the names of Figure 2 for its fields, see docs/src/debugging.md\n";
+        text += "no request was sent, or none has the fields of Figure 2: see docs/src/debugging.md\n";
     }
     text
 }
