@@ -23,6 +23,7 @@ mod watched;
 use std::sync::Arc;
 
 use labrpc::{End, Network};
+use protocol::Clock;
 use raft::{Index, Persister, Term};
 use rand::{RngExt, distr::Alphanumeric, rngs::SmallRng};
 use simulator::{Lock, Sim};
@@ -166,22 +167,29 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// A crash as the other servers see it. Returns the server that is to be killed.
     fn power_off(&self, i: usize) -> Option<Living<R>> {
-        let has_lived = {
+        let living = {
             let place = &mut self.places.lock().list[i];
             place.incarnation += 1;
-            place.living.is_some()
+            place.living.take()
         };
-        // The harness also clears places without a server.
-        if has_lived {
-            let on_disk = cfg!(feature = "disk").then_some(true);
-            tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), on_disk, "crash");
-            let is_stored = self.persister(i).is_some_and(|persister| persister.saves() > 0);
-            self.referee.crashed(i, is_stored);
-        }
-        self.disconnect(i);
+        // The checks ignore a crashed server. On threads it still runs, so first nobody must hear it any more.
+        self.cut_links(i);
         self.net.delete_server(self.name(i));
+        // The harness also clears places without a server.
+        if living.is_some() {
+            self.report_crash(i);
+        }
+        self.set_connected(i, false);
         self.renew_persister(i);
-        self.places.lock().list[i].living.take()
+        living
+    }
+
+    fn report_crash(&self, i: usize) {
+        let on_disk = cfg!(feature = "disk").then_some(true);
+        let on_threads = (self.sim.clock() == Clock::Real).then_some(true);
+        tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), on_disk, on_threads, "crash");
+        let is_stored = self.persister(i).is_some_and(|persister| persister.saves() > 0);
+        self.referee.crashed(i, is_stored);
     }
 
     /// Whether a server is alive at place `i`.

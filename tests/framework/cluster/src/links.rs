@@ -18,13 +18,17 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Cuts place `i` off from every place.
     pub fn disconnect(&self, i: usize) {
         self.set_connected(i, false);
+        self.cut_links(i);
+    }
+
+    pub(crate) fn cut_links(&self, i: usize) {
         for j in 0..self.len() {
             self.link(i, j, false);
             self.link(j, i, false);
         }
     }
 
-    fn set_connected(&self, i: usize, connected: bool) {
+    pub(crate) fn set_connected(&self, i: usize, connected: bool) {
         let what = if connected { "connect" } else { "disconnect" };
         tracing::trace!(target: "tests", topic = "NET", server = self.name(i), "{what}");
         let place = &mut self.places.lock().list[i];

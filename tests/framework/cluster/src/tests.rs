@@ -13,9 +13,12 @@ use labrpc::{End, Server, Service};
 use raft::{Persister, Term};
 use simulator::Sim;
 use tokio::{
+    runtime::Builder,
     sync::watch,
     time::{sleep, timeout},
 };
+use tracing::{Event, Subscriber};
+use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 use super::{Cluster, Controls};
 
@@ -81,6 +84,37 @@ async fn what_a_server_does_after_its_crash_is_lost() {
     assert_eq!(reached(&ends).await, [0; 0], "what has crashed sends nothing any more");
     group.disconnect_clerk(7, &[0]);
     assert_eq!(reached(&clerk).await, [0; 0]);
+}
+
+/// At each event about a crash, asks from another thread which servers answer.
+struct Bystander {
+    ends: Vec<End>,
+    answers: Arc<Mutex<Vec<Vec<u8>>>>,
+}
+
+impl<S: Subscriber> Layer<S> for Bystander {
+    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
+        if event.fields().any(|field| field.name() == "on_threads") {
+            let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
+            let ask = || runtime.expect("a runtime can be built").block_on(reached(&self.ends));
+            let answers = std::thread::scope(|threads| threads.spawn(ask).join()).expect("the calls return");
+            self.answers.lock().expect("nobody has panicked").push(answers);
+        }
+    }
+}
+
+/// Goal: the checks ignore a server from its crash on, so no other server may hear it then, though it still runs. Method: calls to it and from it, in that moment.
+#[tokio::test(start_paused = true)]
+async fn a_crash_is_reported_when_nobody_hears_the_server_any_more() {
+    let group = Group::new(&Sim::unwatched(1), 2);
+    let ends = [start(&group, 0).remove(1), start(&group, 1).remove(0)].to_vec();
+    group.connect(0);
+    group.connect(1);
+    assert_eq!(reached(&ends).await, [1, 0]);
+    let answers = Arc::default();
+    let bystander = tracing_subscriber::registry().with(Bystander { ends, answers: Arc::clone(&answers) });
+    tracing::subscriber::with_default(bystander, || group.crash(0));
+    assert_eq!(*answers.lock().expect("nobody has panicked"), [[0; 0]]);
 }
 
 /// Goal: the power fails between two saves, and at no other time. Method: a crash is planned for the second save; another one, which comes by another crash

@@ -186,7 +186,7 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
     }
 }
 
-/// A request is forgotten, so its answer would not be seen: from now on it counts as granted, unless it was refused.
+/// The answer to a request is not seen, or the request is forgotten: from now on it counts as granted, unless it was refused.
 pub(crate) fn may_hear(group: &mut Group, call: &Call) {
     let campaign = &mut group.servers[call.from].campaign;
     let accepted = match call.request {

@@ -242,8 +242,11 @@ impl Referee {
             Seen::Answers { call, reply } => self.answered(call, reply, at),
             Seen::Returns { call } => {
                 // It is kept: a request may arrive once more after its reply.
-                if let Some(call) = self.calls.get(&call) {
-                    leaders::hears(&mut self.group, call, at);
+                match self.calls.get(&call) {
+                    // On threads, a reply may leave in the moment in which its server crashes.
+                    Some(call) if call.reply.is_none() => leaders::may_hear(&mut self.group, call),
+                    Some(call) => leaders::hears(&mut self.group, call, at),
+                    None => {}
                 }
                 None
             }

@@ -179,6 +179,14 @@ const VOTES: &[Run] = &[
         run.crash(0);
         run.vote(0, 1, 4, false);
     }),
+    // On threads, the voter crashes while its vote leaves.
+    (None, |run| {
+        let call = run.ask(0, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
+        run.crash(2);
+        run.see(Seen::Answers { call, reply: &Voted { term: 3, vote_granted: true } });
+        run.see(Seen::Returns { call });
+        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
+    }),
     (Some(Rule::Majority), |run| {
         run.vote(0, 2, 3, false);
         run.send(0, 1, &append(3, (0, 0), &[], 0), true);

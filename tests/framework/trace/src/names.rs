@@ -96,6 +96,7 @@ names! {
     File = "file",
     Line = "line",
     OnDisk = "on_disk",
+    OnThreads = "on_threads",
 }
 
 #[cfg(test)]

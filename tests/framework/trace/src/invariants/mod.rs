@@ -183,6 +183,7 @@ impl Invariants {
         // A recorded run says only that there was a disk, and not what was on it: as if it had been empty, nobody is accused wrongly.
         let saved = self.persisted.on_disk(&who);
         let saved = saved.or_else(|| event.flag(Name::OnDisk).map(|_| persisted::Saved::default()));
+        let saved = event.flag(Name::OnThreads).map(|_| self.persisted.interrupted(&who)).or(saved);
         self.monotonic.crashed(&who, saved.map(|saved| saved.term));
         if let Some(saved) = saved {
             self.election_safety.lost_power(&who, &saved);

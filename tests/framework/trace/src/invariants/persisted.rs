@@ -39,6 +39,8 @@ struct Storage {
     replaced: Option<Saved>,
     /// What was being written when the power failed: it may be on the disk.
     left: Vec<Saved>,
+    /// The server has crashed on threads: what is stored is known again when it comes up.
+    is_unknown: bool,
     /// What the server itself has, saved or not.
     held: Saved,
 }
@@ -79,7 +81,8 @@ impl Persisted {
             None => {
                 let (group, announced, durable) = (who.group, VecDeque::new(), Saved::default());
                 let (held, left, replaced) = (durable, Vec::new(), None);
-                let storage = Storage { group, saves, announced, durable, replaced, left, held };
+                let storage =
+                    Storage { group, saves, announced, durable, replaced, left, is_unknown: false, held };
                 self.storages.insert(who.server, storage);
             }
         }
@@ -100,6 +103,14 @@ impl Persisted {
         let storage = self.storages.get_mut(who.server)?;
         (storage.saves)().durable?;
         Some(storage.durable())
+    }
+
+    /// A server crashes while it runs on another thread: it may be between an event and its save, and may save more before it loses its storage.
+    /// Returns what is stored for certain.
+    pub(super) fn interrupted(&mut self, who: &Who) -> Saved {
+        let Some(storage) = self.storages.get_mut(who.server) else { return Saved::default() };
+        storage.is_unknown = true;
+        storage.durable()
     }
 
     /// The run is over: from now on, storages are made up.
@@ -145,6 +156,10 @@ impl Persisted {
             (term, voted_for, last.unwrap_or(saved.last_index))
                 == (saved.term, saved.voted_for, saved.last_index)
         };
+        if std::mem::take(&mut storage.is_unknown) {
+            storage.durable = storage.held;
+            return None;
+        }
         if let Some(kept) = left.into_iter().find(is_it) {
             storage.durable = kept;
             return None;

@@ -15,6 +15,19 @@ fn saved(server: &str, term: u64, voted_for: u64, log: &str) -> Value {
     raft(("PERSIST", "saved"), server, term, "follower", 0, log, json!({"voted_for": voted_for}))
 }
 
+/// Server 0 leads term 4, and commits this entry.
+fn commit(index: u64) -> Value {
+    raft(
+        ("COMMIT", "by majority"),
+        "0",
+        4,
+        "leader",
+        index,
+        "1:4 2:4 3:4",
+        json!({"index": index, "entry_term": 4}),
+    )
+}
+
 /// Three servers that have saved something, of which 1 and 2 announce another save; `saves` of them reach the storage. Then `last`
 /// happens.
 pub(super) fn after_saves(saves: u64, last: Value) -> Option<&'static str> {
@@ -58,6 +71,31 @@ fn a_server_comes_up_with_what_it_had_saved() {
     assert_eq!(comes_up(5, None, "1:4 2:4"), PERSISTED, "a term that was never saved");
 }
 
+/// Goal: on threads, a crash has no exact moment. Method: the server saves once more after it, or has not got to the save of its new term; then its log counts.
+#[test]
+fn a_crash_on_threads_may_come_in_the_middle_of_a_step() {
+    let after = |on_threads: Option<bool>, term: u64, log: &str| {
+        let (mut invariants, saves) = (Invariants::default(), Arc::new(AtomicU64::new(0)));
+        for server in ["0", "1"] {
+            let saves = saves.clone();
+            invariants.storage(server, Arc::new(move || saves.load(Ordering::Relaxed).into()));
+        }
+        assert_eq!(invariants.observe(&event(&saved("1", 3, 0, ""))), None);
+        saves.store(1, Ordering::Relaxed);
+        let events = [
+            raft(("TERM", "newer term seen"), "1", 4, "follower", 0, "", json!({})),
+            json!({"topic": "CRASH", "event": "crash", "server": "1", "on_threads": on_threads}),
+            raft(("TERM", "comes up"), "1", term, "follower", 0, log, json!({"voted_for": 0})),
+            commit(2),
+        ];
+        events.iter().position(|next| invariants.observe(&event(next)).is_some())
+    };
+    assert_eq!(after(None, 4, "1:4 2:4"), Some(2));
+    assert_eq!(after(Some(true), 4, "1:4 2:4"), None);
+    assert_eq!(after(None, 3, ""), Some(2));
+    assert_eq!(after(Some(true), 3, ""), Some(3), "only the commit is wrong");
+}
+
 #[test]
 fn who_takes_part_and_crashes_has_saved_something() {
     let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
@@ -74,17 +112,6 @@ fn who_takes_part_and_crashes_has_saved_something() {
 
 #[test]
 fn persisted_before_answered() {
-    let commit = |index: u64| {
-        raft(
-            ("COMMIT", "by majority"),
-            "0",
-            4,
-            "leader",
-            index,
-            "1:4 2:4 3:4",
-            json!({"index": index, "entry_term": 4}),
-        )
-    };
     assert_eq!(after_saves(1, elected("0", 4, 0, "")), None);
     assert_eq!(after_saves(0, elected("0", 4, 0, "")), PERSISTED);
     assert_eq!(after_saves(1, elected("0", 3, 0, "")), None, "since then, they have voted in a later term");
