@@ -44,10 +44,11 @@ pub(super) fn of(file: &Path, report: &str) -> String {
     wrong + &cause + &servers.iter().map(|server| last(&trace, server, each)).collect::<String>()
 }
 
-/// Nobody leads: the command that says why one of the servers does not.
+/// Nobody leads: the command that says why one of the servers does not, if their messages can be read.
 fn why(trace: &Trace, file: &Path, report: &str) -> String {
     let servers = trace.servers();
-    let server = servers.first().filter(|_| report.contains(NO_LEADER));
+    let server =
+        servers.first().filter(|_| report.contains(NO_LEADER) && !report.contains(referee::NOT_CHECKED));
     server.map_or_else(String::new, |server| {
         format!("    why: make why SERVER={server} FILE={}\n", shell::path(file))
     })
@@ -110,6 +111,8 @@ mod tests {
         fs::write(&file, trace).expect("a file can be written");
         let command = format!("why: make why SERVER=0 FILE={}\n", shell::path(&file));
         assert!(of(&file, "checks.rs:48: expected one leader, got none").contains(&command));
+        let unread = format!("expected one leader, got none\n{}", referee::NOT_CHECKED);
+        assert!(!of(&file, &unread).contains("make why"));
         assert!(!of(&file, "one(4) failed to reach agreement").contains("make why"));
     }
 }

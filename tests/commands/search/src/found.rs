@@ -7,7 +7,7 @@ use std::{
 
 use protocol::{
     FailureKind, Play, TestCase, TraceMode,
-    schedule::{Schedule, Verb},
+    schedule::{Decision, Schedule, Verb},
     shell::{self, other_solutions},
 };
 use runner::{
@@ -198,7 +198,16 @@ fn worth_reading(schedule: &Schedule) -> (Vec<String>, usize) {
         schedule.decisions().iter().partition(|decision| decision.verb == Verb::Takes);
     let shown = if faults.len() + delays.len() <= SHOWN_MAX { delays.len() } else { 0 };
     let decisions = faults.into_iter().chain(delays[..shown].iter().copied());
-    (decisions.map(ToString::to_string).collect(), delays.len() - shown)
+    (decisions.map(explained).collect(), delays.len() - shown)
+}
+
+/// The line of a schedule. `cut 2 of 0: happens` does not explain itself.
+fn explained(decision: &Decision) -> String {
+    match decision.about.split_once(" of ").filter(|_| decision.verb == Verb::Happens) {
+        Some((fault, "the servers")) => format!("{decision} (the test's own {fault})"),
+        Some((fault, server)) => format!("{decision} (the test's own {fault} of server {server})"),
+        None => decision.to_string(),
+    }
 }
 
 /// Of a failure message, so many lines of so many characters.
@@ -265,6 +274,17 @@ mod tests {
             assert!(printed.contains(part), "`{part}` is missing in {printed}");
         }
         assert!(printed.lines().count() < 25 && !printed.contains("no other faults"), "{printed}");
+    }
+
+    /// Goal: what the test itself does to a server can be told from a message's fate.
+    #[test]
+    fn a_fault_of_the_test_is_explained() {
+        let explained = |line| explained(&Decision::read(line).expect("a decision"));
+        assert_eq!(
+            explained("cut 2 of 0: happens"),
+            "cut 2 of 0: happens (the test's own cut 2 of server 0)"
+        );
+        assert_eq!(explained("save 2 of 0: crash"), "save 2 of 0: crash");
     }
 
     /// Goal: a wrong value is there with what it should be, however long both are. Method: the message of a read, and a short one.

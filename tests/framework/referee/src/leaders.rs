@@ -18,6 +18,12 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
     let (servers, majority) = (group.servers.len(), group.majority());
     let server = &mut group.servers[leader];
     let campaign = &mut server.campaign;
+    // A request of another kind may have been its candidacy.
+    if campaign.leads && term > campaign.term && server.other_request.is_zero() {
+        let (name, led) = (&server.name, campaign.term);
+        let why = format!("server {name} has led term {led}, and leads term {term} without an election");
+        return Some((Rule::StepDown, why));
+    }
     if campaign.term != term || campaign.leads {
         return None;
     }
@@ -92,6 +98,22 @@ fn again(group: &mut Group, call: &Call, prev: Option<Place>, at: Duration) {
             format!(
                 "server {leader} sends entries behind {} to server {follower} again, which has refused them",
                 entry(place)
+            )
+        };
+        group.suspicions.note(call.from, at, Rule::BackUp, why);
+    }
+}
+
+/// A leader sends its snapshot up to `last`. One that is answered has done its work.
+pub(crate) fn sends_snapshot(group: &mut Group, call: &Call, last: Option<Place>, at: Duration) {
+    let installed = group.servers[call.from].campaign.installed[call.to];
+    if let Some((place, when)) = installed.filter(|(place, when)| Some(*place) == last && *when + AGAIN < at)
+    {
+        let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
+        let (last, when) = (entry(place), when.as_secs_f64());
+        let why = || {
+            format!(
+                "server {leader} sends its snapshot up to {last} to server {follower} again, which has answered it at {when:.3} s"
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);
@@ -179,6 +201,14 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             let prev = call.append().and_then(|append| append.prev).map(|prev| prev.index);
             let is_refused = reply.success == Some(false) && reply.term == Some(term);
             campaign.refused[call.to] = prev.filter(|_| is_refused).map(|prev| (prev, at));
+            campaign.installed[call.to] = match call.request {
+                Some(Request::Install { last: Some(last), .. })
+                    if reply.term == Some(term) && !is_refused =>
+                {
+                    Some((last, at))
+                }
+                _ => None,
+            };
         }
         // Whatever it was, it may have been a vote.
         Some(Request::Question) | None => campaign.is_unread |= reply.vote == Some(true),

@@ -42,6 +42,7 @@ use server::Before;
 pub use spread::{Replication, Spread};
 pub use standing::{Ballot, Standing};
 use timers::Reason;
+pub use understood::NOT_CHECKED;
 use understood::Understood;
 
 /// What has happened between the servers of a group, by their numbers.
@@ -252,6 +253,7 @@ impl Referee {
             }
             Seen::Crashes { server, is_stored } => {
                 self.group.crashed(server, is_stored);
+                self.group.servers[server].crashed_at = Some(at);
                 None
             }
             Seen::Starts { server } => {
@@ -289,8 +291,9 @@ impl Referee {
         match &call.request {
             Some(Request::Vote { term, last }) => request_vote::asked(group, call, (*term, *last), at),
             Some(Request::Append { .. }) => leaders::sends(group, call, call.append()?, at),
-            Some(Request::Install { term, .. }) => {
+            Some(Request::Install { term, last }) => {
                 all_servers::leads(group, call.from, *term, at);
+                leaders::sends_snapshot(group, call, *last, at);
                 leaders::leads(group, call.from, *term)
             }
             Some(Request::Question) | None => {

@@ -202,10 +202,12 @@ fn vote(group: &mut Group, voter: usize, candidate: usize, term: u64, at: Durati
         return None;
     }
     let called = |candidate: usize| if candidate == voter { "itself" } else { group.name(candidate) };
+    let crash = group.servers[voter].crashed_at.filter(|crash| *crash >= when);
+    let crash = crash.map_or_else(String::new, |at| format!(", after a crash at {:.3} s", at.as_secs_f64()));
     let (name, first, second, when) =
         (group.name(voter), called(first), called(candidate), when.as_secs_f64());
     let why = format!(
-        "server {name} gave its vote to {first} in term {term} at {when:.3} s, and to {second} in the same term"
+        "server {name} gave its vote to {first} in term {term} at {when:.3} s, and to {second} in the same term{crash}"
     );
     Some((Rule::VoteOnce, why))
 }

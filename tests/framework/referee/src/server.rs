@@ -14,6 +14,8 @@ pub(crate) struct Server {
     pub(crate) name: String,
     /// How often it has crashed.
     pub(crate) incarnation: u64,
+    /// When it has crashed last.
+    pub(crate) crashed_at: Option<Duration>,
     /// The highest term that it must have been in, and when it was.
     pub(crate) term: Moment,
     /// By term: the candidate that has got its vote, and when.
@@ -65,6 +67,8 @@ pub(crate) struct Campaign {
     pub(crate) began: Option<Duration>,
     /// By server: entries behind this index it has refused, and when.
     pub(crate) refused: Vec<Option<(i64, Duration)>>,
+    /// By server: its last answer was to a snapshot up to this entry, and came at this time.
+    pub(crate) installed: Vec<Option<(Place, Duration)>>,
     /// It has got an answer that cannot be read.
     pub(crate) is_unread: bool,
     /// It has been found to lead by right.
@@ -79,6 +83,7 @@ impl Campaign {
             matched: vec![i64::MIN; servers],
             asked: vec![false; servers],
             refused: vec![None; servers],
+            installed: vec![None; servers],
             ..Campaign::default()
         }
     }
@@ -191,6 +196,7 @@ impl Server {
         Server {
             name,
             incarnation: 0,
+            crashed_at: None,
             term: Moment::default(),
             votes: FxHashMap::default(),
             asks_itself: false,

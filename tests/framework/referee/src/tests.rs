@@ -82,7 +82,7 @@ fn a_server_votes_once_a_term() {
     let message = watched.found[0].to_string();
     assert_eq!(
         message,
-        "server 2 gave its vote to 1 in term 4 at 0.004 s, and to 0 in the same term (Figure 2, RequestVote 2; §5.2), at 0.005 s"
+        "server 2 gave its vote to 1 in term 4 at 0.004 s, and to 0 in the same term, after a crash at 0.004 s (Figure 2, RequestVote 2; §5.2), at 0.005 s"
     );
     let mut watched = Watched::new();
     watched.vote(0, 1, 3, false);
@@ -178,6 +178,11 @@ const VOTES: &[Run] = &[
         run.elect(0, 3, (0, 0));
         run.crash(0);
         run.vote(0, 1, 4, false);
+    }),
+    (Some(Rule::StepDown), |run| {
+        run.elect(0, 3, (0, 0));
+        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
+        run.send(0, 1, &append(4, (0, 0), &[], 0), true);
     }),
     // On threads, the voter crashes while its vote leaves.
     (None, |run| {

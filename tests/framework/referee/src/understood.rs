@@ -6,6 +6,9 @@ use labgob::fields::Contents;
 
 use crate::messages::{self, Request};
 
+/// How a report says that a solution is not understood.
+pub const NOT_CHECKED: &str = "the rules of Figure 2 were not checked";
+
 /// Which requests a group has sent.
 #[derive(Default)]
 pub(crate) struct Understood {
@@ -36,7 +39,7 @@ impl Understood {
         let unknown = || self.unknown.iter().copied().collect::<Vec<_>>().join(", ");
         self.is_lacking().then(|| {
             format!(
-                "the rules of Figure 2 were not checked, because these requests are not recognised: {}. Name their fields as the figure does, if only by #[serde(rename = \"prev_log_index\")]",
+                "{NOT_CHECKED}, because these requests are not recognised: {}. Name their fields as the figure does, if only by #[serde(rename = \"prev_log_index\")]",
                 unknown()
             )
         })

@@ -2,6 +2,19 @@
 
 use super::*;
 
+/// A leader sends the same snapshot again and again; perhaps because the entries behind it are refused.
+fn snapshots(run: &mut Watched, is_refused: bool) {
+    run.elect(0, 1, (0, 0));
+    for _ in 0..3 {
+        let snapshot = Install { term: 1, last_included_index: 5, last_included_term: 1 };
+        run.exchange(0, 2, &snapshot, &Installed { term: 1 });
+        if is_refused {
+            run.send(0, 2, &append(1, (5, 1), &[], 0), false);
+        }
+        run.calls += 100;
+    }
+}
+
 /// Goal: what looks wrong is reported when a test fails, and only then. Method: runs that end with a failure, each with its time in milliseconds.
 #[test]
 fn a_failure_is_explained() {
@@ -40,6 +53,8 @@ fn a_failure_is_explained() {
                 run.calls += 100;
             }
         }),
+        (Some(Rule::BackUp), 500, |run| snapshots(run, false)),
+        (None, 500, |run| snapshots(run, true)),
         (Some(Rule::StepDown), 1500, |run| {
             run.elect(0, 1, (0, 0));
             let request = append(1, (0, 0), &[], 0);
