@@ -39,6 +39,11 @@ pub(super) trait File: Send {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()>;
     /// Makes durable what has been written.
     fn sync(&mut self) -> io::Result<()>;
+    /// Makes the file so long, by zeros behind what has been written. The next write still goes where the last one ended.
+    /// Only a real disk is faster for it.
+    fn resize(&mut self, _bytes: u64) -> io::Result<()> {
+        Ok(())
+    }
     /// All of its bytes as memory that the machine may take back when it needs some, because they are on the disk.
     /// `None` if there is no such memory.
     fn mapped(&self) -> Option<Bytes> {
@@ -118,6 +123,10 @@ impl File for fs::File {
     /// `fdatasync`: the length counts as data, the time of the last change does not.
     fn sync(&mut self) -> io::Result<()> {
         self.sync_data()
+    }
+
+    fn resize(&mut self, bytes: u64) -> io::Result<()> {
+        self.set_len(bytes)
     }
 
     /// The file stays readable when its name has gone.

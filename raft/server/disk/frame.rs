@@ -3,6 +3,7 @@
 //! ```text
 //! head of the file:  MAGIC  salt:8  frame(owner, snapshot)  frame(change) …  frame()
 //! then, per write:   frame(change, change, …)
+//! at the end:        zeros, if the file is open or its program was killed
 //! frame:             salt:8  length:4  crc32:4  content
 //! ```
 //!
@@ -150,7 +151,8 @@ pub(super) fn read(file: &Bytes) -> Result<Contents, Damage> {
     if !has_head || follows(file, at, salt) {
         return Err(damage(at, "is damaged"));
     }
-    Ok(Contents { label, changes, torn: file.len() - at })
+    let torn = file[at..].iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+    Ok(Contents { label, changes, torn })
 }
 
 /// The content of the frame at `at`, if there is a whole one.

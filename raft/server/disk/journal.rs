@@ -22,6 +22,9 @@ use super::{
 const HISTORY_BYTES_MAX: u64 = 64 << 20;
 /// The state is written in pieces of about this size.
 const PIECE_BYTES: usize = 1 << 20;
+/// An open log grows in steps of this size. A sync that changes a file's length has to write the file system's
+/// journal, too, and takes twice as long.
+const STEP_BYTES: u64 = 32 << 10;
 
 /// The file with the note: a checksum, and the note.
 const NOTE: &str = "note";
@@ -130,8 +133,18 @@ impl Journal {
     pub(super) fn append(&mut self, changes: &[Change]) -> io::Result<()> {
         self.buffer.clear();
         frame::put_changes(&mut self.buffer, self.salt, changes);
+        self.make_room()?;
         self.write()?;
         self.log.sync()
+    }
+
+    /// Lengthens the log if the buffer does not fit into it.
+    fn make_room(&mut self) -> io::Result<()> {
+        let room = (self.length + self.buffer.len() as u64).next_multiple_of(STEP_BYTES);
+        if self.length == self.length_first || room > self.length.next_multiple_of(STEP_BYTES) {
+            self.log.resize(room)?;
+        }
+        Ok(())
     }
 
     /// Replaces the note, and returns when that is durable.
@@ -236,6 +249,13 @@ impl Journal {
             }
         }
         Ok(())
+    }
+}
+
+impl Drop for Journal {
+    /// Gives the room back. After a crash it stays, and does no harm.
+    fn drop(&mut self) {
+        self.log.resize(self.length).ok();
     }
 }
 

@@ -11,7 +11,7 @@ use std::{
 
 use super::*;
 
-/// Every sync of this program: the file's path, and how long it was.
+/// Every sync of this program: the file's path, and how many bytes had been written to it.
 static SYNCS: Mutex<Vec<(PathBuf, u64)>> = Mutex::new(Vec::new());
 
 fn note(file: c_int) {
@@ -19,7 +19,8 @@ fn note(file: c_int) {
     if let Ok(path) = fs::read_link(format!("/proc/self/fd/{file}"))
         && let Ok(about) = fs::metadata(&path)
     {
-        let length = if about.is_dir() { 0 } else { about.len() };
+        // SAFETY: it takes numbers, and moves nothing.
+        let length = if about.is_dir() { 0 } else { unsafe { libc::lseek(file, 0, libc::SEEK_CUR) as u64 } };
         SYNCS.lock().unwrap_or_else(PoisonError::into_inner).push((path, length));
     }
 }
@@ -54,17 +55,35 @@ fn a_save_returns_when_the_kernel_has_synced_the_log() {
     let folder = folder();
     let persister = open(folder.path());
     syncs(folder.path());
+    let log = log_of(folder.path());
+    let name = log.file_name().expect("a name").to_string_lossy().into_owned();
     for number in 1..5 {
-        persister.save(change(&format!("save {number}"), 0..0, &[]));
-        let log = log_of(folder.path());
-        let length = fs::metadata(&log).expect("the log").len();
-        let name = log.file_name().expect("a name").to_string_lossy().into_owned();
-        assert_eq!(
-            syncs(folder.path()),
-            [(name, length)],
-            "save {number} has returned: who has synced what?"
-        );
+        persister.save(change(&format!("save {number}"), 0..0, &["end"]));
+        let written =
+            fs::read(&log).expect("the log").iter().rposition(|byte| *byte != 0).expect("a byte") + 1;
+        let expected = [(name.clone(), written as u64)];
+        assert_eq!(syncs(folder.path()), expected, "save {number} has returned: who has synced what?");
     }
+}
+
+/// Few syncs have a new length to write. The room behind the last save is no unfinished write, and is gone when the log is closed.
+#[test]
+fn an_open_log_grows_in_steps() {
+    let folder = folder();
+    let persister = open(folder.path());
+    let (log, mut lengths) = (log_of(folder.path()), Vec::new());
+    for number in 0..10 {
+        persister.save(change("head", 0..number, &[&"x".repeat(5000)]));
+        lengths.push(fs::metadata(&log).expect("the log").len());
+    }
+    lengths.dedup();
+    assert_eq!(lengths, [32 << 10, 64 << 10]);
+    let (killed, saved) = (fs::read(&log).expect("the log"), seen(&persister));
+    drop(persister);
+    assert_eq!(fs::read(&log).expect("the log").last(), Some(&b'x'));
+    assert_eq!(frame::read(&killed.clone().into()).expect("it is whole").torn, 0);
+    replace_log(folder.path(), &log, &killed);
+    assert_eq!(seen(&open(folder.path())), saved);
 }
 
 /// A file is durable before it has its name, a snapshot before a log speaks of it, and a name before anything relies

@@ -20,6 +20,7 @@ fn a_folder_that_is_refused_stays_as_it_was() {
     assert!(matches!(refusal(folder.path()), Reason::InUse));
     assert_eq!(files(folder.path()), before, "its log has been replaced while it is in use");
     drop(persister);
+    let before = files(folder.path());
     Persister::open(folder.path(), "server 2").expect_err("it is another server's");
     assert_eq!(files(folder.path()), before);
 }
