@@ -4,7 +4,7 @@ use std::{ops::RangeInclusive, path::Path};
 
 use protocol::shell;
 use runner::output::indented;
-use trace::{Event, Trace, history::Line, invariants::suspect};
+use trace::{Event, Trace, What, history::Line, invariants::suspect};
 
 /// How the tests of Lab 2 say that nobody leads.
 const NO_LEADER: &str = "expected one leader, got none";
@@ -47,8 +47,16 @@ pub(super) fn of(file: &Path, report: &str) -> String {
 /// Nobody leads: the command that says why one of the servers does not, if their messages can be read.
 fn why(trace: &Trace, file: &Path, report: &str) -> String {
     let servers = trace.servers();
-    let server =
-        servers.first().filter(|_| report.contains(NO_LEADER) && !report.contains(referee::NOT_CHECKED));
+    // One that is cut off has reason enough.
+    let is_connected = |server: &&String| {
+        let mut own = trace.events.iter().rev().filter(|event| event.server() == **server).map(Event::what);
+        own.find(|what| matches!(what, What::Connects | What::Disconnects)) != Some(What::Disconnects)
+    };
+    let server = servers
+        .iter()
+        .find(is_connected)
+        .or(servers.first())
+        .filter(|_| report.contains(NO_LEADER) && !report.contains(referee::NOT_CHECKED));
     server.map_or_else(String::new, |server| {
         format!("    why: make why SERVER={server} FILE={}\n", shell::path(file))
     })
@@ -70,7 +78,8 @@ fn wrong(trace: &Trace, file: &Path, report: &str) -> String {
     found.map_or_else(String::new, |found| {
         let look = format!("    look: make logs FILE={} ARGS=--first-bad\n", shell::path(file));
         // An invariant that was checked during the run is the failure message already.
-        if report.contains(&found.why) {
+        // Of a long value, it may quote another piece.
+        if report.contains(found.why.split(" without \"").next().unwrap_or_default()) {
             return look;
         }
         let seconds = trace.events[found.event].micros() as f64 / 1e6;
@@ -107,9 +116,11 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder can be made");
         let file = folder.path().join("t.jsonl");
         let trace = "{\"trace\":1,\"part\":\"2A\",\"test\":\"TestMine2A\",\"seed\":7,\"clock\":\"virtual\"}\n\
-                     {\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n";
+                     {\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n\
+                     {\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"1\"}\n\
+                     {\"t\":1,\"topic\":\"NET\",\"event\":\"disconnect\",\"server\":\"0\"}\n";
         fs::write(&file, trace).expect("a file can be written");
-        let command = format!("why: make why SERVER=0 FILE={}\n", shell::path(&file));
+        let command = format!("why: make why SERVER=1 FILE={}\n", shell::path(&file));
         assert!(of(&file, "checks.rs:48: expected one leader, got none").contains(&command));
         let unread = format!("expected one leader, got none\n{}", referee::NOT_CHECKED);
         assert!(!of(&file, &unread).contains("make why"));

@@ -279,6 +279,7 @@ impl Referee {
 
     /// A test has failed at this time of the run. What has looked wrong, though it proves nothing?
     pub fn explain(&mut self, at: Duration) -> Option<Finding> {
+        request_vote::look(&mut self.group);
         timers::look(&mut self.group, at);
         all_servers::look(&mut self.group, at);
         let found = self.group.suspicions.best(at).filter(|_| !self.understood.is_lacking())?;
@@ -313,7 +314,11 @@ impl Referee {
                 install_snapshot::arrived(&mut self.group, number, call, *term, *last);
                 None
             }
-            Some(Request::Vote { .. } | Request::Question) => None,
+            Some(Request::Vote { term, .. }) => {
+                request_vote::arrived(&mut self.group, call, *term);
+                None
+            }
+            Some(Request::Question) => None,
             // It may be a leader's, and bring a snapshot.
             None => {
                 let server = &mut self.group.servers[call.to];

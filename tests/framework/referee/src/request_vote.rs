@@ -133,7 +133,9 @@ fn refused(
     at: Duration,
 ) {
     let voter = &group.servers[call.to];
-    let has_reason = voter.votes.contains_key(&term) || voter.campaign.term >= term;
+    // A vote for a rival may have been given in a reply that was never sent.
+    let has_reason =
+        voter.votes.contains_key(&term) || voter.campaign.term >= term || voter.contested >= term;
     let is_behind = voter.log.last().is_some_and(|known| last < known)
         || voter.end_max.is_some_and(|end| last.index < end);
     if reply.vote == Some(false) {
@@ -153,13 +155,35 @@ fn refused(
         && !is_behind
         && !may_hide_entries(voter, last)
     {
-        let (voter, candidate) = (group.name(call.to).to_owned(), group.name(call.from).to_owned());
-        let why = || {
-            format!(
-                "server {voter} refuses its vote to {candidate} in term {term}, has voted for nobody in that term, and its log is not ahead"
-            )
-        };
-        group.suspicions.note(call.to, at, Rule::FreeVote, why);
+        group.servers[call.to].refusals.push((call.from, term, at));
+    }
+}
+
+/// A request for a vote has reached a server.
+pub(crate) fn arrived(group: &mut Group, call: &Call, term: u64) {
+    let voter = &mut group.servers[call.to];
+    match voter.asked_by {
+        (known, _) if known < term => voter.asked_by = (term, call.from),
+        (known, first) if known == term && first == call.from => {}
+        _ => voter.contested = voter.contested.max(term),
+    }
+}
+
+/// A test has failed: which refusals still have no reason? A voter may have been a candidate whose requests had not left yet.
+pub(crate) fn look(group: &mut Group) {
+    for number in 0..group.servers.len() {
+        for (candidate, term, at) in std::mem::take(&mut group.servers[number].refusals) {
+            if group.servers[number].votes.get(&term).is_some_and(|(voted_for, _)| *voted_for == number) {
+                continue;
+            }
+            let (voter, candidate) = (group.name(number).to_owned(), group.name(candidate).to_owned());
+            let why = || {
+                format!(
+                    "server {voter} refuses its vote to {candidate} in term {term}, has voted for nobody in that term, and its log is not ahead"
+                )
+            };
+            group.suspicions.note(number, at, Rule::FreeVote, why);
+        }
     }
 }
 

@@ -20,6 +20,12 @@ pub(crate) struct Server {
     pub(crate) term: Moment,
     /// By term: the candidate that has got its vote, and when.
     pub(crate) votes: FxHashMap<u64, (usize, Duration)>,
+    /// The highest term in which it has been asked for its vote, and by whom first.
+    pub(crate) asked_by: (u64, usize),
+    /// The highest term in which more than one candidate may have asked it.
+    pub(crate) contested: u64,
+    /// Votes that it has refused for no known reason: to whom, in which term, and when.
+    pub(crate) refusals: Vec<(usize, u64, Duration)>,
     /// It sends requests to itself, too: then its candidacy is no vote yet.
     pub(crate) asks_itself: bool,
     pub(crate) log: Log,
@@ -199,6 +205,9 @@ impl Server {
             crashed_at: None,
             term: Moment::default(),
             votes: FxHashMap::default(),
+            asked_by: (0, 0),
+            contested: 0,
+            refusals: Vec::new(),
             asks_itself: false,
             log: Log::default(),
             end_max: None,

@@ -25,6 +25,25 @@ fn a_failure_is_explained() {
             run.vote(0, 2, 3, false);
             run.vote(0, 2, 4, false);
         }),
+        // The voter is a candidate itself, whose requests leave a moment later.
+        (None, 500, |run| {
+            for term in [3, 4] {
+                run.vote(0, 2, term, false);
+                run.vote(0, 1, term, true);
+                run.vote(2, 0, term, false);
+                run.vote(2, 1, term, false);
+            }
+        }),
+        // Its vote has gone to a rival, by a reply that was not sent.
+        (None, 500, |run| {
+            for term in [3, 4] {
+                for to in [0, 2] {
+                    run.ask(1, to, &Vote { term, last_log_index: 0, last_log_term: 0 });
+                }
+                run.vote(0, 1, term, false);
+                run.vote(0, 2, term, false);
+            }
+        }),
         // A leader may have saved entries that it has not sent before its crash.
         (None, 500, |run| {
             run.elect(1, 1, (0, 0));

@@ -199,7 +199,7 @@ fn what_may_have_been_replaced_is_not_lost() {
     let put = [call(10, "client 1", "Put", "a"), answer(20, "client 1", "Put", "")];
     let read = [call(40, "client 1", "Get", ""), answer(50, "client 1", "Get", "b"), failure];
     let alone = verdict(&[&put[..], &read].concat());
-    assert_eq!(alone, "'a' is missing, which a server has answered client 1 at 0.020 s\n");
+    assert_eq!(alone, "'a' is missing, whose call has returned to client 1 at 0.020 s\n");
     let other = [call(15, "client 2", "Put", "b"), answer(25, "client 2", "Put", "")];
     assert_eq!(verdict(&[&put[..1], &other[..1], &put[1..], &other[1..], &read].concat()), "");
 }

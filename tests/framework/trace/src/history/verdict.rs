@@ -98,11 +98,14 @@ impl History<'_> {
             let crashed = self.crashed(gid, call.event, read.event);
             let crashed =
                 crashed.map(|crashed| format!("\n{crashed}: does the session table come back, from the log or the snapshot?"));
+            let installed = self.installed(call.event, read.event);
+            let installed = installed.map(|installed| format!("\n{installed}: does the service take its session table, too?"));
             let operation = table::operation(call.op, key, value);
             Some(format!(
-                "'{value}' is in the value {count} times: {operation} is call {} of {}{asked}{}",
+                "'{value}' is in the value {count} times: {operation} is call {} of {}{asked}{}{}",
                 call.number,
                 call.client,
+                installed.unwrap_or_default(),
                 crashed.unwrap_or_default()
             ))
         })
@@ -130,13 +133,11 @@ impl History<'_> {
         };
         let lost = written.iter().find(is_lost)?;
         let answer = lost.answer.as_ref()?;
-        let missing = format!(
-            "'{}' is missing, which {} has answered {} at {}",
-            lost.value,
-            lost.answered_by().unwrap_or("a server"),
-            lost.client,
-            seconds(answer.micros)
-        );
+        let how = lost
+            .answered_by()
+            .map_or("whose call has returned to".to_owned(), |server| format!("which {server} has answered"));
+        let missing =
+            format!("'{}' is missing, {how} {} at {}", lost.value, lost.client, seconds(answer.micros));
         let between =
             |call| self.uncommitted(call).or_else(|| self.deposed(call)).or_else(|| self.outdated(call));
         let why = match between(lost).or_else(|| between(read)) {
@@ -247,7 +248,10 @@ impl History<'_> {
                     self.crashed(gid, since, until)?
                 ))
             };
-            sentences.extend(self.installed(answer, until).into_iter().chain(crashed()));
+            let installed = self
+                .installed(answer, until)
+                .map(|installed| format!("{installed}: does the service take it over?"));
+            sentences.extend(installed.into_iter().chain(crashed()));
         }
         sentences
     }
@@ -269,7 +273,7 @@ impl History<'_> {
         };
         let micros = self.trace.events[since..until].iter().rfind(is_it)?.micros();
         Some(format!(
-            "{server}, which has answered the read, has got a snapshot from the leader at {}: does the service take it over?",
+            "{server}, which has answered the read, has got a snapshot from the leader at {}",
             seconds(micros)
         ))
     }

@@ -106,7 +106,7 @@ impl Key {
         if value == output || value.ends_with(output) && output.len() >= VALUE_CHARACTERS {
             return None;
         }
-        let shown = |text: &str| text.chars().take(SHOWN).collect::<String>();
+        let shown = |text: &str| crate::cut(text, SHOWN);
         if let Some(missing) = missing(value, &self.starts, output).map(shown) {
             return Some(format!(
                 "has returned a value without {missing:?}, which was written before it began"

@@ -106,7 +106,7 @@ fn a_crash_elsewhere_explains_nothing() {
     events.extend([call(40, "client 3", "Append", "b"), answer(47, "client 3", "Append", "")]);
     events.push(json!({"t": 50, "topic": "CRASH", "event": "crash", "server": "server-100-1"}));
     events.extend(read_wrong(3, "server-100-0"));
-    assert_eq!(verdict(&events), missing("a server", 40));
+    assert_eq!(verdict(&events), "'b' is missing, whose call has returned to client 3 at 0.047 s\n");
 }
 
 /// Goal: of equal changes the one is named that can have been repeated, and a crash between is thought of. Method: two clients append the same; the second one has to
@@ -119,12 +119,16 @@ fn of_equal_changes_the_repeated_one_is_named() {
     events.push(answer(33, "client 4", "Append", ""));
     events.push(json!({"t": 35, "topic": "CRASH", "event": "crash", "server": "0"}));
     events.push(call(36, "client 6", "Put", "c"));
+    events.push(
+        json!({"t": 37, "topic": "SNAP", "event": "installed from the leader", "server": "0", "index": 9}),
+    );
     events.extend(done(40, "client 5", ("Get", "", "bbb"), "0"));
     events.push(json!({"t": 47, "topic": "TEST", "event": "failure", "why": "get wrong value, key 0, wanted:\nbb\n, got\nbbb\n"}));
     contains(
         &verdict(&events),
         &[
             "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was repeated",
+            "has got a snapshot from the leader at 0.037 s: does the service take its session table, too?",
             "all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
         ],
     );

@@ -256,7 +256,7 @@ fn what_an_old_value_lacks_is_named() {
     ];
     let why = "Linearizability (Lab 3, §8): a read of key \"0\" has returned a value without \"new\", which was written before it began";
     events.push(failure(60, why));
-    contains(&verdict(&events), &["'new' is missing, which"]);
+    contains(&verdict(&events), &["'new' is missing, whose call"]);
 }
 
 /// Goal: nothing is said to be lost if the answer belongs to another call. Method: a read returns what another key has.
