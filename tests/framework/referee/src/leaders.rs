@@ -53,7 +53,10 @@ pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Dura
     let Append { term, prev, entries, commit, .. } = append;
     let broken = leads(group, call.from, term);
     all_servers::leads(group, call.from, term, at);
-    again(group, call, prev, at);
+    let refused = group.servers[call.from].campaign.refused[call.to];
+    if refused.zip(prev).is_some_and(|((refused, _), prev)| prev.index < refused) {
+        group.kept.note(Rule::BackUp);
+    }
     let leader = &mut group.servers[call.from];
     leader.was_in(term, at);
     if leader.leads.is_some_and(|(known, _)| known == term) {
@@ -81,23 +84,15 @@ pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Dura
         .or_else(|| commits(group, call.from, term, commit?, at))
 }
 
-/// The same entries once more, though they were refused.
-fn again(group: &mut Group, call: &Call, prev: Option<Place>, at: Duration) {
-    let refused = group.servers[call.from].campaign.refused.get(call.to).copied().flatten();
-    if refused.zip(prev).is_some_and(|((refused, _), prev)| prev.index < refused) {
-        group.kept.note(Rule::BackUp);
-    }
-    let Some((place, when)) =
-        refused.zip(prev).and_then(|((refused, when), prev)| (refused == prev.index).then_some((prev, when)))
-    else {
-        return;
-    };
-    if when + AGAIN < at {
+/// Entries are refused that the leader had sent once more, though it knew that they were refused.
+fn refused_again(group: &mut Group, call: &Call, prev: Place, at: Duration) {
+    let refused = group.servers[call.from].campaign.refused[call.to];
+    if refused.is_some_and(|(refused, when)| refused == prev.index && when + AGAIN < call.sent) {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
                 "server {leader} sends entries behind {} to server {follower} again, which has refused them",
-                entry(place)
+                entry(prev)
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);
@@ -198,9 +193,7 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
         },
         Some(Request::Append { term, .. } | Request::Install { term, .. }) if term == campaign.term => {
             campaign.matched[call.to] = campaign.matched[call.to].max(call.accepted);
-            let prev = call.append().and_then(|append| append.prev).map(|prev| prev.index);
             let is_refused = reply.success == Some(false) && reply.term == Some(term);
-            campaign.refused[call.to] = prev.filter(|_| is_refused).map(|prev| (prev, at));
             campaign.installed[call.to] = match call.request {
                 Some(Request::Install { last: Some(last), .. })
                     if reply.term == Some(term) && !is_refused =>
@@ -209,6 +202,11 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
                 }
                 _ => None,
             };
+            let refused = call.append().and_then(|append| append.prev).filter(|_| is_refused);
+            if let Some(prev) = refused {
+                refused_again(group, call, prev, at);
+            }
+            group.servers[call.from].campaign.refused[call.to] = refused.map(|prev| (prev.index, at));
         }
         // Whatever it was, it may have been a vote.
         Some(Request::Question) | None => campaign.is_unread |= reply.vote == Some(true),

@@ -146,6 +146,7 @@ impl fmt::Display for Finding {
 struct Call {
     from: usize,
     to: usize,
+    sent: Duration,
     /// `None`: the paper knows none like it.
     request: Option<Request>,
     /// What was known of the other one when it arrived there first.
@@ -220,8 +221,16 @@ impl Referee {
             Seen::Asks { call, from, to, request: contents, .. } => {
                 let request = messages::request(contents, &mut self.names);
                 self.understood.note(request.as_ref(), contents);
-                let sent =
-                    Call { from, to, request, before: None, conflict: None, reply: None, accepted: i64::MIN };
+                let sent = Call {
+                    from,
+                    to,
+                    sent: at,
+                    request,
+                    before: None,
+                    conflict: None,
+                    reply: None,
+                    accepted: i64::MIN,
+                };
                 let broken = self.asked(&sent, at);
                 self.calls.insert(call, sent);
                 self.sent.push_back(call);

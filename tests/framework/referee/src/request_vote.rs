@@ -133,9 +133,9 @@ fn refused(
     at: Duration,
 ) {
     let voter = &group.servers[call.to];
-    // A vote for a rival may have been given in a reply that was never sent.
-    let has_reason =
-        voter.votes.contains_key(&term) || voter.campaign.term >= term || voter.contested >= term;
+    // A vote may have been saved whose reply was never sent; or, before a crash, one for itself whose requests were not.
+    let may_have_voted = voter.contested >= term || before.term.incarnation != voter.incarnation;
+    let has_reason = voter.votes.contains_key(&term) || voter.campaign.term >= term || may_have_voted;
     let is_behind = voter.log.last().is_some_and(|known| last < known)
         || voter.end_max.is_some_and(|end| last.index < end);
     if reply.vote == Some(false) {

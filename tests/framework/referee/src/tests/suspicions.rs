@@ -34,6 +34,14 @@ fn a_failure_is_explained() {
                 run.vote(2, 1, term, false);
             }
         }),
+        // It may have crashed as a candidate.
+        (None, 500, |run| {
+            for term in [3, 4] {
+                run.crash(2);
+                run.vote(0, 1, term, true);
+                run.vote(0, 2, term, false);
+            }
+        }),
         // Its vote has gone to a rival, by a reply that was not sent.
         (None, 500, |run| {
             for term in [3, 4] {
@@ -70,6 +78,15 @@ fn a_failure_is_explained() {
             for _ in 0..3 {
                 run.send(0, 2, &append(1, (5, 1), &[], 0), false);
                 run.calls += 100;
+            }
+        }),
+        // The refusal may have been a late one, of a request from before the leader went back.
+        (None, 500, |run| {
+            run.elect(0, 1, (0, 0));
+            run.send(0, 2, &append(1, (5, 1), &[], 0), false);
+            for _ in 0..3 {
+                run.calls += 100;
+                run.ask(0, 2, &append(1, (5, 1), &[], 0));
             }
         }),
         (Some(Rule::BackUp), 500, |run| snapshots(run, false)),
