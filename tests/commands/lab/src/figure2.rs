@@ -22,6 +22,8 @@ pub(super) struct Figure2<W> {
     out: W,
     bar: Bar,
     rows: Vec<Row>,
+    /// The command for the first run that has failed, though no sentence is known to be broken in it.
+    unexplained: Option<String>,
 }
 
 /// A sentence of the figure.
@@ -60,7 +62,7 @@ impl Row {
 
 impl<W: Write> Figure2<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        Self { out, bar: progress::bar(plan), rows: Vec::new() }
+        Self { out, bar: progress::bar(plan), rows: Vec::new(), unexplained: None }
     }
 }
 
@@ -72,6 +74,9 @@ impl<W: Write> Reporter for Figure2<W> {
     fn finished(&mut self, job: &Job, mut outcome: Outcome, totals: &Totals) -> io::Result<()> {
         progress::advance(&self.bar, totals);
         let sentences = std::mem::take(&mut outcome.record.sentences);
+        if outcome.record.failure.is_some() && !sentences.iter().any(|sentence| sentence.broken) {
+            self.unexplained.get_or_insert_with(|| replay_line(job, &outcome));
+        }
         if self.rows.is_empty() {
             let unseen = |sentence: &Sentence| Row {
                 sentence: Sentence { kept: 0, ..sentence.clone() },
@@ -99,6 +104,9 @@ impl<W: Write> Reporter for Figure2<W> {
     fn close(&mut self, totals: &Totals) -> io::Result<()> {
         self.bar.clear();
         self.out.write_all(table(&self.rows).as_bytes())?;
+        if let Some(replay) = &self.unexplained {
+            writeln!(self.out, "a run has failed for a reason that this list does not show: {replay}")?;
+        }
         self.out.write_all(save_page(&self.rows).as_bytes())?;
         self.out.write_all(totals.closing().as_bytes())?;
         self.out.flush()

@@ -18,6 +18,9 @@ const LINES_AROUND: usize = 13;
 /// As many events as one remembers.
 const PER_SERVER_MAX: usize = 10;
 
+/// A restart at most so long before a server's last events is shown with them.
+const RECENT_MICROS: u64 = 500_000;
+
 /// Lines of the history of a key: as many as there is room for.
 const HISTORY: RangeInclusive<usize> = 4..=14;
 
@@ -94,6 +97,17 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
     if events.first().is_none_or(|last| last.micros() == 0) {
         return String::new();
     }
+    // A restart a moment ago explains them.
+    let is_start = |event: &&Event| of_server(event) && event.what() == What::Starts;
+    let oldest = events.last_mut().expect("there is one");
+    if let Some(start) = trace.events.iter().rfind(is_start)
+        && start.micros() > 0
+        && start.line < oldest.line
+        && start.micros() + RECENT_MICROS >= oldest.micros()
+        && count > 1
+    {
+        *oldest = start;
+    }
     events.reverse();
     let lines = events.into_iter().map(line).collect::<String>();
     format!("    last events of {server}:\n{lines}")
@@ -110,16 +124,39 @@ mod tests {
 
     use super::*;
 
+    const HEADER: &str =
+        "{\"trace\":1,\"part\":\"2A\",\"test\":\"TestMine2A\",\"seed\":7,\"clock\":\"virtual\"}\n";
+
+    /// Goal: what a server has read from storage is not taken for news.
+    #[test]
+    fn a_recent_restart_is_among_the_last_events() {
+        let after = |micros: u64| {
+            let events = [
+                (9_000_000, "CRASH", "start"),
+                (micros, "LOG", "a"),
+                (micros, "LOG", "b"),
+                (micros, "LOG", "c"),
+            ];
+            let line = |(t, topic, event)| {
+                format!("{{\"t\":{t},\"topic\":\"{topic}\",\"event\":\"{event}\",\"server\":\"0\"}}\n")
+            };
+            let file = tempfile::NamedTempFile::new().expect("a file can be made");
+            fs::write(&file, HEADER.to_owned() + &events.map(line).concat()).expect("it can be written");
+            last(&Trace::read(file.path()).expect("a trace"), "0", 2)
+        };
+        assert!(after(9_100_000).contains("CRASH start"));
+        assert!(!after(10_000_000).contains("CRASH start"));
+    }
+
     /// Goal: the question that a student has then is one command away.
     #[test]
     fn a_report_without_a_leader_says_how_to_ask_why() {
         let folder = tempfile::tempdir().expect("a folder can be made");
         let file = folder.path().join("t.jsonl");
-        let trace = "{\"trace\":1,\"part\":\"2A\",\"test\":\"TestMine2A\",\"seed\":7,\"clock\":\"virtual\"}\n\
-                     {\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n\
+        let trace = "{\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n\
                      {\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"1\"}\n\
                      {\"t\":1,\"topic\":\"NET\",\"event\":\"disconnect\",\"server\":\"0\"}\n";
-        fs::write(&file, trace).expect("a file can be written");
+        fs::write(&file, HEADER.to_owned() + trace).expect("a file can be written");
         let command = format!("why: make why SERVER=1 FILE={}\n", shell::path(&file));
         assert!(of(&file, "checks.rs:48: expected one leader, got none").contains(&command));
         let unread = format!("expected one leader, got none\n{}", referee::NOT_CHECKED);

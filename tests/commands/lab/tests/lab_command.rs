@@ -43,6 +43,9 @@ fn figure_2_is_printed_and_written_as_a_page() {
     let file = printed.lines().find_map(|line| line.strip_prefix("page: ")).expect("a page is named");
     let page = fs::read_to_string(file).expect("it is there");
     contains(&page, &[count, "<h2>RequestVote</h2>", "class=\"kept\"", "class=\"unmet\""]);
+    assert!(!printed.contains("has failed"), "{printed}");
+    let failed = text(&lab.run(&["test", "--figure2", "TestFixtureCheck", "--seed", "1"]).stdout);
+    contains(&failed, &["no request was sent", "does not show: make test-sim TEST=TestFixtureCheck SEED=1"]);
 }
 
 #[test]

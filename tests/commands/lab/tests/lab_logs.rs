@@ -114,6 +114,20 @@ fn the_first_wrong_event_is_found_and_named() {
 }
 
 #[test]
+fn what_the_referee_has_seen_is_marked_where_it_happened() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let events = [(1000, 1), (1000, 2), (9000, 1)]
+        .map(|(t, server)| event(t, server, 1, "TIMER", "election timeout", ""));
+    let failure = r#"{"t":5000000,"topic":"TEST","event":"failure","why":"server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s\nthen: no leader"}"#;
+    let file = trace(folder.path(), "bad.jsonl", &[HEADER, &events[0], &events[1], &events[2], failure]);
+    let text = stdout(&logs(&[&file, "--first-bad"]));
+    assert!(
+        text.contains(">>> server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s (line 2)"),
+        "{text}"
+    );
+}
+
+#[test]
 fn two_traces_part_where_they_differ() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let events = [1, 2, 3].map(|t| event(t, 0, 1, "TIMER", "election timeout", ""));

@@ -57,9 +57,15 @@ impl Referee {
     }
 
     pub(crate) fn started(&self, server: usize, look: Look) {
-        let state = &mut self.states.lock()[server];
-        (state.look, state.last) = (look, None);
+        {
+            let state = &mut self.states.lock()[server];
+            (state.look, state.last) = (look, None);
+        }
         self.see(Seen::Starts { server });
+        // What it has read from storage belongs to this moment, and not to its first message.
+        if self.pure.lock().incarnation(server) > 0 {
+            self.look(server);
+        }
     }
 
     pub(crate) fn leads(&self, server: usize, term: u64) {

@@ -33,7 +33,11 @@ pub(super) struct Hint {
 }
 
 /// What a level is called on the screen.
-const HEADINGS: [&str; 3] = ["what it checks", "what is usually broken", "where it says so"];
+const HEADINGS: [&str; 3] = [
+    "what it checks",
+    "what is usually broken; if the report names a rule, begin with that",
+    "where it says so",
+];
 
 /// All hints, in the course's order.
 static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| read(include_str!("hints.txt")));

@@ -106,7 +106,7 @@ fn first_bad(trace: &Trace, filter: &Filter, sheet: &Sheet<'_>, out: &mut impl W
     if let Some(code) = subject::first_bad(trace, &found, sheet, out)? {
         return Ok(code);
     }
-    let Finding { event: bad, why } = found;
+    let Finding { event: bad, why } = suspect::at_its_cause(trace, found);
     let rows = filter.rows(trace, &[bad]).into_iter().filter(|row| concerns(trace, row, &trace.events[bad]));
     let (before, after): (Vec<Row>, Vec<Row>) = rows.partition(|row| row.first() < bad);
     write!(out, "{}", sheet.heading())?;

@@ -1,5 +1,7 @@
 //! What is wrong with a history, where that can be said in a sentence: something done twice or lost, a group that answers without the contents.
 
+use std::ops::Range;
+
 use crate::{
     Event, Messages, What, gid_of,
     history::{
@@ -98,8 +100,11 @@ impl History<'_> {
             let crashed = self.crashed(gid, call.event, read.event);
             let crashed =
                 crashed.map(|crashed| format!("\n{crashed}: does the session table come back, from the log or the snapshot?"));
-            let installed = self.installed(call.event, read.event);
-            let installed = installed.map(|installed| format!("\n{installed}: does the service take its session table, too?"));
+            let answered = call.answer.as_ref().map_or(read.event, |answer| answer.event);
+            let installed = self.snapshot_got(call.event..answered, None).map(|(server, micros)| {
+                let time = seconds(micros);
+                format!("\n{server} has got a snapshot from the leader at {time}, during that call: does the service take its session table, too?")
+            });
             let operation = table::operation(call.op, key, value);
             Some(format!(
                 "'{value}' is in the value {count} times: {operation} is call {} of {}{asked}{}{}",
@@ -248,10 +253,7 @@ impl History<'_> {
                     self.crashed(gid, since, until)?
                 ))
             };
-            let installed = self
-                .installed(answer, until)
-                .map(|installed| format!("{installed}: does the service take it over?"));
-            sentences.extend(installed.into_iter().chain(crashed()));
+            sentences.extend(self.installed(answer, until).into_iter().chain(crashed()));
         }
         sentences
     }
@@ -262,20 +264,29 @@ impl History<'_> {
         let reads = self.calls.iter().filter(|call| call.op == "Get").filter(answered);
         let server =
             reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
-        let messages = Messages::new(&self.trace.events);
-        let is_it = |event: &&Event| match event.what() {
-            What::InstallsSnapshot { .. } => event.server() == server,
-            // Of a Raft that writes no events.
-            What::Delivers { .. } => messages.of(event).is_some_and(|message| {
-                message.to == server && message.method.to_lowercase().contains("snapshot")
-            }),
-            _ => false,
-        };
-        let micros = self.trace.events[since..until].iter().rfind(is_it)?.micros();
+        let time = seconds(self.snapshot_got(since..until, Some(server))?.1);
         Some(format!(
-            "{server}, which has answered the read, has got a snapshot from the leader at {}",
-            seconds(micros)
+            "{server}, which has answered the read, has got a snapshot from the leader at {time}: does the service take it over?"
         ))
+    }
+
+    /// The last server that has got a leader's snapshot among these events, and when; `only` this one.
+    fn snapshot_got(&self, events: Range<usize>, only: Option<&str>) -> Option<(String, u64)> {
+        let messages = Messages::new(&self.trace.events);
+        self.trace.events[events].iter().rev().find_map(|event| {
+            let server = match event.what() {
+                What::InstallsSnapshot { .. } => event.server(),
+                // Of a Raft that writes no events.
+                What::Delivers { .. } => {
+                    messages
+                        .of(event)
+                        .filter(|message| message.method.to_lowercase().contains("snapshot"))?
+                        .to
+                }
+                _ => return None,
+            };
+            only.is_none_or(|only| only == server).then(|| (server.to_owned(), event.micros()))
+        })
     }
 
     /// Which group has answered last with a value in which that change is, and by which event.

@@ -12,6 +12,9 @@ use protocol::Clock;
 
 use crate::{Event, Trace, What, invariants::Invariants};
 
+/// How a finding begins that is no more than the failure.
+static NOTICED: &str = "here the test noticed: ";
+
 /// What was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
@@ -31,6 +34,22 @@ pub fn first_bad(trace: &Trace) -> Option<Finding> {
         Some(Finding { event, why: violation.message() })
     });
     broken.or_else(|| misfit(trace)).or_else(|| failure(trace))
+}
+
+/// The referee ends a failure's first line with the time of what it has seen (`…, at 1.276 s`), which may be long before the test noticed.
+/// Moves such a finding to that server's event, and returns any other as it is.
+pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
+    let earlier = || {
+        let cause = found.why.strip_prefix(NOTICED)?.lines().next()?;
+        let seconds: f64 = cause.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
+        // The time is rounded to milliseconds.
+        let micros = (seconds * 1e6) as u64 + 500;
+        let server = cause.strip_prefix("server ")?.split(' ').next()?;
+        let event =
+            trace.events.iter().rposition(|event| event.micros() <= micros && event.server() == server)?;
+        (micros < trace.events[found.event].micros()).then(|| Finding { event, why: cause.to_owned() })
+    };
+    earlier().unwrap_or(found)
 }
 
 /// The answer that makes a history not linearizable. The test looks at the history when all is over, long after it.
@@ -63,7 +82,7 @@ fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
 
 fn failure(trace: &Trace) -> Option<Finding> {
     trace.events.iter().enumerate().find_map(|(event, fields)| match fields.what() {
-        What::Fails { why, .. } => Some(Finding { event, why: format!("here the test noticed: {why}") }),
+        What::Fails { why, .. } => Some(Finding { event, why: format!("{NOTICED}{why}") }),
         _ => None,
     })
 }

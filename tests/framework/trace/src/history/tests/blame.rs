@@ -116,19 +116,19 @@ fn of_equal_changes_the_repeated_one_is_named() {
     let mut events = done(10, "client 3", APPEND, "0");
     events.push(call(20, "client 4", "Append", "b"));
     events.extend([asks(21, 2, "client 4", "0", false), asks(27, 3, "client 4", "0", true)].concat());
+    events.push(
+        json!({"t": 32, "topic": "SNAP", "event": "installed from the leader", "server": "0", "index": 9}),
+    );
     events.push(answer(33, "client 4", "Append", ""));
     events.push(json!({"t": 35, "topic": "CRASH", "event": "crash", "server": "0"}));
     events.push(call(36, "client 6", "Put", "c"));
-    events.push(
-        json!({"t": 37, "topic": "SNAP", "event": "installed from the leader", "server": "0", "index": 9}),
-    );
     events.extend(done(40, "client 5", ("Get", "", "bbb"), "0"));
     events.push(json!({"t": 47, "topic": "TEST", "event": "failure", "why": "get wrong value, key 0, wanted:\nbb\n, got\nbbb\n"}));
     contains(
         &verdict(&events),
         &[
             "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was repeated",
-            "has got a snapshot from the leader at 0.037 s: does the service take its session table, too?",
+            "has got a snapshot from the leader at 0.032 s, during that call: does the service take its session table, too?",
             "all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
         ],
     );
