@@ -126,7 +126,7 @@ pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, comman
         return None;
     }
     let why = format!(
-        "server {} has accepted entry {entry} of term {term}, and applies another command there: it has ignored the term of the entry before, or kept a conflicting one",
+        "server {} has accepted the leader's log up to entry {entry} of term {term}, and applies another command there: it has ignored the term of the entry before, or kept a conflicting one",
         server.name
     );
     Some((Rule::Conflict, why))

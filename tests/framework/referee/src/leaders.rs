@@ -79,7 +79,7 @@ pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Dura
         group.kept.note(Rule::AppendOnly);
     }
     broken
-        .or_else(|| Some(replaced(group, call.from, conflict?, was_accepted)))
+        .or_else(|| Some(replaced(group, call.from, conflict?, prev, was_accepted)))
         .or_else(|| other_command(group, call.from, prev, entries))
         .or_else(|| commits(group, call.from, term, commit?, at))
 }
@@ -116,11 +116,17 @@ pub(crate) fn sends_snapshot(group: &mut Group, call: &Call, last: Option<Place>
 }
 
 /// It had another entry there, which it has accepted from a leader, or sent as the leader.
-fn replaced(group: &Group, leader: usize, known: Place, was_accepted: bool) -> Broken {
-    let (rule, verb) =
-        if was_accepted { (Rule::Conflict, "had accepted") } else { (Rule::AppendOnly, "had") };
-    let (name, known) = (group.name(leader), entry(known));
-    (rule, format!("server {name} {verb} {known}, and now sends another one as the leader"))
+fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepted: bool) -> Broken {
+    let (name, had) = (group.name(leader), entry(known));
+    if prev == (Place { term: 0, index: known.index }) {
+        let why = format!(
+            "server {name} had {had}, and now gives its term as 0: an entry keeps its term when it is in a snapshot"
+        );
+        return (Rule::EntryBefore, why);
+    }
+    let is_own = group.servers[leader].leads.is_some_and(|(term, _)| term == known.term);
+    let rule = if was_accepted && !is_own { Rule::Conflict } else { Rule::AppendOnly };
+    (rule, format!("server {name} had {had}, and now sends another one as the leader"))
 }
 
 /// Index and term distinguish an entry from all others.

@@ -184,6 +184,11 @@ const VOTES: &[Run] = &[
         run.send(0, 1, &append(3, (0, 0), &[], 0), true);
         run.send(0, 1, &append(4, (0, 0), &[], 0), true);
     }),
+    (Some(Rule::EntryBefore), |run| {
+        run.elect(0, 3, (0, 0));
+        run.send(0, 1, &append(3, (0, 0), &[3], 0), true);
+        run.ask(0, 1, &append(3, (1, 0), &[], 0));
+    }),
     // On threads, the voter crashes while its vote leaves.
     (None, |run| {
         let call = run.ask(0, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });

@@ -135,7 +135,7 @@ fn split(group: &mut Group, at: Duration) {
     for term in terms {
         let why = || {
             format!(
-                "several servers stand for election at the same time, in term {term} and again and again after it"
+                "several servers stand for election at the same time, in term {term} and again and again after it: are their timeouts random?"
             )
         };
         group.suspicions.note(last.candidate, at, Rule::Random, why);

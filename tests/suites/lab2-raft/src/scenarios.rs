@@ -146,7 +146,7 @@ async fn three_uncommitted(cfg: &Config, leader: usize, follower: usize) -> Rang
     cfg.eventually("the follower stores three entries", stored).await;
     for index in indices {
         let (count, _) = cfg.n_committed(index);
-        cfg.sim().check(count == 0, format!("two servers of five have committed index {index}"));
+        cfg.sim().check(count == 0, format!("index {index} is committed, and two servers of five have it"));
     }
     indices[0]..=indices[2]
 }

@@ -93,7 +93,9 @@ impl History<'_> {
                     groups.join(" and then ")
                 ),
                 _ if call.unanswered() > 0 => {
-                    ", which was repeated: has each attempt the same number, and does the server look for it?".to_owned()
+                    let has_snapshots = self.trace.events[..read.event].iter().any(|event| event.topic() == "SNAP");
+                    let snapshot = if has_snapshots { " Is the session table in the snapshot?" } else { "" };
+                    format!(", which was repeated: has each attempt the same number, and does the server look for it?{snapshot}")
                 }
                 _ => String::new(),
             };

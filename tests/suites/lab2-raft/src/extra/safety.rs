@@ -153,7 +153,10 @@ async fn late_acks_round(cfg: &Config) {
     cfg.sleep_ms(1000).await;
     for (index, _, _) in started.into_iter().filter(|(_, _, accepted)| *accepted) {
         let (count, _) = cfg.n_committed(index);
-        cfg.sim().check(count == 0, format!("two servers of five have committed index {index}"));
+        let wrong = format!(
+            "index {index} is committed, and two servers of five have it: has a reply of an earlier term been counted?"
+        );
+        cfg.sim().check(count == 0, wrong);
     }
 }
 
