@@ -58,6 +58,22 @@ pub(super) fn drop_aside(value: impl Send + 'static) {
     thread::Builder::new().name("raft-free".into()).spawn(|| drop(value)).ok();
 }
 
+/// Bytes whose last user does not wait for their end. That of a mapped file that has been removed is the end of the
+/// file, and Raft lets go of an old snapshot under its lock.
+pub(super) struct FreedAside<T: Send + 'static>(pub(super) Option<T>);
+
+impl<T: AsRef<[u8]> + Send> AsRef<[u8]> for FreedAside<T> {
+    fn as_ref(&self) -> &[u8] {
+        self.0.as_ref().map_or(&[], T::as_ref)
+    }
+}
+
+impl<T: Send> Drop for FreedAside<T> {
+    fn drop(&mut self) {
+        drop_aside(self.0.take());
+    }
+}
+
 /// The machine's.
 #[derive(Debug)]
 pub(super) struct RealFolder {
@@ -136,6 +152,6 @@ impl File for fs::File {
     )]
     fn mapped(&self) -> Option<Bytes> {
         // SAFETY: see above.
-        unsafe { Mmap::map(self) }.ok().map(Bytes::from_owner)
+        unsafe { Mmap::map(self) }.ok().map(|map| Bytes::from_owner(FreedAside(Some(map))))
     }
 }

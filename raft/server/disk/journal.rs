@@ -23,7 +23,7 @@ const HISTORY_BYTES_MAX: u64 = 64 << 20;
 /// The state is written in pieces of about this size.
 const PIECE_BYTES: usize = 1 << 20;
 /// An open log grows in steps of this size. A sync that changes a file's length has to write the file system's
-/// journal, too, and takes twice as long.
+/// journal, too, and takes half as long again.
 const STEP_BYTES: u64 = 32 << 10;
 
 /// The file with the note: a checksum, and the note.

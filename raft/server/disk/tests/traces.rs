@@ -72,3 +72,17 @@ fn several_damaged_saves_are_no_unfinished_write() {
     fs::write(&log, bytes).expect("room");
     assert!(matches!(refusal(folder.path()), Reason::Damaged { offset, .. } if offset == first as u64));
 }
+
+/// Goal: a server does not stand still while its last snapshot is freed. Method: bytes that say which thread drops them.
+#[test]
+fn a_snapshot_is_freed_by_another_thread() {
+    struct Witness(std::sync::mpsc::Sender<std::thread::ThreadId>);
+    impl Drop for Witness {
+        fn drop(&mut self) {
+            self.0.send(std::thread::current().id()).expect("the test waits");
+        }
+    }
+    let (report, dropped_by) = std::sync::mpsc::channel();
+    drop(crate::persister::disk::files::FreedAside(Some(Witness(report))));
+    assert_ne!(dropped_by.recv().expect("it is dropped"), std::thread::current().id());
+}
