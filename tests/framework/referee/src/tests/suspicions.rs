@@ -15,99 +15,102 @@ fn snapshots(run: &mut Watched, is_refused: bool) {
     }
 }
 
-/// Goal: what looks wrong is reported when a test fails, and only then. Method: runs that end with a failure, each with its time in milliseconds.
+/// The rule that explains a run that has failed at this time, in milliseconds.
+type Failed = (Option<Rule>, u64, fn(&mut Watched));
+
+const RUNS: &[Failed] = &[
+    (None, 500, |run| run.elect(0, 1, (0, 0))),
+    (Some(Rule::FreeVote), 500, |run| {
+        run.vote(0, 2, 3, false);
+        run.vote(0, 2, 4, false);
+    }),
+    // The voter is a candidate itself, whose requests leave a moment later.
+    (None, 500, |run| {
+        for term in [3, 4] {
+            run.vote(0, 2, term, false);
+            run.vote(0, 1, term, true);
+            run.vote(2, 0, term, false);
+            run.vote(2, 1, term, false);
+        }
+    }),
+    // It may have crashed as a candidate.
+    (None, 500, |run| {
+        for term in [3, 4] {
+            run.crash(2);
+            run.vote(0, 1, term, true);
+            run.vote(0, 2, term, false);
+        }
+    }),
+    // Its vote has gone to a rival, by a reply that was not sent.
+    (None, 500, |run| {
+        for term in [3, 4] {
+            for to in [0, 2] {
+                run.ask(1, to, &Vote { term, last_log_index: 0, last_log_term: 0 });
+            }
+            run.vote(0, 1, term, false);
+            run.vote(0, 2, term, false);
+        }
+    }),
+    // A leader may have saved entries that it has not sent before its crash.
+    (None, 500, |run| {
+        run.elect(1, 1, (0, 0));
+        run.send(1, 2, &append(1, (0, 0), &[], 0), true);
+        run.crash(1);
+        run.vote(0, 1, 3, false);
+        run.vote(0, 1, 4, false);
+        run.vote(0, 2, 4, false);
+    }),
+    // Of a follower, all is known.
+    (Some(Rule::FreeVote), 500, |run| {
+        run.elect(1, 1, (0, 0));
+        run.send(1, 2, &append(1, (0, 0), &[], 0), true);
+        run.vote(0, 2, 3, false);
+        run.vote(0, 2, 4, false);
+    }),
+    (Some(Rule::PutOff), 500, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 1, &append(1, (0, 0), &[], 0), true);
+        run.elect(1, 2, (0, 0));
+    }),
+    (Some(Rule::BackUp), 500, |run| {
+        run.elect(0, 1, (0, 0));
+        for _ in 0..3 {
+            run.send(0, 2, &append(1, (5, 1), &[], 0), false);
+            run.calls += 100;
+        }
+    }),
+    // The refusal may have been a late one, of a request from before the leader went back.
+    (None, 500, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (5, 1), &[], 0), false);
+        for _ in 0..3 {
+            run.calls += 100;
+            run.ask(0, 2, &append(1, (5, 1), &[], 0));
+        }
+    }),
+    (Some(Rule::BackUp), 500, |run| snapshots(run, false)),
+    (None, 500, |run| snapshots(run, true)),
+    (Some(Rule::StepDown), 1500, |run| {
+        run.elect(0, 1, (0, 0));
+        let request = append(1, (0, 0), &[], 0);
+        run.exchange(0, 1, &request, &Appended { term: 2, success: false });
+        run.calls += 1000;
+        run.exchange(0, 1, &request, &Appended { term: 2, success: false });
+    }),
+    (Some(Rule::AskAll), 500, |run| run.vote(0, 2, 1, false)),
+    (Some(Rule::Timeout), 5000, |run| run.see(Seen::Starts { server: 1 })),
+    (Some(Rule::Apply), 5000, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
+        run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+        run.apply(2, 1, 0);
+    }),
+];
+
+/// Goal: what looks wrong is reported when a test fails, and only then. Method: runs that end with a failure.
 #[test]
 fn a_failure_is_explained() {
-    type Failed = (Option<Rule>, u64, fn(&mut Watched));
-    let runs: &[Failed] = &[
-        (None, 500, |run| run.elect(0, 1, (0, 0))),
-        (Some(Rule::FreeVote), 500, |run| {
-            run.vote(0, 2, 3, false);
-            run.vote(0, 2, 4, false);
-        }),
-        // The voter is a candidate itself, whose requests leave a moment later.
-        (None, 500, |run| {
-            for term in [3, 4] {
-                run.vote(0, 2, term, false);
-                run.vote(0, 1, term, true);
-                run.vote(2, 0, term, false);
-                run.vote(2, 1, term, false);
-            }
-        }),
-        // It may have crashed as a candidate.
-        (None, 500, |run| {
-            for term in [3, 4] {
-                run.crash(2);
-                run.vote(0, 1, term, true);
-                run.vote(0, 2, term, false);
-            }
-        }),
-        // Its vote has gone to a rival, by a reply that was not sent.
-        (None, 500, |run| {
-            for term in [3, 4] {
-                for to in [0, 2] {
-                    run.ask(1, to, &Vote { term, last_log_index: 0, last_log_term: 0 });
-                }
-                run.vote(0, 1, term, false);
-                run.vote(0, 2, term, false);
-            }
-        }),
-        // A leader may have saved entries that it has not sent before its crash.
-        (None, 500, |run| {
-            run.elect(1, 1, (0, 0));
-            run.send(1, 2, &append(1, (0, 0), &[], 0), true);
-            run.crash(1);
-            run.vote(0, 1, 3, false);
-            run.vote(0, 1, 4, false);
-            run.vote(0, 2, 4, false);
-        }),
-        // Of a follower, all is known.
-        (Some(Rule::FreeVote), 500, |run| {
-            run.elect(1, 1, (0, 0));
-            run.send(1, 2, &append(1, (0, 0), &[], 0), true);
-            run.vote(0, 2, 3, false);
-            run.vote(0, 2, 4, false);
-        }),
-        (Some(Rule::PutOff), 500, |run| {
-            run.elect(0, 1, (0, 0));
-            run.send(0, 1, &append(1, (0, 0), &[], 0), true);
-            run.elect(1, 2, (0, 0));
-        }),
-        (Some(Rule::BackUp), 500, |run| {
-            run.elect(0, 1, (0, 0));
-            for _ in 0..3 {
-                run.send(0, 2, &append(1, (5, 1), &[], 0), false);
-                run.calls += 100;
-            }
-        }),
-        // The refusal may have been a late one, of a request from before the leader went back.
-        (None, 500, |run| {
-            run.elect(0, 1, (0, 0));
-            run.send(0, 2, &append(1, (5, 1), &[], 0), false);
-            for _ in 0..3 {
-                run.calls += 100;
-                run.ask(0, 2, &append(1, (5, 1), &[], 0));
-            }
-        }),
-        (Some(Rule::BackUp), 500, |run| snapshots(run, false)),
-        (None, 500, |run| snapshots(run, true)),
-        (Some(Rule::StepDown), 1500, |run| {
-            run.elect(0, 1, (0, 0));
-            let request = append(1, (0, 0), &[], 0);
-            run.exchange(0, 1, &request, &Appended { term: 2, success: false });
-            run.calls += 1000;
-            run.exchange(0, 1, &request, &Appended { term: 2, success: false });
-        }),
-        (Some(Rule::AskAll), 500, |run| run.vote(0, 2, 1, false)),
-        (Some(Rule::Timeout), 5000, |run| run.see(Seen::Starts { server: 1 })),
-        (Some(Rule::Apply), 5000, |run| {
-            run.elect(0, 1, (0, 0));
-            run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
-            run.send(0, 2, &append(1, (2, 1), &[], 2), true);
-            run.apply(2, 1, 0);
-        }),
-    ];
-    for (number, (rule, at, run)) in runs.iter().enumerate() {
+    for (number, (rule, at, run)) in RUNS.iter().enumerate() {
         let mut watched = Watched::new();
         run(&mut watched);
         let found = watched.referee.explain(Duration::from_millis(*at));
