@@ -276,7 +276,7 @@ mod tests {
         assert!(printed.lines().count() < 25 && !printed.contains("no other faults"), "{printed}");
     }
 
-    /// Goal: what the test itself does to a server can be told from a message's fate.
+    /// Goal: what the test itself does to a server reads differently from the fate of a message.
     #[test]
     fn a_fault_of_the_test_is_explained() {
         let explained = |line| explained(&Decision::read(line).expect("a decision"));

@@ -42,5 +42,7 @@ async fn hard_history_3a(sim: Sim) {
     }
     let call = log.stamp();
     log.write_down(24, call, SetInput::Read, Some(vec![-1; 24]));
-    log.must_be_linearizable_within(&sim, "a fixture", &Budget { states: STATES, ..Budget::default() });
+    // The number of states decides, however busy the machine is.
+    let budget = Budget { states: STATES, wall: Duration::MAX, ..Budget::default() };
+    log.must_be_linearizable_within(&sim, "a fixture", &budget);
 }
