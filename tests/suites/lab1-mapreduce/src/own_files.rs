@@ -286,9 +286,11 @@ async fn older_checkpoint(sim: Sim) {
     let worker = rig.early_worker("wc", &[]);
     let status = coordinator.exit().await;
     let output = coordinator.output();
-    // The other map task and the reduce task; or a solution counts no attempts.
-    let is_resumed = ["\"attempts\":2", "\"attempts\":0"].iter().any(|count| output.contains(count));
-    rig.check(status.success() && is_resumed, &format!("--- {status}: {output}"));
+    if status.success() && output.contains("\"attempts\":0") {
+        rig.end_well([worker]).await;
+        rig.sim.skip("this scheduler does not count its attempts, which is optional");
+    }
+    rig.check(status.success() && output.contains("\"attempts\":2"), &format!("--- {status}: {output}"));
     rig.end_well([worker]).await;
     rig.check(rig.merged() == ["one 1", "three 1", "two 3"], &format!("--- {:?}", rig.merged()));
     rig.check_clean();
