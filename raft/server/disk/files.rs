@@ -58,8 +58,8 @@ pub(super) fn drop_aside(value: impl Send + 'static) {
     thread::Builder::new().name("raft-free".into()).spawn(|| drop(value)).ok();
 }
 
-/// Bytes whose last user does not wait for their end. That of a mapped file that has been removed is the end of the
-/// file, and Raft lets go of an old snapshot under its lock.
+/// Bytes that another thread frees. Raft drops an old snapshot under its lock, and to unmap a large file that has
+/// been removed takes some 100 ms.
 pub(super) struct FreedAside<T: Send + 'static>(pub(super) Option<T>);
 
 impl<T: AsRef<[u8]> + Send> AsRef<[u8]> for FreedAside<T> {

@@ -218,29 +218,7 @@ impl Referee {
         let (rule, why) = match seen {
             // What a crashed server still says, nobody hears.
             Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
-            Seen::Asks { call, from, to, request: contents, .. } => {
-                let request = messages::request(contents, &mut self.names);
-                self.understood.note(request.as_ref(), contents);
-                let sent = Call {
-                    from,
-                    to,
-                    sent: at,
-                    request,
-                    before: None,
-                    conflict: None,
-                    reply: None,
-                    accepted: i64::MIN,
-                };
-                let broken = self.asked(&sent, at);
-                self.calls.insert(call, sent);
-                self.sent.push_back(call);
-                if self.sent.len() > CALLS_MAX
-                    && let Some(oldest) = self.sent.pop_front().and_then(|oldest| self.calls.remove(&oldest))
-                {
-                    leaders::may_hear(&mut self.group, &oldest);
-                }
-                broken
-            }
+            Seen::Asks { call, from, to, request, .. } => self.sent(call, (from, to), request, at),
             Seen::Arrives { call, to } => {
                 match self.calls.get(&call) {
                     Some(_) => self.arrived(call, at),
@@ -294,6 +272,37 @@ impl Referee {
         let found = self.group.suspicions.best(at).filter(|_| !self.understood.is_lacking())?;
         self.broken.get_or_insert(found.rule);
         Some(Finding { rule: found.rule, why: found.why.clone(), at: found.first })
+    }
+
+    /// Reads a request, judges it, and remembers it in place of the oldest one.
+    fn sent(
+        &mut self,
+        call: u64,
+        (from, to): (usize, usize),
+        contents: &dyn Contents,
+        at: Duration,
+    ) -> Option<Broken> {
+        let request = messages::request(contents, &mut self.names);
+        self.understood.note(request.as_ref(), contents);
+        let sent = Call {
+            from,
+            to,
+            sent: at,
+            request,
+            before: None,
+            conflict: None,
+            reply: None,
+            accepted: i64::MIN,
+        };
+        let broken = self.asked(&sent, at);
+        self.calls.insert(call, sent);
+        self.sent.push_back(call);
+        if self.sent.len() > CALLS_MAX
+            && let Some(oldest) = self.sent.pop_front().and_then(|oldest| self.calls.remove(&oldest))
+        {
+            leaders::may_hear(&mut self.group, &oldest);
+        }
+        broken
     }
 
     fn asked(&mut self, call: &Call, at: Duration) -> Option<Broken> {
