@@ -19,6 +19,8 @@ pub struct Message<'a> {
     pub sent: usize,
     /// Its handler begins; of a duplicated request, for the last time.
     pub delivered: Option<usize>,
+    /// Whether the network has delivered it more than once.
+    pub is_duplicated: bool,
     /// The reply leaves the server.
     pub replied: Option<usize>,
     /// The reply reaches the caller.
@@ -58,7 +60,7 @@ impl<'a> Messages<'a> {
             } else if let Some(place) = messages.place(event) {
                 let message = &mut messages.list[place];
                 match what {
-                    What::Delivers { .. } => message.delivered = Some(at),
+                    What::Delivers { .. } => message.is_duplicated = message.delivered.replace(at).is_some(),
                     What::Replies { .. } => message.replied = Some(at),
                     What::Returns { .. } => message.returned = Some(at),
                     What::Drops { .. } => message.dropped = Some(at),

@@ -37,6 +37,7 @@ struct Attempt<'a> {
     is_replied: Option<bool>,
     /// When the reply has left the server: the event, and the time.
     left: Option<(usize, u64)>,
+    is_duplicated: bool,
 }
 
 /// All calls of a trace, in their order.
@@ -71,8 +72,11 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
             What::Sends { from, to, .. } if !has_groups || gid_of(to).is_some() => {
                 if let (Some(&call), Some(message)) = (open.get(from), messages.of(fields)) {
                     let is_replied = message.returned.or(message.dropped).map(|_| message.returned.is_some());
-                    let left = message.replied.map(|at| (at, trace.events[at].micros()));
-                    calls[call].attempts.push(Attempt { to, event, since, is_replied, left });
+                    // The reply to a duplicate may leave after the client has had its answer.
+                    let left = message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
+                    let left = left.map(|at| (at, trace.events[at].micros()));
+                    let is_duplicated = message.is_duplicated;
+                    calls[call].attempts.push(Attempt { to, event, since, is_replied, left, is_duplicated });
                 }
             }
             _ => {}
@@ -118,6 +122,11 @@ impl Call<'_> {
     /// How many servers were asked that have not said whether they did it.
     pub(super) fn unanswered(&self) -> usize {
         self.attempts.iter().filter(|attempt| attempt.is_replied != Some(true)).count()
+    }
+
+    /// Whether the network has delivered one of its requests twice.
+    pub(super) fn is_duplicated(&self) -> bool {
+        self.attempts.iter().any(|attempt| attempt.is_duplicated)
     }
 
     /// The groups that it has asked, each once, in their order.

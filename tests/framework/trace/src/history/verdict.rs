@@ -12,6 +12,9 @@ use crate::{
     seconds, table,
 };
 
+/// What to ask of a server that has carried out a request twice.
+const RECOGNISED: &str = "Does the server recognise that number, also after a later one of the same client?";
+
 /// What a client has read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Read<'a> {
@@ -39,8 +42,12 @@ impl History<'_> {
             if let Some(sentence) = self.of_another_key(key, &read) {
                 return sentence;
             }
-            sentences.extend(self.doubled(key, &read));
-            sentences.extend(self.lost(key, read, early.is_none()).into_iter().flatten());
+            let doubled = self.doubled(key, &read);
+            // What is repeated stands out of its place, so a piece of the value does not show what came before it.
+            let is_in_order = doubled.is_none() || read.is_cut == [false; 2];
+            sentences.extend(doubled);
+            sentences
+                .extend(self.lost(key, read, early.is_none()).filter(|_| is_in_order).into_iter().flatten());
         }
         if self.has_shards() {
             sentences.extend(early);
@@ -84,7 +91,7 @@ impl History<'_> {
             let count = count.max(2);
             // Of several with the same value, the one that may have been repeated.
             let alike = written.iter().rev().filter(|other| other.value == value);
-            let call = alike.max_by_key(|other| other.unanswered())?;
+            let call = alike.max_by_key(|other| (other.unanswered(), other.is_duplicated()))?;
             let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
             let gid = call.answered_by().and_then(gid_of);
             let asked = match &groups[..] {
@@ -95,8 +102,9 @@ impl History<'_> {
                 _ if call.unanswered() > 0 => {
                     let has_snapshots = self.trace.events[..read.event].iter().any(|event| event.topic() == "SNAP");
                     let snapshot = if has_snapshots { " Is the session table in the snapshot?" } else { "" };
-                    format!(", which was repeated: has each attempt the same number, and does the server look for it?{snapshot}")
+                    format!(", which was repeated: has each attempt the same number? {RECOGNISED}{snapshot}")
                 }
+                _ if call.is_duplicated() => format!(", whose request has arrived twice: has it a number? {RECOGNISED}"),
                 _ => String::new(),
             };
             let crashed = self.crashed(gid, call.event, read.event);

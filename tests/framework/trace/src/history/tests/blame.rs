@@ -128,7 +128,7 @@ fn of_equal_changes_the_repeated_one_is_named() {
         &verdict(&events),
         &[
             "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was repeated",
-            "look for it? Is the session table in the snapshot?",
+            "same client? Is the session table in the snapshot?",
             "has got a snapshot from the leader at 0.032 s, during that call: does the service take its session table, too?",
             "all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
         ],

@@ -243,6 +243,30 @@ fn a_repetition_that_is_known_is_named() {
     assert!(!said.contains("missing"), "what is older comes before the end: {said}");
 }
 
+/// Goal: a late repetition does not make later changes look lost. Method: the trace has only the end of the value, where the first of two appends stands
+/// once more, because the network has delivered its request again.
+#[test]
+fn what_stands_before_a_late_repetition_is_not_missing() {
+    let mark = "x 1 0 y";
+    let mut events = vec![call(10, "client 1", "Append", mark)];
+    events.extend(asks(11, 1, "client 1", "0", true));
+    let deliver = |t: u64| json!({"t": t, "topic": "NET", "event": "deliver", "call": 1});
+    events.extend([
+        answer(20, "client 1", "Append", ""),
+        call(21, "client 1", "Append", "x 1 1 y"),
+        answer(25, "client 1", "Append", ""),
+        deliver(26),
+        deliver(27),
+        call(30, "client 2", "Get", ""),
+        answer(40, "client 2", "Get", mark),
+    ]);
+    let why = "Exactly once (Lab 3, §8): an append of \"x 1 0 y\" to key \"0\" has been carried out more often than it was asked for";
+    events.push(failure(40, why));
+    let said = verdict(&events);
+    contains(&said, &["whose request has arrived twice", "also after a later one of the same client"]);
+    assert!(!said.contains("missing"), "{said}");
+}
+
 /// Goal: an old value has its cause, also if an invariant detects it before the test does. Method: the words of that invariant.
 #[test]
 fn what_an_old_value_lacks_is_named() {
