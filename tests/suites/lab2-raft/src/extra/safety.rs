@@ -9,10 +9,12 @@ use tokio::time::Instant;
 use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
+    "2A" Extra "TestLateVotes2A" late_votes_2a "Test (2A): votes that arrive in a later term";
+    "2B" Extra "TestLateAcks2B" late_acks "Test (2B): acknowledgements that arrive in a later term";
     "2B" Extra "TestElectableWins2B" electable_wins_2b "Test (2B): the only electable server wins in time";
     "2C" Extra "TestVoteSurvivesCrash2C" vote_survives_crash_2c "Test (2C): a vote survives a crash";
     "2C" Extra "TestLateVotes2C" late_votes_2c "Test (2C): votes that arrive in a later term";
-    "2C" Extra "TestLateAcks2C" late_acks_2c "Test (2C): acknowledgements that arrive in a later term";
+    "2C" Extra "TestLateAcks2C" late_acks "Test (2C): acknowledgements that arrive in a later term";
     "2C" Extra "TestFigure8Scripted2C" figure8_directed_2c "Test (2C): Figure 8, scene by scene";
     "2C" Extra "TestLateRequests2C" late_requests_2c "Test (2C): requests that arrive late";
 };
@@ -75,43 +77,59 @@ async fn vote_survives_crash_2c(sim: Sim) {
 /// election has begun, every server is cut off from every other. What leads a later term than the one it was cut off
 /// in cannot have been elected: nobody has ever heard of its candidacy.
 /// Error: a vote is not judged by the term of its request.
+async fn late_votes_2a(sim: Sim) {
+    let cfg = Config::make(&sim, 5, true, false).begun();
+    for _ in 0..20 {
+        cfg.check_one_leader().await;
+        late_votes_round(&cfg).await;
+    }
+    cfg.end("");
+}
+
+/// Goal: a vote counts in its own term only, and is saved. Method: that of `TestLateVotes2A`, with a command before each election.
+/// Error: a vote is not judged by the term of its request.
 async fn late_votes_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     for round in 0..20 {
         cfg.one(round, servers, true).await;
-        let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
-        cfg.net().long_reordering(true);
-        cfg.disconnect(leader);
-        while (0..servers).all(|i| cfg.alive(i).get_state().0 <= old_term) {
-            cfg.sleep_ms(1).await;
-        }
-        // The requests arrive and are answered; some of the answers are on their way for long.
-        cfg.sleep_ms(2 + cfg.random(4)).await;
-        (0..servers).for_each(|i| cfg.disconnect(i));
-        let cut_in: Vec<Term> = (0..servers).map(|i| cfg.alive(i).get_state().0).collect();
-        let cut_at = Instant::now();
-        while cut_at.elapsed() < Duration::from_millis(1500) {
-            for (i, &cut_term) in cut_in.iter().enumerate() {
-                let (term, is_leader) = cfg.alive(i).get_state();
-                let message =
-                    format!("server {i}, cut off from all others in term {cut_term}, leads term {term}");
-                sim.check(!is_leader || term == cut_term || i == leader, message);
-            }
-            cfg.sleep_ms(10).await;
-        }
-        cfg.net().long_reordering(false);
-        (0..servers).for_each(|i| cfg.connect(i));
+        late_votes_round(&cfg).await;
     }
     cfg.one(100, servers, true).await;
     cfg.end("");
+}
+
+async fn late_votes_round(cfg: &Config) {
+    let servers = cfg.servers();
+    let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+    cfg.net().long_reordering(true);
+    cfg.disconnect(leader);
+    while (0..servers).all(|i| cfg.alive(i).get_state().0 <= old_term) {
+        cfg.sleep_ms(1).await;
+    }
+    // The requests arrive and are answered; some of the answers are on their way for long.
+    cfg.sleep_ms(2 + cfg.random(4)).await;
+    (0..servers).for_each(|i| cfg.disconnect(i));
+    let cut_in: Vec<Term> = (0..servers).map(|i| cfg.alive(i).get_state().0).collect();
+    let cut_at = Instant::now();
+    while cut_at.elapsed() < Duration::from_millis(1500) {
+        for (i, &cut_term) in cut_in.iter().enumerate() {
+            let (term, is_leader) = cfg.alive(i).get_state();
+            let message =
+                format!("server {i}, cut off from all others in term {cut_term}, leads term {term}");
+            cfg.sim().check(!is_leader || term == cut_term || i == leader, message);
+        }
+        cfg.sleep_ms(10).await;
+    }
+    cfg.net().long_reordering(false);
+    (0..servers).for_each(|i| cfg.connect(i));
 }
 
 /// Goal: an acknowledgement says nothing about the log of a later term. Method: a leader in a minority of two collects
 /// acknowledgements that come late, loses its entries to another leader, and leads again, in another minority of two: what
 /// it is given there must not commit.
 /// Error: a reply to AppendEntries is not judged by the term of its request.
-async fn late_acks_2c(sim: Sim) {
+async fn late_acks(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     for _ in 0..16 {

@@ -13,8 +13,9 @@ use crate::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestNewerTermInAppendReply2A" newer_term_in_append_reply_2a "Test (2A): the only word of a newer term is a reply";
+    "2B" Extra "TestLatePrefix2B" late_prefix "Test (2B): an early request arrives after a later one";
     "2C" Extra "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2c "Test (2C): a candidate learns of a much newer term";
-    "2C" Extra "TestLatePrefix2C" late_prefix_2c "Test (2C): an early request arrives after a later one";
+    "2C" Extra "TestLatePrefix2C" late_prefix "Test (2C): an early request arrives after a later one";
 };
 
 /// Goal: a leader steps down at the first word of a newer term, and a reply is one (§5.1). Method: the others elect another leader
@@ -92,7 +93,7 @@ async fn elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
 /// command and then another. The requests with the first one alone are kept back until the follower has stored both, and the leader has
 /// committed them and cannot say so any more; then they arrive. Without that leader, the follower must still know both.
 /// Error: what follows the entries of a request is cut off, unless the follower knows it to be committed.
-async fn late_prefix_2c(sim: Sim) {
+async fn late_prefix(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun().quick();
     for _ in 0..5 {
