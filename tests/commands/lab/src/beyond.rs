@@ -117,7 +117,8 @@ impl Beyond {
         self.failed.sort_by_key(|found| (!found.is_rule, found.case.part, found.case.name));
         let points = if is_green { " (no official point is lost, but a rule is broken)" } else { "" };
         let count = self.failed.len();
-        let mut text = format!("beyond the course: not passed, of {played} {tests}: {count}{points}\n");
+        let fail = if count == 1 { "fails" } else { "fail" };
+        let mut text = format!("beyond the course: {count} of {played} {tests} {fail}{points}\n");
         for Found { case, seed, message, .. } in &self.failed {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
             let name = select::pattern(case, []);

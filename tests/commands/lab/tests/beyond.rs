@@ -52,7 +52,7 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
     contains(
         &printed,
         &[
-            "beyond the course: not passed, of ",
+            "beyond the course: 1 of ",
             "no official point is lost",
             "  2A TestAbsentNewerTermInAppendReply2A: ",
             "    make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1 RAFT=mine\n",
@@ -69,7 +69,7 @@ fn extra_tests_that_were_not_played_are_named() {
     let skipped = "  skipped: TestFixtureSkipped2A: this needs status(), which is not written yet\n";
     contains(&listed_by(extra, "2A").1, &[" pass too\n", skipped]);
     let failing = format!("{extra} -e s/{EXTRA}/TestAbsent2A/");
-    contains(&listed_by(&failing, "2A").1, &["not passed, of ", skipped]);
+    contains(&listed_by(&failing, "2A").1, &["beyond the course: 1 of ", skipped]);
     let slow = extra.replace("2true", "2false");
     contains(&listed_by(&slow, "2A").1, &[" slow; ARGS=--extra runs all\n"]);
 }
@@ -85,6 +85,6 @@ fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
     );
     let (code, printed) = without(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
     assert_eq!(code, Some(1), "{printed}");
-    contains(&printed, &["FAIL", "beyond the course: not passed, of ", "  2B TestAbsentRefusedEntries2B: "]);
+    contains(&printed, &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "]);
     assert!(!printed.contains("no official point is lost"), "{printed}");
 }

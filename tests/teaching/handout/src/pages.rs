@@ -90,7 +90,7 @@ pub(super) fn handout(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
         if scope.service() == Service::Course { words.to_owned() + ON_COURSE } else { words.to_owned() };
     let words =
         format!("{}\n\n{}\n\n{}{}", words.trim(), COMMON.trim(), TO_READ.trim_start(), chapters::list(scope));
-    let mut page = format!("# Lab {}: to be written\n\n{words}\n\n", scope.lab().pattern());
+    let mut page = format!("# Your task: Lab {}\n\n{words}\n\n", scope.lab().pattern());
     page = page.replace("FOLDER", folder).replace("SUITE", scope.lab().course().suite_folder);
     page = page.replace("PART  ", &format!("{first:<4}")).replace("PART", first);
     if scope.style() == Style::Blank {
@@ -132,7 +132,7 @@ const COMMON: &str = "
 ```
 make doctor           # what this machine lacks, if anything
 make test-labgob      # the codec, which is finished: passes
-make test-PART          # fails until you have written it, and says what is missing
+make test-PART          # fails until you have written it
 make watch-PART         # the same at every save, last failures first
 make hint TEST=NAME   # what a test checks, and what is usually wrong; no code
 make hand-in          # when you are done: the archive to hand in, and its points

@@ -26,7 +26,10 @@ impl Goal {
     pub(super) fn text(&self) -> String {
         let Goal { part, name, function, file, words } = self;
         let words = super::text::wrapped(&words.replace(" Error: ", " One error that it detects: "));
-        format!("{part} {name} (ours: one level only)\n{words}  in {}, fn {function}\n", file.display())
+        format!(
+            "{part} {name} (an extra test: it has only this hint)\n{words}  in {}, fn {function}\n",
+            file.display()
+        )
     }
 }
 
