@@ -105,14 +105,13 @@ fn a_refusal_has_its_reason() {
 fn what_nothing_shows_is_not_explained() {
     let mut run = Run::new();
     run.vote(200, [2, 0], 1, (0, 0), "term=1 granted=false");
-    run.vote(200, [2, 1], 1, (0, 0), "");
     run.exchange(210, [2, 1], ["Peer.hello", "mood=3"], "mood=4");
     run.exchange(220, [0, 1], ["Peer.heartbeat", "term=1"], "term=1");
     assert_eq!(
         run.answer(300),
         "server 2 is not the leader at 0.300 s: it stood for election in term 1 at 0.200 s, and had 1 of 3 votes\n  \
          server 0 refused at 0.201 s: nothing shows why\n  \
-         server 1 has not answered\n  \
+         server 1 was not asked\n  \
          1 request between it and others is not like those of Figure 2, and may say more\n"
     );
 }
@@ -123,7 +122,7 @@ fn a_solution_with_other_names_is_not_explained() {
     run.exchange(200, [2, 1], ["Peer.canvass", "term=1 tip=0"], "term=1 yes=false");
     let answer = run.answer(300);
     assert!(
-        answer.starts_with("the rules of Figure 2 were not checked, ") && answer.contains(": canvass. "),
+        answer.starts_with("the rules of Figure 2 were not checked. ") && answer.contains(" canvass. "),
         "{answer}"
     );
 }

@@ -81,7 +81,7 @@ pub(crate) fn answered(
 ) -> Option<Broken> {
     let Append { term, .. } = append;
     let is_accepted = reply.success.unwrap_or(reply.is_free_of_conflict && reply.term == Some(term));
-    let is_unknown = reply.success.is_none() && !reply.is_free_of_conflict;
+    let is_unknown = reply.success.is_none() && !(reply.is_free_of_conflict && reply.term.is_some());
     all_servers::answers(group, call, term, (before, reply), at);
     let server = &mut group.servers[call.to];
     server.confirmed.answers(number, is_accepted || is_unknown);

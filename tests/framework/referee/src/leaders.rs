@@ -214,8 +214,12 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             }
             group.servers[call.from].campaign.refused[call.to] = refused.map(|prev| (prev.index, at));
         }
-        // Whatever it was, it may have been a vote.
-        Some(Request::Question) | None => campaign.is_unread |= reply.vote == Some(true),
+        Some(Request::Question) => campaign.is_unread |= reply.vote == Some(true),
+        // Whatever it was, it may have been a vote, or a snapshot.
+        None => {
+            campaign.is_unread |= reply.vote == Some(true);
+            campaign.matched[call.to] = i64::MAX;
+        }
         _ => {}
     }
 }

@@ -203,9 +203,14 @@ impl Referee {
         if self.understood.is_lacking() { 0 } else { self.group.kept.times(rule) }
     }
 
-    /// A sentence for the student if the requests are not recognised as Figure 2's. Then no rule is checked.
+    /// A sentence for the student if requests or fields are not recognised. Then some rules are not checked, or none.
     pub fn not_understood(&self) -> Option<String> {
         self.understood.advice()
+    }
+
+    /// Whether Figure 2's two requests and their replies are read in full. There may be further requests.
+    pub fn reads_figure_2(&self) -> bool {
+        self.understood.is_complete()
     }
 
     /// The rule that was found broken first.
@@ -269,7 +274,7 @@ impl Referee {
         request_vote::look(&mut self.group);
         timers::look(&mut self.group, at);
         all_servers::look(&mut self.group, at);
-        let found = self.group.suspicions.best(at).filter(|_| !self.understood.is_lacking())?;
+        let found = self.group.suspicions.best(at).filter(|_| self.understood.is_complete())?;
         self.broken.get_or_insert(found.rule);
         Some(Finding { rule: found.rule, why: found.why.clone(), at: found.first })
     }
@@ -283,7 +288,7 @@ impl Referee {
         at: Duration,
     ) -> Option<Broken> {
         let request = messages::request(contents, &mut self.names);
-        self.understood.note(request.as_ref(), contents);
+        self.understood.note_request(request.as_ref(), contents, &mut self.names);
         let sent = Call {
             from,
             to,
@@ -340,8 +345,8 @@ impl Referee {
             // It may be a leader's, and bring a snapshot.
             None => {
                 let server = &mut self.group.servers[call.to];
-                (server.other_request, server.end_max) = (at, None);
-                server.log.forget();
+                server.other_request = at;
+                server.is_unreadable();
                 None
             }
         };
@@ -357,6 +362,9 @@ impl Referee {
         let before =
             call.before.filter(|before| before.incarnation == self.group.servers[call.to].incarnation)?;
         let known = (before, messages::reply(reply, &mut self.names));
+        if let Some(request) = &call.request {
+            self.understood.note_reply((request, known.1), reply, &mut self.names);
+        }
         let group = &mut self.group;
         let answered_term = &mut group.servers[call.to].answered_term;
         *answered_term = (*answered_term).max(known.1.term.unwrap_or(0));

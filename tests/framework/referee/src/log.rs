@@ -34,7 +34,7 @@ impl Log {
 
     /// The term of an entry, if that is known.
     pub(crate) fn term(&self, index: i64) -> Option<u64> {
-        self.terms.get(usize::try_from(index - self.first).ok()?).copied()
+        self.terms.get(usize::try_from(index.checked_sub(self.first)?).ok()?).copied()
     }
 
     /// The first of these entries in whose place it has another one: its index, and the term there.

@@ -67,7 +67,7 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
     }
     if prev.is_some() || is_called("append") || is_called("heartbeat") {
         let commit = read.index(Field::LeaderCommit);
-        let count = read.entries.as_ref().map(|entries| entries.len() + read.left_out);
+        let count = read.count.map(|count| count + read.left_out);
         let entries = read.entries.filter(|_| read.left_out == 0);
         return Some(Request::Append { term, prev, entries, count, commit });
     }
@@ -76,9 +76,22 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
     (last.is_some() || is_called("vote")).then_some(request)
 }
 
-/// What a request is called.
-pub(crate) fn method(contents: &dyn Contents) -> &'static str {
-    Reading::of(contents, &mut Names::default()).method
+/// What is in a message besides the fields that were recognised.
+pub(crate) struct Rest {
+    /// What the message is called.
+    pub(crate) method: &'static str,
+    /// Numbers, flags and lists under names that mean nothing here. The number of the sender is one of them.
+    pub(crate) unknown: usize,
+    /// It has entries whose terms cannot be read.
+    pub(crate) lacks_entry_terms: bool,
+    /// It has a field for a conflict, which may take the place of `success`.
+    pub(crate) has_conflict: bool,
+}
+
+/// Reads a message once more, for what could not be read.
+pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Rest {
+    let Reading { method, unknown, has_conflict, count, entries, .. } = Reading::of(contents, names);
+    Rest { method, unknown, lacks_entry_terms: count.is_some() && entries.is_none(), has_conflict }
 }
 
 /// Reads a reply.
@@ -112,7 +125,14 @@ struct Reading<'n> {
     values: [Option<(usize, Known)>; Field::COUNT],
     /// It says yes to something that the paper does not know.
     is_marked: bool,
+    /// See [`Rest`].
+    unknown: usize,
+    has_conflict: bool,
+    /// The depth at which another list than that of entries stands, while it is read. Nothing in it is the message's own.
+    other_list: Option<usize>,
     entries: Option<Vec<Entry>>,
+    /// How many entries have been read, with a term or without.
+    count: Option<usize>,
     /// So many more entries there were, see [`LEFT_OUT`].
     left_out: usize,
     /// The depth at which the list of entries stands, while it is read.
@@ -137,7 +157,11 @@ impl<'n> Reading<'n> {
             depth: 0,
             values: [None; Field::COUNT],
             is_marked: false,
+            unknown: 0,
+            has_conflict: false,
+            other_list: None,
             entries: None,
+            count: None,
             left_out: 0,
             list: None,
             entry: EntryReading::default(),
@@ -196,6 +220,7 @@ impl<'n> Reading<'n> {
 
     fn end_entry(&mut self) {
         let EntryReading { term, command, has_command, .. } = std::mem::take(&mut self.entry);
+        self.count = self.count.map(|count| count + 1);
         match (&mut self.entries, term) {
             (Some(entries), Some(term)) => {
                 entries.push(Entry { term, command: has_command.then_some(command.0) });
@@ -262,11 +287,13 @@ impl Reader for Reading<'_> {
             // An entry without parts has no term.
             Some(list) if self.depth == list => self.end_entry(),
             Some(_) => self.part(name, value),
+            None if self.other_list.is_some() => {}
             None => {
                 let field = self.names.field(name);
                 if matches!((field, value), (Some(Field::Entries), Value::Nothing)) {
-                    self.entries = Some(Vec::new());
+                    (self.entries, self.count) = (Some(Vec::new()), Some(0));
                 }
+                self.has_conflict |= field == Some(Field::Conflict);
                 let known = match value {
                     Value::Nothing => Known::Nothing,
                     Value::Flag(flag) => Known::Flag(flag),
@@ -280,8 +307,9 @@ impl Reader for Reading<'_> {
                 };
                 self.is_marked |=
                     matches!(known, Known::Flag(true)) && matches!(field, None | Some(Field::PreVote));
-                if let Some(field) = field {
-                    self.keep(field, known);
+                match field {
+                    Some(field) => self.keep(field, known),
+                    None => self.unknown += 1,
                 }
             }
         }
@@ -292,9 +320,14 @@ impl Reader for Reading<'_> {
             self.method = name;
         }
         let field = self.names.field(name);
-        if self.list.is_none() && is_list && field == Some(Field::Entries) {
-            self.entries = Some(Vec::new());
+        self.has_conflict |= field == Some(Field::Conflict);
+        let is_outer_list = is_list && self.list.is_none() && self.other_list.is_none();
+        if is_outer_list && field == Some(Field::Entries) {
+            (self.entries, self.count) = (Some(Vec::new()), Some(0));
             self.list = Some(self.depth + 1);
+        } else if is_outer_list {
+            self.other_list = Some(self.depth);
+            self.unknown += 1;
         } else if self.list.is_some_and(|list| self.depth > list)
             && field == Some(Field::Command)
             && self.entry.inside.is_none()
@@ -308,6 +341,9 @@ impl Reader for Reading<'_> {
         self.depth -= 1;
         if self.entry.inside == Some(self.depth) {
             self.entry.inside = None;
+        }
+        if self.other_list == Some(self.depth) {
+            self.other_list = None;
         }
         match self.list {
             Some(list) if self.depth == list => self.end_entry(),

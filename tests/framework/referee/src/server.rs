@@ -225,10 +225,11 @@ impl Server {
         }
     }
 
-    /// Something has reached it that is not remembered, and may have changed its log.
+    /// Something has reached it that is not remembered or not understood. It may have changed its log, and what is committed.
     pub(crate) fn is_unreadable(&mut self) {
         self.log.is_lost();
-        self.end_max = None;
+        (self.end_max, self.commit_max) = (None, i64::MAX);
+        self.appends += 1;
     }
 
     /// It is or was in this term.

@@ -1,12 +1,14 @@
 //! Each rule is found broken where it is, and not where a correct design looks like it.
 
 mod other_names;
+mod runs;
 mod suspicions;
 mod twice;
 
 use serde::Serialize;
 
 use super::*;
+use other_names::Hidden;
 
 #[derive(Serialize)]
 struct Vote {
@@ -26,6 +28,8 @@ struct Watched {
     referee: Referee,
     calls: u64,
     found: Vec<Finding>,
+    /// Chooses fields that get a name of their own.
+    hidden: Option<u64>,
 }
 
 impl Watched {
@@ -35,7 +39,7 @@ impl Watched {
 
     fn of(servers: usize) -> Self {
         let referee = Referee::new((0..servers).map(|server| server.to_string()));
-        Watched { referee, calls: 0, found: Vec::new() }
+        Watched { referee, calls: 0, found: Vec::new(), hidden: None }
     }
 
     fn see(&mut self, seen: Seen<'_>) {
@@ -46,7 +50,7 @@ impl Watched {
         self.calls += 1;
         let call = self.calls;
         let incarnation = self.referee.incarnation(from);
-        self.see(Seen::Asks { call, from, to, incarnation, request: &request });
+        self.see(Seen::Asks { call, from, to, incarnation, request: &Hidden(request, self.hidden) });
         self.see(Seen::Arrives { call, to });
         call
     }
@@ -54,7 +58,7 @@ impl Watched {
     /// A request that is answered at once.
     fn exchange(&mut self, from: usize, to: usize, request: &impl Serialize, reply: &impl Serialize) {
         let call = self.ask(from, to, request);
-        self.see(Seen::Answers { call, reply: &reply });
+        self.see(Seen::Answers { call, reply: &Hidden(reply, self.hidden) });
         self.see(Seen::Returns { call });
     }
 
@@ -157,170 +161,6 @@ impl Watched {
 
     fn crash(&mut self, server: usize) {
         self.see(Seen::Crashes { server, is_stored: true });
-    }
-}
-
-/// A run that breaks a rule, and its name. `None`: it looks like that, and breaks none.
-type Run = (Option<Rule>, fn(&mut Watched));
-
-/// Which servers vote, and which one leads.
-const VOTES: &[Run] = &[
-    (Some(Rule::OldCandidate), |run| {
-        run.elect(0, 3, (0, 0));
-        run.elect(1, 2, (0, 0));
-    }),
-    (Some(Rule::StoredTerm), |run| {
-        run.elect(0, 3, (0, 0));
-        run.crash(0);
-        run.vote(0, 1, 3, false);
-    }),
-    (None, |run| {
-        run.elect(0, 3, (0, 0));
-        run.crash(0);
-        run.vote(0, 1, 4, false);
-    }),
-    (Some(Rule::StepDown), |run| {
-        run.elect(0, 3, (0, 0));
-        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
-        run.send(0, 1, &append(4, (0, 0), &[], 0), true);
-    }),
-    (Some(Rule::EntryBefore), |run| {
-        run.elect(0, 3, (0, 0));
-        run.send(0, 1, &append(3, (0, 0), &[3], 0), true);
-        run.ask(0, 1, &append(3, (1, 0), &[], 0));
-    }),
-    // On threads, the voter crashes while its vote leaves.
-    (None, |run| {
-        let call = run.ask(0, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
-        run.crash(2);
-        run.see(Seen::Answers { call, reply: &Voted { term: 3, vote_granted: true } });
-        run.see(Seen::Returns { call });
-        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
-    }),
-    (Some(Rule::Majority), |run| {
-        run.vote(0, 2, 3, false);
-        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
-    }),
-    (Some(Rule::OldLeader), |run| {
-        run.elect(0, 1, (0, 0));
-        run.elect(1, 2, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
-    }),
-    (Some(Rule::UpToDate), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
-        run.elect(1, 2, (1, 1));
-    }),
-    (None, |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
-        run.elect(1, 2, (1, 2));
-    }),
-];
-
-/// What stays in a log.
-const LOGS: &[Run] = &[
-    // A request of the old leader leaves after the new leader's snapshot has come.
-    (None, |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
-        run.elect(1, 2, (1, 1));
-        let snapshot = Install { term: 2, last_included_index: 3, last_included_term: 2 };
-        run.exchange(1, 0, &snapshot, &Installed { term: 2 });
-        run.ask(0, 2, &append(1, (0, 0), &[1, 1, 1], 0));
-        run.send(1, 0, &append(2, (3, 2), &[2], 0), true);
-    }),
-    (Some(Rule::KeepEntries), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 1, &append(1, (0, 0), &[1, 1], 0), true);
-        run.exchange(
-            1,
-            0,
-            &Vote { term: 3, last_log_index: 1, last_log_term: 1 },
-            &Voted { term: 3, vote_granted: false },
-        );
-    }),
-    (Some(Rule::StoredLog), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 1, &append(1, (0, 0), &[1, 1], 0), true);
-        run.crash(1);
-        run.exchange(
-            1,
-            0,
-            &Vote { term: 3, last_log_index: 1, last_log_term: 1 },
-            &Voted { term: 3, vote_granted: false },
-        );
-    }),
-    (Some(Rule::EntryBefore), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[], 0), true);
-        run.send(0, 2, &append(1, (3, 1), &[1], 0), true);
-    }),
-    (None, |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[], 0), true);
-        run.send(0, 2, &append(1, (3, 1), &[], 0), true);
-    }),
-    (Some(Rule::Conflict), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 1, &append(1, (0, 0), &[1], 0), true);
-        run.elect(1, 2, (1, 1));
-        run.send(1, 0, &append(2, (0, 0), &[2], 0), false);
-    }),
-];
-
-/// What is committed.
-const COMMITS: &[Run] = &[
-    (Some(Rule::Replicated), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1], 0), false);
-        run.send(0, 2, &append(1, (0, 0), &[1], 1), true);
-    }),
-    (None, |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
-        run.send(0, 2, &append(1, (1, 1), &[], 1), true);
-        run.apply(2, 1, 0);
-        run.apply(0, 1, 0);
-    }),
-    (Some(Rule::OwnTerm), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 1, &append(1, (0, 0), &[], 0), true);
-        run.elect(0, 2, (1, 1));
-        run.send(0, 1, &append(2, (0, 0), &[1], 0), true);
-        run.send(0, 1, &append(2, (1, 1), &[], 1), true);
-    }),
-    (Some(Rule::FollowerCommit), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
-        run.apply(2, 1, 0);
-    }),
-    (Some(Rule::Conflict), |run| {
-        run.elect(0, 1, (0, 0));
-        let mut sent = append(1, (0, 0), &[1, 1], 0);
-        sent.entries[1].command = 1;
-        run.send(0, 2, &sent, true);
-        run.send(0, 2, &append(1, (2, 1), &[], 2), true);
-        run.apply(2, 1, 0);
-        run.apply(2, 2, 7);
-    }),
-    (Some(Rule::AppendOnly), |run| {
-        run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
-        let mut other = append(1, (0, 0), &[1], 0);
-        other.entries[0].command = 1;
-        run.send(0, 1, &other, true);
-    }),
-];
-
-/// Goal: each rule has a run that breaks it, and one that comes close. Method: groups of three, in which server 0 leads first.
-#[test]
-fn each_rule_can_be_broken() {
-    for (number, (rule, run)) in [VOTES, LOGS, COMMITS].concat().into_iter().enumerate() {
-        let mut watched = Watched::new();
-        run(&mut watched);
-        let found = watched.found.first();
-        assert_eq!(found.map(|finding| finding.rule), rule, "run {number}: {found:?}");
     }
 }
 

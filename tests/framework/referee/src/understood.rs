@@ -1,13 +1,18 @@
-//! Whether the referee understands a solution at all. If it does not, silence proves nothing, and neither does what it has half understood.
+//! How much of a solution's messages the referee understands. Where it does not, silence proves nothing, and the student must hear what to rename.
 
 use std::collections::BTreeSet;
 
 use labgob::fields::Contents;
 
-use crate::messages::{self, Request};
+use crate::{
+    messages::{self, Reply, Request},
+    names::Names,
+};
 
-/// How a report says that a solution is not understood.
-pub const NOT_CHECKED: &str = "the rules of Figure 2 were not checked";
+/// How a report says that a solution is not understood, or only in part.
+pub const NOT_CHECKED: &str = "of Figure 2 were not checked";
+
+const RENAME: &str = "Name the fields of requests, replies and entries as the figure does, if only by #[serde(rename = \"prev_log_index\")]";
 
 /// Which requests a group has sent.
 #[derive(Default)]
@@ -16,17 +21,60 @@ pub(crate) struct Understood {
     has_appends: bool,
     /// The methods of requests that the paper does not know.
     unknown: BTreeSet<&'static str>,
+    /// Fields that seem to be there under another name, and where.
+    unread: BTreeSet<(&'static str, &'static str)>,
 }
 
 impl Understood {
     /// Notes a request, and what it was read as.
-    pub(crate) fn note(&mut self, read: Option<&Request>, contents: &dyn Contents) {
-        match read {
-            Some(Request::Vote { .. }) => self.has_votes = true,
-            Some(Request::Append { .. }) => self.has_appends = true,
-            Some(Request::Install { .. } | Request::Question) => {}
-            None => _ = self.unknown.insert(messages::method(contents)),
-        }
+    pub(crate) fn note_request(
+        &mut self,
+        read: Option<&Request>,
+        contents: &dyn Contents,
+        names: &mut Names,
+    ) {
+        self.has_votes |= matches!(read, Some(Request::Vote { .. }));
+        self.has_appends |= matches!(read, Some(Request::Append { .. }));
+        let absent = match read {
+            None => {
+                self.unknown.insert(messages::rest(contents, names).method);
+                return;
+            }
+            Some(Request::Vote { last: None, .. }) => Some("last_log_index, last_log_term"),
+            Some(Request::Append { prev: None, .. }) => Some("prev_log_index, prev_log_term"),
+            Some(Request::Append { count: None, .. }) => Some("entries"),
+            Some(Request::Append { commit: None, .. }) => Some("leader_commit"),
+            Some(Request::Append { entries: None, .. }) => None,
+            Some(Request::Install { last: None, .. }) => Some("last_included_index, last_included_term"),
+            Some(_) => return,
+        };
+        let rest = messages::rest(contents, names);
+        // In Lab 2A a request has only its term and its sender.
+        self.unread.extend(absent.filter(|_| rest.unknown > 1).map(|absent| (rest.method, absent)));
+        self.unread.extend(rest.lacks_entry_terms.then_some((rest.method, "term of an entry")));
+    }
+
+    /// Notes the reply to a request, and what both were read as.
+    pub(crate) fn note_reply(
+        &mut self,
+        (request, reply): (&Request, Reply),
+        contents: &dyn Contents,
+        names: &mut Names,
+    ) {
+        let (method, absent) = match request {
+            Request::Vote { .. } if reply.term.is_none() => ("the reply to RequestVote", "term"),
+            Request::Vote { .. } if reply.vote.is_none() => ("the reply to RequestVote", "vote_granted"),
+            Request::Append { .. } if reply.term.is_none() => ("the reply to AppendEntries", "term"),
+            Request::Append { .. } if reply.success.is_none() => {
+                let rest = messages::rest(contents, names);
+                if rest.has_conflict || rest.unknown == 0 {
+                    return;
+                }
+                ("the reply to AppendEntries", "success")
+            }
+            _ => return,
+        };
+        self.unread.insert((method, absent));
     }
 
     /// Whether an unknown request may be one of Figure 2's two. Once both are known, it is a further one.
@@ -34,14 +82,17 @@ impl Understood {
         !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
     }
 
-    /// What is lacking, and what the student can do about it.
+    /// Whether Figure 2's two requests and their replies are read in full.
+    pub(crate) fn is_complete(&self) -> bool {
+        !self.is_lacking() && self.unread.is_empty()
+    }
+
+    /// What is not understood, and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
-        let unknown = || self.unknown.iter().copied().collect::<Vec<_>>().join(", ");
-        self.is_lacking().then(|| {
-            format!(
-                "{NOT_CHECKED}, because these requests are not recognised: {}. Name their fields as the figure does, if only by #[serde(rename = \"prev_log_index\")]",
-                unknown()
-            )
-        })
+        let unknown = self.unknown.iter().map(|method| format!("the request {method}"));
+        let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
+        let all = unknown.chain(unread).collect::<Vec<_>>().join("; ");
+        let rules = if self.is_lacking() { "the rules" } else { "some rules" };
+        (!all.is_empty()).then(|| format!("{rules} {NOT_CHECKED}. Not recognised: {all}. {RENAME}"))
     }
 }

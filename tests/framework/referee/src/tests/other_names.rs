@@ -1,6 +1,54 @@
 //! Solutions whose messages have names of their own.
 
+use std::hash::BuildHasher;
+
+use labgob::fields::{Reader, Value};
+use rustc_hash::FxBuildHasher;
+
 use super::*;
+
+/// A message in which a fifth of the fields, chosen by a seed, have names that mean nothing.
+pub(super) struct Hidden<'a, T>(pub(super) &'a T, pub(super) Option<u64>);
+
+struct Hiding<'a> {
+    reader: &'a mut dyn Reader,
+    choice: (u64, &'static str),
+    depth: usize,
+}
+
+impl<T: Serialize> Contents for Hidden<'_, T> {
+    fn read(&self, reader: &mut dyn Reader) {
+        match self.1 {
+            Some(seed) => {
+                self.0.read(&mut Hiding { reader, choice: (seed, std::any::type_name::<T>()), depth: 0 })
+            }
+            None => self.0.read(reader),
+        }
+    }
+}
+
+impl Hiding<'_> {
+    fn name(&self, name: &'static str) -> &'static str {
+        let is_hidden = FxBuildHasher.hash_one((self.choice, self.depth, name)).is_multiple_of(5);
+        if is_hidden && !name.is_empty() { "own" } else { name }
+    }
+}
+
+impl Reader for Hiding<'_> {
+    fn value(&mut self, name: &'static str, value: Value<'_>) {
+        self.reader.value(self.name(name), value);
+    }
+
+    fn begin(&mut self, name: &'static str, is_list: bool) {
+        self.reader.begin(self.name(name), is_list);
+        self.depth += 1;
+    }
+
+    fn end(&mut self) {
+        self.depth -= 1;
+        self.reader.end();
+    }
+}
 
 #[derive(Serialize)]
 enum Own {
@@ -31,9 +79,11 @@ fn started() -> Watched {
 /// both under other names.
 #[test]
 fn a_solution_that_is_not_understood_is_not_accused() {
-    for (are_votes_known, are_appends_known, unknown) in
-        [(false, false, ": Canvass, Push. "), (true, false, ": Push. "), (false, true, ": Canvass. ")]
-    {
+    for (are_votes_known, are_appends_known, unknown) in [
+        (false, false, "Canvass; the request Push. "),
+        (true, false, ": the request Push. "),
+        (false, true, ": the request Canvass. "),
+    ] {
         let mut watched = started();
         if are_votes_known {
             watched.elect(0, 1, (0, 0));
@@ -50,6 +100,61 @@ fn a_solution_that_is_not_understood_is_not_accused() {
         assert_eq!(watched.referee.broken(), None);
         let advice = watched.referee.not_understood().expect("it says so");
         assert!(advice.contains(unknown), "{advice}");
+    }
+}
+
+/// Goal: whichever fields have names of their own, a correct Raft is not accused. Method: all correct runs, with 2,000 choices of such fields.
+#[test]
+fn no_choice_of_names_makes_a_correct_run_wrong() {
+    for (number, (_, run)) in runs::all().into_iter().enumerate().filter(|(_, (rule, _))| rule.is_none()) {
+        for seed in 0..2000 {
+            let mut watched = Watched { hidden: Some(seed), ..Watched::new() };
+            run(&mut watched);
+            assert_eq!(
+                watched.found,
+                [],
+                "run {number}, seed {seed}: {:?}",
+                watched.referee.not_understood()
+            );
+        }
+    }
+}
+
+/// Goal: the student hears which field to rename, and until then nobody is suspected. Method: messages as a trace has them, each with one fault; those of
+/// Lab 2A, which lack fields by right.
+#[test]
+fn a_field_under_another_name_is_reported() {
+    const PUSH: &str =
+        "term=1 leader_id=0 prev_log_index=0 prev_log_term=0 entries[(term=1)] leader_commit=0";
+    let (yes, entry) = ("term=1 success=true", "entries[(term=1)]");
+    for (method, request, reply, unread) in [
+        ("push", PUSH, yes, None),
+        ("push", PUSH, "term=1 conflict=- hint=0", None),
+        ("append_entries", "term=1 boss=0", "term=1", None),
+        ("push", PUSH, "term=1 fine=true", Some("success in the reply to AppendEntries")),
+        ("push", PUSH, "epoch=1 success=true", Some("term in the reply to AppendEntries")),
+        ("push", &PUSH.replace(entry, "entries[(born=1)]"), yes, Some("term of an entry in push")),
+        ("push", &PUSH.replace(entry, "items[(term=1)]"), yes, Some("entries in push")),
+        ("push", &PUSH.replace("leader_commit", "safe"), yes, Some("leader_commit in push")),
+        ("vote", "term=1 who=0", "term=1 yes=true", Some("vote_granted in the reply to RequestVote")),
+        (
+            "vote",
+            "term=1 who=0 tip=0 era=0",
+            "term=1 granted=true",
+            Some("last_log_index, last_log_term in vote"),
+        ),
+    ] {
+        let mut watched = started();
+        watched.elect(0, 1, (0, 0));
+        let (call, request) = (99, &Said { method, text: request });
+        watched.see(Seen::Asks { call, from: 0, to: 1, incarnation: 0, request });
+        watched.see(Seen::Arrives { call, to: 1 });
+        watched.see(Seen::Answers { call, reply: &Said { method: "", text: reply } });
+        let advice = watched.referee.not_understood();
+        let named =
+            advice.as_deref().and_then(|advice| advice.split_once("Not recognised: ")?.1.split('.').next());
+        assert_eq!(named, unread, "{request:?}");
+        assert_eq!(watched.referee.explain(LATER).is_none(), unread.is_some(), "{request:?}");
     }
 }
 
@@ -73,7 +178,7 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
         for (from, to) in [(0, 1), (1, 2), (2, 0)] {
             watched.exchange(from, to, &request, &Installed { term: 1 });
         }
-        assert_eq!((watched.referee.explain(LATER), watched.referee.not_understood()), (None, None));
+        assert_eq!((watched.referee.explain(LATER), watched.referee.reads_figure_2()), (None, true));
         assert_eq!(watched.referee.explain(2 * LATER).map(|found| found.rule), Some(Rule::Timeout));
     }
 }

@@ -1,0 +1,201 @@
+//! Short runs that break a rule, and runs that only look like it.
+
+use super::*;
+
+/// A run that breaks a rule, and its name. `None`: it looks like that, and breaks none.
+pub(super) type Run = (Option<Rule>, fn(&mut Watched));
+
+/// Which servers vote, and which one leads.
+const VOTES: &[Run] = &[
+    (Some(Rule::OldCandidate), |run| {
+        run.elect(0, 3, (0, 0));
+        run.elect(1, 2, (0, 0));
+    }),
+    (Some(Rule::StoredTerm), |run| {
+        run.elect(0, 3, (0, 0));
+        run.crash(0);
+        run.vote(0, 1, 3, false);
+    }),
+    (None, |run| {
+        run.elect(0, 3, (0, 0));
+        run.crash(0);
+        run.vote(0, 1, 4, false);
+    }),
+    (Some(Rule::StepDown), |run| {
+        run.elect(0, 3, (0, 0));
+        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
+        run.send(0, 1, &append(4, (0, 0), &[], 0), true);
+    }),
+    (Some(Rule::EntryBefore), |run| {
+        run.elect(0, 3, (0, 0));
+        run.send(0, 1, &append(3, (0, 0), &[3], 0), true);
+        run.ask(0, 1, &append(3, (1, 0), &[], 0));
+    }),
+    // On threads, the voter crashes while its vote leaves.
+    (None, |run| {
+        let call = run.ask(0, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
+        run.crash(2);
+        run.see(Seen::Answers { call, reply: &Voted { term: 3, vote_granted: true } });
+        run.see(Seen::Returns { call });
+        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
+    }),
+    (Some(Rule::Majority), |run| {
+        run.vote(0, 2, 3, false);
+        run.send(0, 1, &append(3, (0, 0), &[], 0), true);
+    }),
+    (Some(Rule::OldLeader), |run| {
+        run.elect(0, 1, (0, 0));
+        run.elect(1, 2, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+    }),
+    (Some(Rule::UpToDate), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
+        run.elect(1, 2, (1, 1));
+    }),
+    (None, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
+        run.elect(1, 2, (1, 2));
+    }),
+];
+
+/// What stays in a log.
+const LOGS: &[Run] = &[
+    // A request of the old leader leaves after the new leader's snapshot has come.
+    (None, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+        run.elect(1, 2, (1, 1));
+        let snapshot = Install { term: 2, last_included_index: 3, last_included_term: 2 };
+        run.exchange(1, 0, &snapshot, &Installed { term: 2 });
+        run.ask(0, 2, &append(1, (0, 0), &[1, 1, 1], 0));
+        run.send(1, 0, &append(2, (3, 2), &[2], 0), true);
+    }),
+    (Some(Rule::KeepEntries), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 1, &append(1, (0, 0), &[1, 1], 0), true);
+        run.exchange(
+            1,
+            0,
+            &Vote { term: 3, last_log_index: 1, last_log_term: 1 },
+            &Voted { term: 3, vote_granted: false },
+        );
+    }),
+    (Some(Rule::StoredLog), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 1, &append(1, (0, 0), &[1, 1], 0), true);
+        run.crash(1);
+        run.exchange(
+            1,
+            0,
+            &Vote { term: 3, last_log_index: 1, last_log_term: 1 },
+            &Voted { term: 3, vote_granted: false },
+        );
+    }),
+    (Some(Rule::EntryBefore), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[], 0), true);
+        run.send(0, 2, &append(1, (3, 1), &[1], 0), true);
+    }),
+    (None, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[], 0), true);
+        run.send(0, 2, &append(1, (3, 1), &[], 0), true);
+    }),
+    (Some(Rule::Conflict), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 1, &append(1, (0, 0), &[1], 0), true);
+        run.elect(1, 2, (1, 1));
+        run.send(1, 0, &append(2, (0, 0), &[2], 0), false);
+    }),
+];
+
+/// What is committed.
+const COMMITS: &[Run] = &[
+    // A follower learns of commits by a snapshot, and then leads.
+    (None, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
+        run.apply(0, 1, 0);
+        run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+        let snapshot = Install { term: 1, last_included_index: 2, last_included_term: 1 };
+        run.exchange(0, 1, &snapshot, &Installed { term: 1 });
+        run.elect(1, 2, (2, 1));
+        run.send(1, 2, &append(2, (2, 1), &[2], 2), true);
+        run.send(1, 2, &append(2, (3, 2), &[], 3), true);
+    }),
+    // A snapshot is all that the second server of a majority accepts.
+    (None, |run| {
+        run.elect(0, 1, (0, 0));
+        run.ask(0, 2, &append(1, (0, 0), &[1], 0));
+        let snapshot = Install { term: 1, last_included_index: 1, last_included_term: 1 };
+        run.exchange(0, 1, &snapshot, &Installed { term: 1 });
+        run.ask(0, 2, &append(1, (1, 1), &[], 1));
+    }),
+    // The entries are of an older term than their request.
+    (None, |run| {
+        run.elect(0, 1, (0, 0));
+        run.ask(0, 1, &append(1, (0, 0), &[1], 0));
+        run.elect(0, 2, (1, 1));
+        run.send(0, 2, &append(2, (0, 0), &[1, 2], 0), true);
+        run.send(0, 2, &append(2, (2, 2), &[], 2), true);
+        run.apply(2, 1, 0);
+    }),
+    (Some(Rule::Replicated), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1], 0), false);
+        run.send(0, 2, &append(1, (0, 0), &[1], 1), true);
+    }),
+    (None, |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+        run.send(0, 2, &append(1, (1, 1), &[], 1), true);
+        run.apply(2, 1, 0);
+        run.apply(0, 1, 0);
+    }),
+    (Some(Rule::OwnTerm), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 1, &append(1, (0, 0), &[], 0), true);
+        run.elect(0, 2, (1, 1));
+        run.send(0, 1, &append(2, (0, 0), &[1], 0), true);
+        run.send(0, 1, &append(2, (1, 1), &[], 1), true);
+    }),
+    (Some(Rule::FollowerCommit), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+        run.apply(2, 1, 0);
+    }),
+    (Some(Rule::Conflict), |run| {
+        run.elect(0, 1, (0, 0));
+        let mut sent = append(1, (0, 0), &[1, 1], 0);
+        sent.entries[1].command = 1;
+        run.send(0, 2, &sent, true);
+        run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+        run.apply(2, 1, 0);
+        run.apply(2, 2, 7);
+    }),
+    (Some(Rule::AppendOnly), |run| {
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+        let mut other = append(1, (0, 0), &[1], 0);
+        other.entries[0].command = 1;
+        run.send(0, 1, &other, true);
+    }),
+];
+
+/// All runs of this file.
+pub(super) fn all() -> Vec<Run> {
+    [VOTES, LOGS, COMMITS].concat()
+}
+
+/// Goal: each rule has a run that breaks it, and one that comes close. Method: groups of three, in which server 0 leads first.
+#[test]
+fn each_rule_can_be_broken() {
+    for (number, (rule, run)) in all().into_iter().enumerate() {
+        let mut watched = Watched::new();
+        run(&mut watched);
+        let found = watched.found.first();
+        assert_eq!(found.map(|finding| finding.rule), rule, "run {number}: {found:?}");
+    }
+}
