@@ -295,6 +295,11 @@ impl<S: Server> Harness<S> {
         self.largest(Persister::raft_state_size)
     }
 
+    /// Size of each server's Raft state in storage, in bytes.
+    pub(crate) fn log_sizes(&self) -> Vec<usize> {
+        self.shared.cluster.persisters().iter().map(Persister::raft_state_size).collect()
+    }
+
     /// Size of the largest snapshot in storage, in bytes.
     pub fn snapshot_size(&self) -> usize {
         self.largest(Persister::snapshot_size)

@@ -168,7 +168,10 @@ impl<S: Server> Harness<S> {
     pub fn check_sizes(&self) {
         if let Some(max) = self.raft_state_bytes_max() {
             let size = self.log_size();
-            self.sim().check(size <= 8 * max, format!("logs were not trimmed ({size} > 8*{max})"));
+            let all = self.log_sizes();
+            let message =
+                format!("logs were not trimmed ({size} > 8*{max})\nbytes of Raft state, by server: {all:?}");
+            self.sim().check(size <= 8 * max, message);
         } else {
             let size = self.snapshot_size();
             let message = format!("snapshot too large ({size}), should not be used when maxraftstate = -1");

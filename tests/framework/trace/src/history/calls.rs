@@ -124,6 +124,16 @@ impl Call<'_> {
         self.attempts.iter().filter(|attempt| attempt.is_replied != Some(true)).count()
     }
 
+    /// Whether it was answered before this event.
+    pub(super) fn has_ended(&self, before: usize) -> bool {
+        self.answer.as_ref().is_some_and(|answer| answer.event < before)
+    }
+
+    /// How many requests it has sent.
+    pub(super) fn attempts(&self) -> usize {
+        self.attempts.len()
+    }
+
     /// Whether the network has delivered one of its requests twice.
     pub(super) fn is_duplicated(&self) -> bool {
         self.attempts.iter().any(|attempt| attempt.is_duplicated)

@@ -59,7 +59,13 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
                 _ => None,
             });
             let is_cut = checked.map_or(output.chars().count() >= TAPE, |checked| checked.starts_with('…'));
-            Some(Read { text: checked.unwrap_or(output), event, is_cut: [is_cut, false], repeated: None })
+            Some(Read {
+                text: checked.unwrap_or(output),
+                event,
+                is_cut: [is_cut, false],
+                repeated: None,
+                missing: None,
+            })
         }
         What::Fails { why, .. } if is_about_a_value(why) => {
             let before = trace.events[..event].iter().rev().find_map(|earlier| match earlier.what() {
@@ -71,7 +77,9 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
                 None => (before?, [true, false]),
             };
             let repeated = why.strip_prefix(EXACTLY_ONCE).and_then(|rest| rest.split('"').nth(1));
-            Some(Read { text, event, is_cut, repeated })
+            let missing = why.strip_prefix(LINEARIZABILITY).and_then(|rest| rest.split_once(" without \""));
+            let missing = missing.and_then(|(_, rest)| rest.split(['"', '…']).next());
+            Some(Read { text, event, is_cut, repeated, missing })
         }
         _ => None,
     }

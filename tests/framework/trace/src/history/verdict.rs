@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// What to ask of a server that has carried out a request twice.
-const RECOGNISED: &str = "Does the server recognise that number, also after a later one of the same client?";
+const RECOGNISED: &str = "has each attempt the same number? Is it recognised when the entry is applied, also after a later number of that client?";
 
 /// What a client has read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +26,8 @@ pub struct Read<'a> {
     pub is_cut: [bool; 2],
     /// A change of which it is known that it was carried out more than once.
     pub repeated: Option<&'a str>,
+    /// The beginning of what the value is known to lack.
+    pub missing: Option<&'a str>,
 }
 
 impl History<'_> {
@@ -88,65 +90,64 @@ impl History<'_> {
             if count <= others && read.repeated != Some(value) {
                 return None;
             }
-            let count = count.max(2);
             // Of several with the same value, the one that may have been repeated.
             let alike = written.iter().rev().filter(|other| other.value == value);
-            let call = alike.max_by_key(|other| (other.unanswered(), other.is_duplicated()))?;
-            let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
-            let gid = call.answered_by().and_then(gid_of);
-            let asked = match &groups[..] {
-                [_, _, ..] => format!(
-                    ", which has asked {}: has each attempt the same number, and does the session table move with the shard?",
-                    groups.join(" and then ")
+            let call =
+                alike.max_by_key(|other| (other.unanswered(), other.attempts(), other.is_duplicated()))?;
+            let (count, operation) = (count.max(2), table::operation(call.op, key, value));
+            let how = match &call.groups()[..] {
+                groups @ [_, _, ..] => format!(
+                    ", which has asked group {}",
+                    groups.iter().map(u64::to_string).collect::<Vec<_>>().join(" and then group ")
                 ),
-                _ if call.unanswered() > 0 => {
-                    let has_snapshots = self.trace.events[..read.event].iter().any(|event| event.topic() == "SNAP");
-                    let snapshot = if has_snapshots { " Is the session table in the snapshot?" } else { "" };
-                    format!(", which was repeated: has each attempt the same number? {RECOGNISED}{snapshot}")
-                }
-                _ if call.is_duplicated() => format!(", whose request has arrived twice: has it a number? {RECOGNISED}"),
+                _ if call.attempts() > 1 => format!(", which was sent {} times", call.attempts()),
+                _ if call.is_duplicated() => ", whose request has arrived twice".to_owned(),
                 _ => String::new(),
             };
-            let crashed = self.crashed(gid, call.event, read.event);
-            let crashed =
-                crashed.map(|crashed| format!("\n{crashed}: does the session table come back, from the log or the snapshot?"));
-            let answered = call.answer.as_ref().map_or(read.event, |answer| answer.event);
-            let installed = self.snapshot_got(call.event..answered, None).map(|(server, micros)| {
-                let time = seconds(micros);
-                format!("\n{server} has got a snapshot from the leader at {time}, during that call: does the service take its session table, too?")
-            });
-            let operation = table::operation(call.op, key, value);
-            Some(format!(
-                "'{value}' is in the value {count} times: {operation} is call {} of {}{asked}{}{}",
-                call.number,
-                call.client,
-                installed.unwrap_or_default(),
-                crashed.unwrap_or_default()
-            ))
+            let fact = format!(
+                "'{value}' is in the value {count} times: {operation} is call {} of {}{how}",
+                call.number, call.client
+            );
+            Some([vec![fact], alternatives(self.why_doubled(call, read.event))].concat().join("\n"))
         })
+    }
+
+    /// What may have made a server carry out this call twice, before the event `until`.
+    fn why_doubled(&self, call: &Call<'_>, until: usize) -> Vec<String> {
+        let gid = call.answered_by().and_then(gid_of);
+        if call.attempts() < 2 && !call.is_duplicated() {
+            let crashed = self.crashed(gid, call.event, until);
+            return Vec::from_iter(crashed.map(|crashed| {
+                format!("{crashed}: is an entry applied again that is in the snapshot already?")
+            }));
+        }
+        let mut causes = vec![RECOGNISED.to_owned()];
+        if call.groups().len() > 1 {
+            causes.insert(0, "does the session table move with the shard?".to_owned());
+        }
+        // The session table matters as long as a request may arrive. The network may deliver one long after the answer.
+        let answered =
+            call.answer.as_ref().filter(|_| !call.is_duplicated()).map_or(until, |answer| answer.event);
+        causes.extend(self.snapshot_got(call.event..answered, None).map(|(server, micros)| {
+            let time = seconds(micros);
+            format!("{server} has got a snapshot from the leader at {time}, during that call: does the service take its session table, too?")
+        }));
+        // A server that starts from a snapshot between two entries of this call applies the second one again.
+        let has_snapshots = self.trace.events[..until].iter().any(|event| event.topic() == "SNAP");
+        let crashed = self.crashed(gid, call.event, if has_snapshots { until } else { answered });
+        causes.extend(match crashed {
+            Some(crashed) => {
+                Some(format!("{crashed}: does the session table come back, from the log or the snapshot?"))
+            }
+            None => has_snapshots.then(|| "is the session table in the snapshot?".to_owned()),
+        });
+        causes
     }
 
     /// A change that was confirmed to a client and is missing; and what may have taken it away, if `why` is not known yet.
     fn lost(&self, key: &str, read: Read<'_>, why: bool) -> Option<Vec<String>> {
-        let Read { text, event, is_cut, .. } = read;
-        let read = self.reading(key, event)?;
-        let begin = read.event;
-        let is_answered =
-            |call: &Call<'_>, before: usize| call.answer.as_ref().is_some_and(|answer| answer.event < before);
-        let written = self.written(key, begin);
-        let puts: Vec<_> = written.iter().filter(|call| call.op == "Put" && call.event < event).collect();
-        // Of a long value it must be known that the change belongs into this part: something that is there came before it, or after it.
-        let there = || written.iter().filter(|call| text.contains(call.value));
-        let first = there().filter_map(|call| Some(call.answer.as_ref()?.event)).min().unwrap_or(usize::MAX);
-        let last = there().map(|call| call.event).max().unwrap_or(0);
-        let is_known =
-            |call: &Call<'_>| (!is_cut[0] || first < call.event) && (!is_cut[1] || is_answered(call, last));
-        let is_lost = |call: &&&Call<'_>| {
-            // Any other Put may have come later, and replaced it.
-            let stays = puts.iter().all(|put| put.event == call.event || is_answered(put, call.event));
-            stays && is_answered(call, begin) && !text.contains(call.value) && is_known(call)
-        };
-        let lost = written.iter().find(is_lost)?;
+        let get = self.reading(key, read.event)?;
+        let lost = self.lost_write(key, &read, get.event)?;
         let answer = lost.answer.as_ref()?;
         let how = lost
             .answered_by()
@@ -155,12 +156,40 @@ impl History<'_> {
             format!("'{}' is missing, {how} {} at {}", lost.value, lost.client, seconds(answer.micros));
         let between =
             |call| self.uncommitted(call).or_else(|| self.deposed(call)).or_else(|| self.outdated(call));
-        let why = match between(lost).or_else(|| between(read)) {
+        let empty = (read.text.is_empty() && get.attempts() > 1).then(|| {
+            format!("the read was sent {} times, and its answer is empty: is a repeated Get answered with the value?", get.attempts())
+        });
+        let why = match between(lost).or_else(|| between(get)) {
             _ if !why => Vec::new(),
             Some(between) => vec![between],
-            None => self.why_lost(lost, answer.event, event),
+            None => self.why_lost(lost, answer.event, read.event),
         };
-        Some([vec![missing], why].concat())
+        Some([vec![missing], alternatives(empty.into_iter().chain(why).collect())].concat())
+    }
+
+    /// The first write that a read, called at the event `begin`, must show and does not.
+    fn lost_write(&self, key: &str, read: &Read<'_>, begin: usize) -> Option<&Call<'_>> {
+        let written = self.written(key, begin);
+        let puts: Vec<_> =
+            written.iter().filter(|call| call.op == "Put" && call.event < read.event).collect();
+        // Any other Put may have come later, and replaced it.
+        let stays =
+            |call: &Call<'_>| puts.iter().all(|put| put.event == call.event || put.has_ended(call.event));
+        let mut due = written.iter().copied().filter(|call| stays(call) && call.has_ended(begin));
+        if let Some(missing) = read.missing.filter(|_| read.is_cut != [false; 2]) {
+            return due.rfind(|call| missing.starts_with(call.value) || call.value.starts_with(missing));
+        }
+        // Of a piece of a value it must be known that the write belongs into it: it came after the first write there, and before the last one.
+        let places = || written.iter().filter_map(|call| Some((read.text.find(call.value)?, *call)));
+        let is_unique =
+            |call: &&Call<'_>| self.writes(key).filter(|other| other.value == call.value).count() == 1;
+        let [first, last] = [places().min_by_key(|(at, _)| *at), places().max_by_key(|(at, _)| *at)]
+            .map(|place| place.map(|(_, call)| call).filter(is_unique));
+        due.find(|call| {
+            !read.text.contains(call.value)
+                && (!read.is_cut[0] || first.is_some_and(|first| first.has_ended(call.event)))
+                && (!read.is_cut[1] || last.is_some_and(|last| call.has_ended(last.event)))
+        })
     }
 
     /// The call that has read a key last.
@@ -175,8 +204,8 @@ impl History<'_> {
 
     /// What may be in a value that is read from the event `begin` on: all that was written since the last Put before it.
     fn written(&self, key: &str, begin: usize) -> Vec<&Call<'_>> {
-        let is_over = |call: &&Call<'_>| call.answer.as_ref().is_some_and(|answer| answer.event < begin);
-        let puts = self.calls.iter().filter(|call| call.key == key && call.op == "Put").filter(is_over);
+        let puts =
+            self.calls.iter().filter(|call| call.key == key && call.op == "Put" && call.has_ended(begin));
         let since = puts.map(|put| put.event).max().unwrap_or(0);
         self.writes(key).filter(|call| call.event >= since).collect()
     }
@@ -283,11 +312,12 @@ impl History<'_> {
     /// The last server that has got a leader's snapshot among these events, and when; `only` this one.
     fn snapshot_got(&self, events: Range<usize>, only: Option<&str>) -> Option<(String, u64)> {
         let messages = Messages::new(&self.trace.events);
+        let is_silent = !self.trace.events.iter().any(|event| matches!(event.what(), What::Appends { .. }));
         self.trace.events[events].iter().rev().find_map(|event| {
             let server = match event.what() {
                 What::InstallsSnapshot { .. } => event.server(),
-                // Of a Raft that writes no events.
-                What::Delivers { .. } => {
+                // Of a Raft that writes no events. It may have refused the snapshot.
+                What::Delivers { .. } if is_silent => {
                     messages
                         .of(event)
                         .filter(|message| message.method.to_lowercase().contains("snapshot"))?
@@ -339,9 +369,7 @@ impl History<'_> {
     fn too_early(&self, shard: u64) -> Option<String> {
         self.shards.moves(shard).into_iter().find_map(|Move { num, to, .. }| {
             let made = self.shards.made(num)?;
-            let is_written = |call: &Call<'_>| {
-                call.op != "Get" && call.answer.as_ref().is_some_and(|answer| answer.event < made)
-            };
+            let is_written = |call: &Call<'_>| call.op != "Get" && call.has_ended(made);
             if !self.shards.sees_contents() || !self.of(shard).any(is_written) {
                 return None;
             }
@@ -384,4 +412,10 @@ impl History<'_> {
             ))
         })
     }
+}
+
+/// Marks causes as such of which only one need be true.
+fn alternatives(causes: Vec<String>) -> Vec<String> {
+    let marked = |(place, cause)| if place == 0 { cause } else { format!("or: {cause}") };
+    causes.into_iter().enumerate().map(marked).collect()
 }

@@ -121,12 +121,13 @@ impl Key {
     }
 }
 
-/// What is in `value`, if that is all that `output` lacks. Where writes begin alike, several places fit: then it is one of `starts`.
+/// What is in `value`, if that is all that `output` lacks. Where writes begin alike, several places fit: then it is one of `starts`, or where a mark begins.
 fn missing<'a>(value: &'a str, starts: &[usize], output: &str) -> Option<&'a str> {
     let same = value.bytes().zip(output.bytes()).take_while(|(one, other)| one == other).count();
     let fits =
         |at: &usize| output.len() < value.len() && value.as_bytes().ends_with(&output.as_bytes()[*at..]);
     let start = starts.iter().copied().rfind(|start| *start <= same);
-    let at = start.into_iter().chain([same]).find(fits)?;
+    let mark = (0..=same).rev().take_while(fits).find(|at| value.as_bytes()[*at..].starts_with(b"x "));
+    let at = start.into_iter().chain(mark).chain([same]).find(fits)?;
     Some(&value[value.floor_char_boundary(at)..value.ceil_char_boundary(at + value.len() - output.len())])
 }

@@ -301,11 +301,17 @@ fn fresh_reads() {
 fn a_lost_append_is_named_whole() {
     let append = |text| [("a", "call", "Append", text), ("a", "return", "Append", "")];
     let read = [("b", "call", "Get", ""), ("b", "return", "Get", "x 1 yx 3 y")];
-    let calls = [append("x 1 y"), append("x 2 y"), append("x 3 y"), read].concat();
-    let mut invariants = Invariants::default();
-    let found = clients(&calls).iter().find_map(|fields| invariants.observe(&event(fields)));
-    let why = found.expect("the read is wrong").why;
-    assert!(why.contains("without \"x 2 y\""), "{why}");
+    let in_turn = [append("x 1 y"), append("x 2 y"), append("x 3 y"), read].concat();
+    // After writes at the same time, only a read shows the value.
+    let mut at_once = in_turn[..6].to_vec();
+    at_once.swap(1, 2);
+    at_once.extend([read[0], ("b", "return", "Get", "x 1 yx 2 yx 3 y"), read[0], read[1]]);
+    for calls in [in_turn, at_once] {
+        let mut invariants = Invariants::default();
+        let found = clients(&calls).iter().find_map(|fields| invariants.observe(&event(fields)));
+        let why = found.expect("the read is wrong").why;
+        assert!(why.contains("without \"x 2 y\""), "{why}");
+    }
 }
 
 fn served(gid: u64, num: u64, owner: u64) -> Value {

@@ -127,10 +127,10 @@ fn of_equal_changes_the_repeated_one_is_named() {
     contains(
         &verdict(&events),
         &[
-            "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was repeated",
-            "same client? Is the session table in the snapshot?",
+            "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was sent 2 times",
+            "\nhas each attempt the same number? ",
             "has got a snapshot from the leader at 0.032 s, during that call: does the service take its session table, too?",
-            "all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
+            "\nor: all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
         ],
     );
 }
@@ -151,6 +151,36 @@ fn what_a_piece_of_a_value_leaves_out_is_not_missing() {
     assert_eq!(["…ef", "ab…", "…cd…", "…cdef", "abcd…"].map(said), [""; 5]);
     contains(&said("…ab"), &["'cd' is missing"]);
     contains(&said("ef…"), &["'ab' is missing"]);
+}
+
+/// Goal: a piece of a value does not prove that a write is missing, if its first write may be another one with the same text. Method: `ab` is appended
+/// twice, and `cd` between both; with and without the failure saying what the value lacks.
+#[test]
+fn a_text_that_was_written_twice_marks_no_place() {
+    let said = |why: &str| {
+        let appends = [("ab", 10), ("cd", 20), ("ef", 30), ("ab", 40)];
+        let mut events: Vec<Value> =
+            appends.iter().flat_map(|(text, t)| done(*t, "client 3", ("Append", text, ""), "0")).collect();
+        events.extend(done(50, "client 4", ("Get", "", "ab"), "0"));
+        events.push(json!({"t": 57, "topic": "TEST", "event": "failure", "why": why}));
+        verdict(&events)
+    };
+    assert_eq!(said("Get(0): expected:\nabcdefab\nreceived:\n…ab\n"), "");
+    let lacks = "Linearizability (Lab 3, §8): a read of key \"0\" has returned a value without \"ef\", which";
+    assert!(said(lacks).starts_with("'ef' is missing"), "{}", said(lacks));
+}
+
+/// Goal: a read that is repeated, and answered without a value, is thought of. Method: its first reply is lost.
+#[test]
+fn an_empty_answer_to_a_repeated_read_is_named() {
+    let mut events = done(10, "client 3", APPEND, "0");
+    events.push(call(20, "client 4", "Get", ""));
+    events.extend([asks(21, 2, "client 4", "0", false), asks(27, 3, "client 4", "0", true)].concat());
+    events.push(answer(33, "client 4", "Get", ""));
+    events.push(
+        json!({"t": 33, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nb\nreceived:\n\n"}),
+    );
+    contains(&verdict(&events), &["'b' is missing", "the read was sent 2 times, and its answer is empty"]);
 }
 
 /// Goal: where the checker reports more of an answer than the trace, that counts. Method: two answers at the same time, of which the trace has the end only.

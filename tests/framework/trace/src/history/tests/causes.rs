@@ -230,7 +230,7 @@ fn a_repetition_that_is_known_is_named() {
     let mark = "x 1 0 y";
     let mut events = vec![call(5, "client 3", "Append", "older"), answer(8, "client 3", "Append", "")];
     events.push(call(10, "client 1", "Append", mark));
-    events.extend(asks(11, 1, "client 1", "0", false));
+    events.extend([asks(11, 1, "client 1", "0", false), asks(15, 2, "client 1", "0", true)].concat());
     events.extend([
         answer(20, "client 1", "Append", ""),
         call(30, "client 2", "Get", ""),
@@ -263,7 +263,7 @@ fn what_stands_before_a_late_repetition_is_not_missing() {
     let why = "Exactly once (Lab 3, §8): an append of \"x 1 0 y\" to key \"0\" has been carried out more often than it was asked for";
     events.push(failure(40, why));
     let said = verdict(&events);
-    contains(&said, &["whose request has arrived twice", "also after a later one of the same client"]);
+    contains(&said, &["whose request has arrived twice", "also after a later number of that client"]);
     assert!(!said.contains("missing"), "{said}");
 }
 
