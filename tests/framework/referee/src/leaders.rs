@@ -13,6 +13,9 @@ use crate::{
 /// So long after a refusal, the leader has gone back.
 const AGAIN: Duration = Duration::from_millis(50);
 
+/// So many steps of one entry each are not explained by short terms.
+const SINGLE_STEPS: u32 = 20;
+
 /// A server shows that it leads `term`.
 pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broken> {
     let (servers, majority) = (group.servers.len(), group.majority());
@@ -93,6 +96,26 @@ fn refused_again(group: &mut Group, call: &Call, prev: Place, at: Duration) {
             format!(
                 "server {leader} sends entries behind {} to server {follower} again, which has refused them",
                 entry(prev)
+            )
+        };
+        group.suspicions.note(call.from, at, Rule::BackUp, why);
+    }
+}
+
+/// Entries behind `prev` are refused. Going back by one entry each time is correct, and too slow for long logs.
+fn goes_back(group: &mut Group, call: &Call, prev: Place, at: Duration) {
+    let lowest = &mut group.servers[call.from].campaign.lowest[call.to];
+    let steps = match *lowest {
+        Some((index, _)) if index <= prev.index => return,
+        Some((index, steps)) if index == prev.index + 1 => steps + 1,
+        _ => 0,
+    };
+    *lowest = Some((prev.index, steps));
+    if steps >= SINGLE_STEPS {
+        let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
+        let why = || {
+            format!(
+                "server {leader} goes back by one entry each time that server {follower} refuses, {steps} times in a row: that is allowed, but too slow for long logs"
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);
@@ -211,6 +234,9 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             let refused = call.append().and_then(|append| append.prev).filter(|_| is_refused);
             if let Some(prev) = refused {
                 refused_again(group, call, prev, at);
+                goes_back(group, call, prev, at);
+            } else if reply.success == Some(true) {
+                group.servers[call.from].campaign.lowest[call.to] = None;
             }
             group.servers[call.from].campaign.refused[call.to] = refused.map(|prev| (prev.index, at));
         }

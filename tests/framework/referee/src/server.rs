@@ -73,6 +73,8 @@ pub(crate) struct Campaign {
     pub(crate) began: Option<Duration>,
     /// By server: entries behind this index it has refused, and when.
     pub(crate) refused: Vec<Option<(i64, Duration)>>,
+    /// By server: the lowest index that it has refused since it last accepted entries, and in how many steps of one entry the leader has come there.
+    pub(crate) lowest: Vec<Option<(i64, u32)>>,
     /// By server: its last answer was to a snapshot up to this entry, and came at this time.
     pub(crate) installed: Vec<Option<(Place, Duration)>>,
     /// It has got an answer that cannot be read.
@@ -89,6 +91,7 @@ impl Campaign {
             matched: vec![i64::MIN; servers],
             asked: vec![false; servers],
             refused: vec![None; servers],
+            lowest: vec![None; servers],
             installed: vec![None; servers],
             ..Campaign::default()
         }

@@ -15,11 +15,19 @@ fn snapshots(run: &mut Watched, is_refused: bool) {
     }
 }
 
+/// A follower refuses thirty requests, each of which begins so many entries before the last one.
+fn refusals(run: &mut Watched, step: u64) {
+    run.elect(0, 2, (99, 1));
+    (0..30).for_each(|count| run.send(0, 2, &append(2, (99 - count * step, 1), &[], 0), false));
+}
+
 /// The rule that explains a run that has failed at this time, in milliseconds.
 type Failed = (Option<Rule>, u64, fn(&mut Watched));
 
 const RUNS: &[Failed] = &[
     (None, 500, |run| run.elect(0, 1, (0, 0))),
+    (Some(Rule::BackUp), 500, |run| refusals(run, 1)),
+    (None, 500, |run| refusals(run, 2)),
     (Some(Rule::FreeVote), 500, |run| {
         run.vote(0, 2, 3, false);
         run.vote(0, 2, 4, false);
