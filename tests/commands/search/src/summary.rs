@@ -146,7 +146,11 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
         What::Replies { .. } => (format!("reply to {}", message.name()), "the answer to "),
         _ => return None,
     };
-    let done = faults.get(&*about)?;
+    let mut done = faults.get(&*about)?.clone();
+    // How late the caller learns of a loss is no second fault.
+    if done.iter().any(|fault| fault == LOST) {
+        done.retain(|fault| !fault.starts_with(HELD_UP));
+    }
     let (method, [from, to]) = (camel(message.method), [message.from, message.to].map(paper_name));
     let text = format!("{answer}{method} from {from} to {to} {}", done.join(" and "));
     Some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
@@ -155,12 +159,15 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
 fn done(decision: &Decision) -> Option<String> {
     let ms = decision.time.as_millis();
     match decision.verb {
-        Verb::Lost => Some("is lost".to_owned()),
-        Verb::Waits if ms > 0 => Some(format!("is held up for {ms} ms")),
+        Verb::Lost => Some(LOST.to_owned()),
+        Verb::Waits if ms > 0 => Some(format!("{HELD_UP} for {ms} ms")),
         Verb::Again => Some(format!("arrives once more, {ms} ms later")),
         _ => None,
     }
 }
+
+const LOST: &str = "is lost";
+const HELD_UP: &str = "is held up";
 
 /// As the paper writes the names of its RPCs.
 fn camel(method: &str) -> String {
@@ -200,8 +207,11 @@ mod tests {
                 "candidate": 1, "candidate_term": 3, "candidate_last_index": 0, "candidate_last_term": 0, "last_index": 0, "last_term": 0
             }),
         ];
-        let schedule =
-            ["reply to request_vote 1 from 1 to 2: lost", "request_vote 2 from 1 to 2: waits 40 ms"];
+        let schedule = [
+            "reply to request_vote 1 from 1 to 2: lost",
+            "reply to request_vote 1 from 1 to 2: waits 9 ms",
+            "request_vote 2 from 1 to 2: waits 40 ms",
+        ];
         let expected = [
             "   0.002 s  RequestVote from S1 to S2 is held up for 40 ms",
             "   0.003 s  the answer to RequestVote from S1 to S2 is lost",
