@@ -164,7 +164,7 @@ impl History<'_> {
             Some(between) => vec![between],
             None => self.why_lost(lost, answer.event, read.event),
         };
-        Some([vec![missing], alternatives(empty.into_iter().chain(why).collect())].concat())
+        Some([vec![missing], alternatives(why.into_iter().chain(empty).collect())].concat())
     }
 
     /// The first write that a read, called at the event `begin`, must show and does not.
@@ -286,6 +286,8 @@ impl History<'_> {
             format!("shard {shard} has gone to group {to} at {time}: what is accepted after its contents are copied is lost")
         }));
         if sentences.is_empty() {
+            // One group's servers may come back with different values.
+            let since = if self.has_shards() { since } else { answer };
             let crashed = || {
                 Some(format!(
                     "{}: is all of it in the log or in the snapshot, and are both read at the start?",
@@ -305,7 +307,7 @@ impl History<'_> {
             reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
         let time = seconds(self.snapshot_got(since..until, Some(server))?.1);
         Some(format!(
-            "{server}, which has answered the read, has got a snapshot from the leader at {time}: does the service take it over?"
+            "{server}, which has answered the read, has got a snapshot from the leader at {time}: does the service take it over? Did it contain its last entry?"
         ))
     }
 
