@@ -87,10 +87,12 @@ impl Beyond {
         if outcome.passed() || self.failed.iter().any(|found| found.case.name == name) {
             return;
         }
-        let Some(Failure { kind, message, file, .. }) = outcome.record.failure else { return };
+        let Some(Failure { kind, message, file, line, .. }) = outcome.record.failure else { return };
         // What breaks a rule of the paper does so in no line of a test.
         let is_rule = kind == FailureKind::Check && file.is_empty();
-        let message = message.lines().next().unwrap_or_default().to_owned();
+        let place =
+            if kind == FailureKind::Panic { format!("panic at {file}:{line}: ") } else { String::new() };
+        let message = place + message.lines().next().unwrap_or_default();
         self.failed.push(Found { case: job.case, seed: job.seed, message, is_rule });
     }
 

@@ -137,7 +137,7 @@ impl Account {
     pub(crate) fn report(&self, runs: u64) -> String {
         let lines = |lines: &[String]| indented(&lines.join("\n"), 6);
         let decisions = match self.decisions.len() {
-            0 => "without any fault".to_owned(),
+            0 => "without any fault but the test's own".to_owned(),
             1 => "1 decision".to_owned(),
             more => format!("{more} decisions"),
         };

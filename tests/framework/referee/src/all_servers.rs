@@ -105,8 +105,10 @@ pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration
         return Some((Rule::Replicated, why));
     }
     let last = server.commit_max.max(before_first);
+    let is_restarted = server.incarnation > 0 && matches!(server.put_off, Some((Reason::Started, _)));
+    let when = if is_restarted { " right after its restart" } else { "" };
     let why = format!(
-        "server {name} applies entry {entry}, and no leader has confirmed more than {last} to it as committed"
+        "server {name} applies entry {entry}{when}, and no leader has confirmed more than {last} to it as committed"
     );
     Some((Rule::FollowerCommit, why))
 }

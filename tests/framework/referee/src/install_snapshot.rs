@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Broken, Call, Rule, group::Group, messages::Place};
+use crate::{Broken, Call, Rule, group::Group, messages::Place, request_vote::entry};
 
 /// A leader's snapshot, up to `last`, has reached a follower.
 pub(crate) fn arrived(group: &mut Group, number: u64, call: &Call, term: u64, last: Option<Place>) {
@@ -24,8 +24,40 @@ pub(crate) fn arrived(group: &mut Group, number: u64, call: &Call, term: u64, la
                 group.kept.note(Rule::KeepBehindSnapshot);
             }
         }
-        _ => server.log.forget(),
+        _ => {
+            server.conflicting_snapshot = last.filter(|last| server.log.term(last.index).is_some());
+            server.log.forget();
+        }
     }
+}
+
+/// A leader of `term` sends its snapshot up to `last`: is that the term which the entry has in its log?
+pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Place>, at: Duration) {
+    let Some(last) = last else { return };
+    let log = &group.servers[leader].log;
+    // The entry at the index may be the first one behind the snapshot.
+    let is_right = |known: &u64| *known == last.term || log.term(last.index - 1) == Some(last.term);
+    let Some(known) = log.term(last.index).filter(|known| log.by == term && !is_right(known)) else { return };
+    let (name, last) = (group.name(leader).to_owned(), entry(last));
+    let why = || {
+        format!(
+            "server {name} sends a snapshot up to {last}, and that entry is of term {known}: it keeps its term when it is in a snapshot"
+        )
+    };
+    group.suspicions.note(leader, at, Rule::EntryBefore, why);
+}
+
+/// A candidate's log ends with `last`: has it kept entries behind a snapshot that conflicts with them?
+pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: Place, at: Duration) {
+    let is_kept = |snapshot: &Place| last.term < snapshot.term && last.index > snapshot.index;
+    let Some(snapshot) = group.servers[candidate].conflicting_snapshot.filter(is_kept) else { return };
+    let (name, snapshot, last) = (group.name(candidate).to_owned(), entry(snapshot), entry(last));
+    let why = || {
+        format!(
+            "server {name} has got a snapshot up to {snapshot}, and its log still ends with {last}: a log that conflicts with a snapshot is discarded"
+        )
+    };
+    group.suspicions.note(candidate, at, Rule::Conflict, why);
 }
 
 /// A server has given its service a snapshot up to there; the first entry ever is 1.

@@ -318,6 +318,7 @@ impl Referee {
             Some(Request::Install { term, last }) => {
                 all_servers::leads(group, call.from, *term, at);
                 leaders::sends_snapshot(group, call, *last, at);
+                install_snapshot::sent(group, call.from, *term, *last, at);
                 leaders::leads(group, call.from, *term)
             }
             Some(Request::Question) | None => {

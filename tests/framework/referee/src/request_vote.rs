@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::{
     Broken, Call, Rule,
     group::Group,
+    install_snapshot,
     messages::{Place, Reply, Request},
     server::{Before, Campaign, Moment, Server},
     timers::{self, Reason},
@@ -22,6 +23,9 @@ pub(crate) fn asked(
         .or_else(|| last.and_then(|last| forgotten_entries(group, call.from, term, last)));
     if broken.is_none() {
         remembered(group, &group.servers[call.from]);
+    }
+    if let Some(last) = last.filter(|_| term > group.servers[call.from].log.by) {
+        install_snapshot::kept_conflict(group, call.from, last, at);
     }
     let servers = group.servers.len();
     let agree = group.indices.of_votes_agree();

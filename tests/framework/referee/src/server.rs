@@ -29,6 +29,8 @@ pub(crate) struct Server {
     /// It sends requests to itself, too: then its candidacy is no vote yet.
     pub(crate) asks_itself: bool,
     pub(crate) log: Log,
+    /// The last entry of a snapshot that has come in this incarnation, and conflicts with its log.
+    pub(crate) conflicting_snapshot: Option<Place>,
     /// No entry behind this one can be in its log. `None`: that is unknown.
     pub(crate) end_max: Option<i64>,
     /// How often somebody has sent it entries or a snapshot.
@@ -213,6 +215,7 @@ impl Server {
             refusals: Vec::new(),
             asks_itself: false,
             log: Log::default(),
+            conflicting_snapshot: None,
             end_max: None,
             appends: 0,
             campaign: Campaign::new(0, servers),
@@ -262,6 +265,7 @@ impl Server {
     pub(crate) fn crashed(&mut self, is_stored: bool) {
         self.incarnation += 1;
         (self.put_off, self.outdated, self.applied, self.leads) = (None, None, Applied::default(), None);
+        self.conflicting_snapshot = None;
         self.end_campaign();
         if is_stored {
             self.log.crashed();

@@ -1,6 +1,7 @@
 //! Each rule is found broken where it is, and not where a correct design looks like it.
 
 mod other_names;
+mod reading;
 mod runs;
 mod suspicions;
 mod twice;

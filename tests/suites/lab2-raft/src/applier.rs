@@ -145,7 +145,11 @@ fn record_in_order(
 ) -> Result<Option<(Index, Bytes)>, String> {
     let expected = logs.last_applied[server] + 1;
     if index != expected {
-        return Err(format!("server {server} apply out of order, expected index {expected}, got {index}"));
+        let empty = ": its service has no snapshot, neither from Raft nor, at its start, from storage";
+        let empty = if expected == 1 && index >= interval { empty } else { "" };
+        return Err(format!(
+            "server {server} apply out of order, expected index {expected}, got {index}{empty}"
+        ));
     }
     record(logs, server, index, command)?;
     logs.last_applied[server] = index;

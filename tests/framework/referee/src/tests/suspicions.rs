@@ -21,6 +21,24 @@ fn refusals(run: &mut Watched, step: u64) {
     (0..30).for_each(|count| run.send(0, 2, &append(2, (99 - count * step, 1), &[], 0), false));
 }
 
+/// Server 0 has three entries of term 1, and gets a snapshot up to entry 2 from the leader of term 2, where that is of term 2. It is said to be of `term`.
+fn conflicting_snapshot(run: &mut Watched, term: u64) {
+    run.elect(0, 1, (0, 0));
+    run.ask(0, 1, &append(1, (0, 0), &[1, 1, 1], 0));
+    run.elect(1, 2, (0, 0));
+    run.send(1, 2, &append(2, (0, 0), &[2, 2], 0), true);
+    let snapshot = Install { term: 2, last_included_index: 2, last_included_term: term };
+    run.exchange(1, 0, &snapshot, &Installed { term: 2 });
+}
+
+/// It asks both others for their votes, with a log that ends there.
+fn stands(run: &mut Watched, (last_log_index, last_log_term): (u64, u64)) {
+    run.calls += 200;
+    for to in [1, 2] {
+        run.ask(0, to, &Vote { term: 3, last_log_index, last_log_term });
+    }
+}
+
 /// The rule that explains a run that has failed at this time, in milliseconds.
 type Failed = (Option<Rule>, u64, fn(&mut Watched));
 
@@ -28,6 +46,15 @@ const RUNS: &[Failed] = &[
     (None, 500, |run| run.elect(0, 1, (0, 0))),
     (Some(Rule::BackUp), 500, |run| refusals(run, 1)),
     (None, 500, |run| refusals(run, 2)),
+    (Some(Rule::EntryBefore), 500, |run| conflicting_snapshot(run, 7)),
+    (Some(Rule::Conflict), 500, |run| {
+        conflicting_snapshot(run, 2);
+        stands(run, (3, 1));
+    }),
+    (None, 500, |run| {
+        conflicting_snapshot(run, 2);
+        stands(run, (2, 2));
+    }),
     (Some(Rule::FreeVote), 500, |run| {
         run.vote(0, 2, 3, false);
         run.vote(0, 2, 4, false);

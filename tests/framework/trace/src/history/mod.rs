@@ -7,6 +7,7 @@
 //! | `shards` | whose is a shard, who has heard of it, and where are its contents? |
 //! | `concerned` | which key is a failure about? |
 //! | `verdict` | what is wrong, in a sentence? |
+//! | `doubled`, `lost` | which write was carried out twice, or is missing, and why? |
 //! | `silence` | why does nobody answer? |
 //!
 //! It needs no event of a solution: the test framework sees all of this in the messages. This module must not know who asks. Start reading at
@@ -14,6 +15,8 @@
 
 mod calls;
 pub mod concerned;
+mod doubled;
+mod lost;
 mod shards;
 mod silence;
 #[cfg(test)]

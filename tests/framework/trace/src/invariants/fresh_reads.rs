@@ -114,7 +114,9 @@ impl Key {
         }
         if self.replaced == output && !output.is_empty() {
             let found = shown(output);
-            return Some(format!("has returned an old value, {found:?}, which was replaced before it began"));
+            return Some(format!(
+                "has returned an old value, {found:?}, which was replaced before it began: the read is stale, or that write was carried out again"
+            ));
         }
         self.has_strangers = true;
         None

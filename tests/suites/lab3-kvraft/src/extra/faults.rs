@@ -63,6 +63,7 @@ async fn silent_leader_3a(sim: Sim) {
 
 /// Goal: a leader that is cut off from the others does not answer a Get from what it has. Method: twenty times, a Get is sent to the
 /// old leader's side the moment it is cut off, while the other side writes.
+/// Error: a Get does not go through the log; or its handler takes another client's entry at its index for its own.
 async fn stale_leader_3a(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());

@@ -129,7 +129,7 @@ fn of_equal_changes_the_repeated_one_is_named() {
         &[
             "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was sent 2 times",
             "\nhas each attempt the same number? ",
-            "has got a snapshot from the leader at 0.032 s, during that call: does the service take its session table, too?",
+            "has got a snapshot from the leader at 0.032 s: does its session table replace that of the service?",
             "\nor: all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
         ],
     );
@@ -181,6 +181,33 @@ fn an_empty_answer_to_a_repeated_read_is_named() {
         json!({"t": 33, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nb\nreceived:\n\n"}),
     );
     contains(&verdict(&events), &["'b' is missing", "the read was sent 2 times, and its answer is empty"]);
+}
+
+/// Goal: the wrong read is the one that was answered last. Method: it begins before an append, and another read that is right begins after it.
+#[test]
+fn a_read_that_began_later_is_not_taken_for_the_wrong_one() {
+    let mut events = vec![call(5, "client 4", "Get", "")];
+    events.extend(done(10, "client 3", APPEND, "0"));
+    events.extend(done(20, "client 5", ("Get", "", "b"), "0"));
+    events.push(answer(33, "client 4", "Get", ""));
+    events.push(
+        json!({"t": 33, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nz\nreceived:\n\n"}),
+    );
+    assert_eq!(verdict(&events), "");
+}
+
+/// Goal: an old value may come from a Put that is carried out again. Method: one that is sent twice, and an append after it.
+#[test]
+fn a_repeated_put_is_thought_of() {
+    let mut events = vec![call(1, "client 4", "Put", "a")];
+    events.extend([asks(2, 7, "client 4", "0", false), asks(4, 8, "client 4", "0", true)].concat());
+    events.push(answer(9, "client 4", "Put", ""));
+    events.extend(done(10, "client 3", APPEND, "0"));
+    events.extend(read_wrong(3, "0"));
+    contains(
+        &verdict(&events),
+        &["put('0', 'a'), which was sent 2 times", "or was the Put carried out again?"],
+    );
 }
 
 /// Goal: where the checker reports more of an answer than the trace, that counts. Method: two answers at the same time, of which the trace has the end only.

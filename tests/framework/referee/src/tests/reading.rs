@@ -1,0 +1,75 @@
+//! Messages are read however a solution has packed them.
+
+use serde::Serialize;
+
+use crate::{messages::*, names::Names};
+
+#[derive(Serialize)]
+struct Item {
+    term: u64,
+    command: Vec<u8>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Args {
+    term: u64,
+    prev_log_index: i64,
+    prev_log_term: u64,
+    entries: Vec<Item>,
+    leader_commit: i64,
+}
+
+#[derive(Serialize)]
+struct Hint {
+    term: u64,
+}
+
+#[derive(Serialize)]
+struct Answer {
+    conflict: Option<Hint>,
+    term: u64,
+}
+
+#[derive(Serialize)]
+#[allow(clippy::enum_variant_names, reason = "tarpc calls them so")]
+enum Call {
+    AppendEntries { args: Args },
+    RequestVote { term: u64, candidate: usize, trial: bool },
+    Heartbeat { term: u64 },
+    Hello { to: u64 },
+}
+
+/// Goal: messages are understood however a solution has packed them. Method: names in another spelling, an index before the first that is -1, arguments with and
+/// without a type of their own.
+#[test]
+fn requests_are_known_by_their_fields() {
+    let entries = vec![Item { term: 2, command: vec![1] }, Item { term: 3, command: vec![1] }];
+    let args = Args { term: 3, prev_log_index: -1, prev_log_term: 0, entries, leader_commit: -1 };
+    let read = request(&Call::AppendEntries { args }, &mut Names::default());
+    let Some(Request::Append { term: 3, prev, entries: Some(entries), count: Some(2), commit: Some(-1) }) =
+        read
+    else {
+        panic!("{read:?}")
+    };
+    assert_eq!(prev, Some(Place { term: 0, index: -1 }));
+    assert_eq!(entries.iter().map(|entry| entry.term).collect::<Vec<_>>(), [2, 3]);
+    assert!(entries[0].command.is_some() && entries[0].command == entries[1].command, "{entries:?}");
+    let heartbeat = Request::Append { term: 4, prev: None, entries: None, count: None, commit: None };
+    assert_eq!(request(&Call::Heartbeat { term: 4 }, &mut Names::default()), Some(heartbeat));
+    assert_eq!(request(&Call::Hello { to: 1 }, &mut Names::default()), None);
+}
+
+#[test]
+fn a_question_is_no_vote() {
+    let vote = |trial| request(&Call::RequestVote { term: 4, candidate: 1, trial }, &mut Names::default());
+    assert_eq!(vote(false), Some(Request::Vote { term: 4, last: None }));
+    assert_eq!(vote(true), Some(Request::Question), "a mark that nobody knows");
+}
+
+#[test]
+fn the_term_of_a_reply_is_not_that_of_its_hint() {
+    let read = reply(&Answer { conflict: Some(Hint { term: 1 }), term: 7 }, &mut Names::default());
+    assert_eq!((read.term, read.is_free_of_conflict), (Some(7), false));
+    assert!(reply(&Answer { conflict: None, term: 7 }, &mut Names::default()).is_free_of_conflict);
+}

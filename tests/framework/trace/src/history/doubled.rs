@@ -1,0 +1,87 @@
+//! A write that was carried out more than once, and what may have caused that.
+
+use super::{History, Read, calls::Call, verdict::alternatives};
+use crate::{gid_of, seconds, table};
+
+/// What to ask of a server that has carried out a request twice.
+const RECOGNISED: &str = "has each attempt the same number? Is it recognised when the entry is applied, also after a later number of that client?";
+
+impl History<'_> {
+    /// What is in a value more often than clients have asked for.
+    pub(super) fn doubled(&self, key: &str, read: &Read<'_>) -> Option<String> {
+        let written = self.written(key, self.reading(key, read.event)?.event);
+        written.iter().find_map(|call| {
+            let (value, count) = (call.value, read.text.matches(call.value).count());
+            let others: usize = written.iter().map(|other| other.value.matches(value).count()).sum();
+            if count <= others && read.repeated != Some(value) {
+                return None;
+            }
+            // Of several with the same value, the one that may have been repeated.
+            let alike = written.iter().rev().filter(|other| other.value == value);
+            let call =
+                alike.max_by_key(|other| (other.unanswered(), other.attempts(), other.is_duplicated()))?;
+            let (count, operation) = (count.max(2), table::operation(call.op, key, value));
+            let how = repetition(call).unwrap_or_default();
+            let fact = format!(
+                "'{value}' is in the value {count} times: {operation} is call {} of {}{how}",
+                call.number, call.client
+            );
+            Some([vec![fact], alternatives(self.why_doubled(call, read.event))].concat().join("\n"))
+        })
+    }
+
+    /// The value is that of a Put which may have arrived twice, and another write has ended after that Put began.
+    pub(super) fn put_again(&self, key: &str, read: &Read<'_>) -> Option<String> {
+        let put = self.writes(key).rfind(|call| call.op == "Put" && call.value == read.text)?;
+        let is_later = |call: &Call<'_>| {
+            call.event != put.event && call.has_ended(read.event) && !call.has_ended(put.event)
+        };
+        let how = repetition(put).filter(|_| self.writes(key).any(is_later))?;
+        let operation = table::operation(put.op, key, put.value);
+        Some(format!(
+            "the value is that of {operation}{how}: is the answer from an old state, or was the Put carried out again?"
+        ))
+    }
+
+    /// What may have made a server carry out this call twice, before the event `until`.
+    fn why_doubled(&self, call: &Call<'_>, until: usize) -> Vec<String> {
+        let gid = call.answered_by().and_then(gid_of);
+        if repetition(call).is_none() {
+            let crashed = self.crashed(gid, call.event, until);
+            return Vec::from_iter(crashed.map(|crashed| {
+                format!("{crashed}: is an entry applied again that is in the snapshot already?")
+            }));
+        }
+        let mut causes = vec![RECOGNISED.to_owned()];
+        if call.groups().len() > 1 {
+            causes.insert(0, "does the session table move with the shard?".to_owned());
+        }
+        // The session table matters as long as a request may arrive. The network may deliver one long after the answer.
+        let answered =
+            call.answer.as_ref().filter(|_| !call.is_duplicated()).map_or(until, |answer| answer.event);
+        causes.extend(self.snapshot_got(call.event..until, None).map(|(server, micros)| {
+            let time = seconds(micros);
+            format!("{server} has got a snapshot from the leader at {time}: does its session table replace that of the service?")
+        }));
+        // A server that starts from a snapshot between two entries of this call applies the second one again.
+        let has_snapshots = self.trace.events[..until].iter().any(|event| event.topic() == "SNAP");
+        let crashed = self.crashed(gid, call.event, if has_snapshots { until } else { answered });
+        causes.extend(match crashed {
+            Some(crashed) => {
+                Some(format!("{crashed}: does the session table come back, from the log or the snapshot?"))
+            }
+            None => has_snapshots.then(|| "is the session table in the snapshot?".to_owned()),
+        });
+        causes
+    }
+}
+
+/// How a call may have reached servers more than once, to follow its name.
+fn repetition(call: &Call<'_>) -> Option<String> {
+    let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
+    match call.attempts() {
+        _ if groups.len() > 1 => Some(format!(", which has asked {}", groups.join(" and then "))),
+        times @ 2.. => Some(format!(", which was sent {times} times")),
+        _ => call.is_duplicated().then(|| ", whose request has arrived twice".to_owned()),
+    }
+}

@@ -1,0 +1,166 @@
+//! A write that a read does not show, and what may have caused that.
+
+use super::{History, Read, calls::Call, shards::Passage, verdict::alternatives};
+use crate::{Event, What, gid_of, seconds, table};
+
+impl History<'_> {
+    /// A change that was confirmed to a client and is missing; and what may have taken it away, if `why` is not known yet.
+    pub(super) fn lost(&self, key: &str, read: Read<'_>, why: bool) -> Option<Vec<String>> {
+        let get = self.reading(key, read.event)?;
+        let lost = self.lost_write(key, &read, get.event)?;
+        let answer = lost.answer.as_ref()?;
+        let how = lost
+            .answered_by()
+            .map_or("whose call has returned to".to_owned(), |server| format!("which {server} has answered"));
+        let missing =
+            format!("'{}' is missing, {how} {} at {}", lost.value, lost.client, seconds(answer.micros));
+        let between =
+            |call| self.uncommitted(call).or_else(|| self.deposed(call)).or_else(|| self.outdated(call));
+        let empty = (read.text.is_empty() && get.attempts() > 1).then(|| {
+            format!("the read was sent {} times, and its answer is empty: is a repeated Get answered with the value?", get.attempts())
+        });
+        let why = match between(lost).or_else(|| between(get)) {
+            _ if !why => Vec::new(),
+            Some(between) => vec![between],
+            None => self.why_lost(lost, answer.event, read.event),
+        };
+        Some([vec![missing], alternatives(why.into_iter().chain(empty).collect())].concat())
+    }
+
+    /// The first write that a read, called at the event `begin`, must show and does not.
+    fn lost_write(&self, key: &str, read: &Read<'_>, begin: usize) -> Option<&Call<'_>> {
+        let written = self.written(key, begin);
+        let puts: Vec<_> =
+            written.iter().filter(|call| call.op == "Put" && call.event < read.event).collect();
+        // Any other Put may have come later, and replaced it.
+        let stays =
+            |call: &Call<'_>| puts.iter().all(|put| put.event == call.event || put.has_ended(call.event));
+        let mut due = written.iter().copied().filter(|call| stays(call) && call.has_ended(begin));
+        if let Some(missing) = read.missing.filter(|_| read.is_cut != [false; 2]) {
+            return due.rfind(|call| missing.starts_with(call.value) || call.value.starts_with(missing));
+        }
+        // Of a piece of a value it must be known that the write belongs into it: it came after the first write there, and before the last one.
+        let places = || written.iter().filter_map(|call| Some((read.text.find(call.value)?, *call)));
+        let is_unique =
+            |call: &&Call<'_>| self.writes(key).filter(|other| other.value == call.value).count() == 1;
+        let [first, last] = [places().min_by_key(|(at, _)| *at), places().max_by_key(|(at, _)| *at)]
+            .map(|place| place.map(|(_, call)| call).filter(is_unique));
+        due.find(|call| {
+            !read.text.contains(call.value)
+                && (!read.is_cut[0] || first.is_some_and(|first| first.has_ended(call.event)))
+                && (!read.is_cut[1] || last.is_some_and(|last| call.has_ended(last.event)))
+        })
+    }
+
+    /// The server has answered, and has committed nothing since it was asked. Not if an earlier attempt may have changed something.
+    fn uncommitted(&self, call: &Call<'_>) -> Option<String> {
+        let (server, (asked, since), (answered, until)) =
+            (call.answered_by()?, call.asked_at(), call.answered_at()?);
+        let commits = |events: &[Event]| {
+            let mut own = events.iter().filter(|event| event.server() == server);
+            own.any(|event| matches!(event.what(), What::Commits { .. } | What::LearnsCommit { .. }))
+        };
+        let is_it = (call.op == "Get" || call.unanswered() == 0)
+            && !commits(&self.trace.events[asked..answered])
+            && self
+                .trace
+                .events
+                .iter()
+                .any(|event| matches!(event.what(), What::Commits { .. } | What::LearnsCommit { .. }));
+        let operation = table::operation(call.op, call.key, call.value);
+        let [since, until] = [since, until].map(seconds);
+        is_it.then(|| format!(
+            "{server} was asked for {operation} at {since}, has answered at {until}, and has committed nothing in between: does it wait until the entry is committed and applied?"
+        ))
+    }
+
+    /// The server that has answered did not lead any more.
+    fn deposed(&self, call: &Call<'_>) -> Option<String> {
+        let (server, (asked, since), (answered, until)) =
+            (call.answered_by()?, call.asked_at(), call.answered_at()?);
+        let between = self.trace.events[asked..answered].iter();
+        let is_it = |event: &&Event| matches!(event.what(), What::SeesNewerTerm) && event.server() == server;
+        let [since, lost, until] = [since, between.clone().find(is_it)?.micros(), until].map(seconds);
+        Some(format!(
+            "{server} was asked at {since}, has seen a newer term at {lost}, and has answered at {until}: what is applied at the index may be another entry"
+        ))
+    }
+
+    /// A group has heard between request and answer that the shard is not its own any more.
+    fn outdated(&self, call: &Call<'_>) -> Option<String> {
+        let (shard, gid) = (self.shards.of_key(call.key), gid_of(call.answered_by()?)?);
+        let ((asked, since), (answered, until)) = (call.asked_at(), call.answered_at()?);
+        let (num, heard) = self.shards.taken_away(shard, gid, asked..answered)?;
+        let [since, heard, until] = [since, heard, until].map(seconds);
+        Some(format!(
+            "group {gid} was asked at {since}, has heard at {heard} of configuration {num}, which takes shard {shard} away, and has answered at {until}: whose it is must be looked at when the entry is applied"
+        ))
+    }
+
+    /// What has happened to a change that is lost, between its answer and the event `until`.
+    fn why_lost(&self, lost: &Call<'_>, answer: usize, until: usize) -> Vec<String> {
+        let shard = self.shards.of_key(lost.key);
+        let gid = lost.answered_by().and_then(gid_of);
+        if let Some(gid) = gid
+            && let Some(Passage { micros, to, .. }) = self.shards.departure(shard, gid, lost.asked_at().0)
+        {
+            let time = seconds(micros);
+            return vec![format!(
+                "group {gid} had sent the contents of shard {shard} to group {to} at {time}: from then on it must not serve it"
+            )];
+        }
+        let mut sentences = Vec::new();
+        let seen = self.last_seen(lost, answer, until);
+        if let (Some(gid), None) = (gid, seen) {
+            let first = lost.first_asked(gid).unwrap_or(answer);
+            let arrival = self.shards.arrival(shard, gid, first).filter(|(event, _)| *event < answer);
+            sentences.extend(arrival.map(|(_, micros)| {
+                let time = seconds(micros);
+                format!("group {gid} was asked for that before it got shard {shard}, at {time}: a request that is refused must not count as done")
+            }));
+        }
+        let (gid, since) = seen.unwrap_or((gid, answer));
+        let departure = gid.and_then(|gid| self.shards.next_departure(shard, gid, since));
+        // What was accepted before the configuration was there is among the contents.
+        let is_late = |gone: &Passage| gone.event < until && self.shards.cause_of(shard, gone) < Some(answer);
+        sentences.extend(departure.filter(is_late).map(|Passage { micros, to, .. }| {
+            let time = seconds(micros);
+            format!("shard {shard} has gone to group {to} at {time}: what is accepted after its contents are copied is lost")
+        }));
+        if sentences.is_empty() {
+            // One group's servers may come back with different values.
+            let since = if self.has_shards() { since } else { answer };
+            let crashed = || {
+                Some(format!(
+                    "{}: is all of it in the log or in the snapshot, and are both read at the start?",
+                    self.crashed(gid, since, until)?
+                ))
+            };
+            sentences.extend(self.installed(answer, until).into_iter().chain(crashed()));
+        }
+        sentences
+    }
+
+    /// The server that has answered a wrong read last, if it has got a snapshot from another one after the event `since`.
+    fn installed(&self, since: usize, until: usize) -> Option<String> {
+        let answered = |call: &&Call<'_>| call.answer.as_ref().is_some_and(|answer| answer.event <= until);
+        let reads = self.calls.iter().filter(|call| call.op == "Get").filter(answered);
+        let server =
+            reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
+        let time = seconds(self.snapshot_got(since..until, Some(server))?.1);
+        Some(format!(
+            "{server}, which has answered the read, has got a snapshot from the leader at {time}: does the service take it over? Did it contain its last entry?"
+        ))
+    }
+
+    /// Which group has answered last with a value in which that change is, and by which event.
+    fn last_seen(&self, lost: &Call<'_>, answer: usize, until: usize) -> Option<(Option<u64>, usize)> {
+        let reads = self.calls.iter().filter(|call| call.key == lost.key && call.op == "Get");
+        let mut seen = reads.filter_map(|call| {
+            let read = call.answer.as_ref()?;
+            let is_it = (answer..until).contains(&read.event) && read.output.contains(lost.value);
+            is_it.then(|| (call.answered_by().and_then(gid_of), read.event))
+        });
+        seen.next_back()
+    }
+}
