@@ -25,7 +25,7 @@ pub(crate) fn arrived(group: &mut Group, number: u64, call: &Call, term: u64, la
             }
         }
         _ => {
-            server.conflicting_snapshot = last.filter(|last| server.log.term(last.index).is_some());
+            server.conflicting_snapshot = last;
             server.log.forget();
         }
     }

@@ -29,7 +29,7 @@ pub(crate) struct Server {
     /// It sends requests to itself, too: then its candidacy is no vote yet.
     pub(crate) asks_itself: bool,
     pub(crate) log: Log,
-    /// The last entry of a snapshot that has come in this incarnation, and conflicts with its log.
+    /// The last entry of a snapshot that has come in this incarnation, and is not known to agree with its log.
     pub(crate) conflicting_snapshot: Option<Place>,
     /// No entry behind this one can be in its log. `None`: that is unknown.
     pub(crate) end_max: Option<i64>,
