@@ -56,18 +56,13 @@ impl History<'_> {
         sentences.iter().map(|sentence| format!("{sentence}\n")).collect()
     }
 
-    /// The value has nothing that was written to this key, and something of another one. Short texts are alike by chance.
+    /// The value has something that was written to another key, and never to this one. Short texts are alike by chance.
     fn of_another_key(&self, key: &str, read: &Read<'_>) -> Option<String> {
         const BYTES_MIN: usize = 5;
-        let is_there = |call: &&Call<'_>| !call.value.is_empty() && read.text.contains(call.value);
-        if self.writes(key).any(|call| is_there(&call) || call.value.contains(read.text)) {
-            return None;
-        }
-        let other = self
-            .calls
-            .iter()
-            .filter(is_there)
-            .find(|call| call.key != key && call.value.len() >= BYTES_MIN)?;
+        let is_own =
+            |text: &str| self.writes(key).any(|own| own.value.contains(text) || text.contains(own.value));
+        let is_there = |call: &&Call<'_>| call.value.len() >= BYTES_MIN && read.text.contains(call.value);
+        let other = self.calls.iter().filter(is_there).find(|call| !is_own(call.value))?;
         Some(format!(
             "'{}' is in the value, and was written to key '{}': has a handler got the result of another command?\n",
             other.value, other.key

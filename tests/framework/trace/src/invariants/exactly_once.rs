@@ -21,6 +21,8 @@ struct Key {
     /// The longest value of late, and how often each mark is in it. Values grow, so the next one mostly begins with it.
     value: String,
     found: Table<String, u32>,
+    /// That value has a mark which nobody has written to this key. It may be another key's, where marks are counted differently.
+    is_foreign: bool,
 }
 
 impl ExactlyOnce {
@@ -57,18 +59,21 @@ impl Key {
         if !value.starts_with(&self.value) {
             self.value.clear();
             self.found.clear();
+            self.is_foreign = false;
         }
         let news = &value[self.value.len()..];
         let mut often = None;
         for mark in news.split_inclusive(" y").filter(|piece| is_mark(piece)) {
             let count = self.found.entry(mark.to_owned()).or_default();
             *count += 1;
-            if self.asked.get(mark).is_some_and(|asked| *count > *asked) {
-                often.get_or_insert_with(|| mark.to_owned());
+            match self.asked.get(mark) {
+                Some(asked) if *count > *asked => _ = often.get_or_insert_with(|| mark.to_owned()),
+                Some(_) => {}
+                None => self.is_foreign = true,
             }
         }
         value.clone_into(&mut self.value);
-        often
+        often.filter(|_| !self.is_foreign)
     }
 }
 

@@ -255,6 +255,8 @@ fn exactly_once() {
     let mut other_key = append("x 0 1 y");
     other_key["key"] = json!("other");
     assert_eq!(broken(&[append("x 0 1 y"), other_key, read("x 0 1 yx 0 1 y")]), [RULE], "once for each key");
+    let foreign = [append("x 0 1 y"), read("x 0 1 yx 0 1 yx 7 7 y")];
+    assert!(broken(&foreign).is_empty(), "it may be the value of another key");
     let whole = "x 0 1 yx 0 1 y";
     assert!(broken(&[append(whole), read(whole)]).is_empty(), "both come from one command");
 }

@@ -283,7 +283,7 @@ fn what_an_old_value_lacks_is_named() {
     contains(&verdict(&events), &["'new' is missing, whose call"]);
 }
 
-/// Goal: nothing is said to be lost if the answer belongs to another call. Method: a read returns what another key has.
+/// Goal: nothing is said to be lost if the answer belongs to another call. Method: a read returns what another key has, in part the same text.
 #[test]
 fn the_value_of_another_key_is_recognised() {
     let mut events = vec![
@@ -291,8 +291,8 @@ fn the_value_of_another_key_is_recognised() {
         answer(15, "client 1", "Append", ""),
         call(20, "client 2", "Append", "x 2 0 y"),
         call(50, "client 1", "Get", ""),
-        answer(60, "client 1", "Get", "x 2 0 y"),
-        failure(60, "get wrong value, key 0, wanted:\nx 1 0 y\n, got\nx 2 0 y"),
+        answer(60, "client 1", "Get", "x 1 0 yx 2 0 y"),
+        failure(60, "get wrong value, key 0, wanted:\nx 1 0 y\n, got\nx 1 0 yx 2 0 y"),
     ];
     events[2]["key"] = "2".into();
     assert_eq!(
