@@ -128,11 +128,11 @@ async fn late_votes_round(cfg: &Config) {
 /// Goal: an acknowledgement says nothing about the log of a later term. Method: a leader in a minority of two collects
 /// acknowledgements that come late, loses its entries to another leader, and leads again, in another minority of two: what
 /// it is given there must not commit.
-/// Error: a reply to AppendEntries is not judged by the term of its request.
+/// Error: a reply to AppendEntries is not judged by the term of its request; or `match_index` is not reset at an election.
 async fn late_acks(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
-    for _ in 0..16 {
+    for _ in 0..40 {
         late_acks_round(&cfg).await;
         (0..servers).for_each(|i| cfg.connect(i));
     }
@@ -172,7 +172,7 @@ async fn late_acks_round(cfg: &Config) {
     for (index, _, _) in started.into_iter().filter(|(_, _, accepted)| *accepted) {
         let (count, _) = cfg.n_committed(index);
         let wrong = format!(
-            "index {index} is committed, and two servers of five have it: has a reply of an earlier term been counted?"
+            "index {index} is committed, and two servers of five have it: has a reply of an earlier term been counted, or is match_index left from that term?"
         );
         cfg.sim().check(count == 0, wrong);
     }

@@ -1,11 +1,13 @@
 //! Extra tests about stable storage: what was answered is in it, and nothing is anywhere else.
 
 use simulator::{Case, Sim, cases};
+use tokio::time::Instant;
 
-use crate::config::Config;
+use crate::config::{Config, ELECTION_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestCommittedSurvives2C" committed_survives_2c "Test (2C): everybody crashes at the first commit";
+    "2C" Extra "TestReplacedEntrySaved2C" replaced_entry_saved_2c "Test (2C): an entry that has replaced another one survives a crash";
     "2C" Extra "TestVoteInKnownTerm2C" vote_in_known_term_2c "Test (2C): a vote in a term that is no news survives a crash";
     "2C" Extra "TestTwoGroups2C" two_groups_2c "Test (2C): two groups that know nothing of each other";
 };
@@ -31,6 +33,39 @@ async fn committed_survives_2c(sim: Sim) {
         );
         sim.check(found == (servers, Some(value)), message);
     }
+    cfg.end("");
+}
+
+/// Goal: a log is saved whenever it changes, also if its length does not. Method: a leader that is cut off gets one entry; the next leader replaces it, and commits
+/// its own with that server alone, which then crashes and goes on with the third one. Error: a follower saves only if its log has grown.
+async fn replaced_entry_saved_2c(sim: Sim) {
+    let servers = 3;
+    let cfg = Config::make(&sim, servers, true, false).begun().quick();
+    let mut played = 0;
+    for _ in 0..5 {
+        cfg.one(cfg.big(), servers, true).await;
+        let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
+        let others = [1, 2].map(|k| (old + k) % servers);
+        cfg.disconnect(old);
+        cfg.start_on(old, cfg.big());
+        let (new, _) = cfg.require_leader(&others).await;
+        let third = if new == others[0] { others[1] } else { others[0] };
+        cfg.disconnect(third);
+        let started = cfg.start_on(new, cfg.big());
+        cfg.connect(old);
+        let (index, start) = (started.map_or(0, |(index, ..)| index), Instant::now());
+        while cfg.n_committed(index).0 == 0 && start.elapsed() < ELECTION_TIMEOUT {
+            cfg.sleep_ms(1).await;
+        }
+        played += usize::from(cfg.n_committed(index).0 > 0);
+        cfg.disconnect(new);
+        cfg.restart(old);
+        cfg.connect(third);
+        // The run fails here if the old entry is delivered in the place of the committed one.
+        cfg.one(cfg.big(), 2, true).await;
+        cfg.connect(new);
+    }
+    cfg.must_have_played(played);
     cfg.end("");
 }
 
