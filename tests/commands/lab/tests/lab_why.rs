@@ -198,7 +198,7 @@ fn an_entry_lacks_a_majority_or_a_leader() {
     alone.exchange(110, [2, 0], ["Peer.append", FIRST], "");
     assert_eq!(
         why(alone, "1"),
-        "entry 1 is not known to be committed on server 2 at 0.300 s: it leads term 1\n  \
+        "no message shows that entry 1 is committed on server 2 at 0.300 s: it leads term 1\n  \
          1 of 3 servers can have accepted it, as far as server 2 has heard\n  \
          server 0 was cut off from 0.105 s on\n  \
          server 1 has not answered that it accepts it\n"

@@ -183,7 +183,7 @@ pub(crate) fn look(group: &mut Group) {
             let (voter, candidate) = (group.name(number).to_owned(), group.name(candidate).to_owned());
             let why = || {
                 format!(
-                    "server {voter} refuses its vote to {candidate} in term {term}, has voted for nobody in that term, and its log is not ahead"
+                    "server {voter} refuses its vote to {candidate} in term {term}, has given no vote in that term, and its log is not ahead: is an older vote still remembered?"
                 )
             };
             group.suspicions.note(number, at, Rule::FreeVote, why);
@@ -261,7 +261,10 @@ fn behind(group: &Group, call: &Call, last: Place, before: Before) -> Option<Bro
     }
     let (voter, candidate, last, known) =
         (group.name(call.to), group.name(call.from), end(last), entry(known));
-    let (rule, since) = lost(&group.servers[call.to]).unwrap_or((Rule::UpToDate, " itself"));
+    let (rule, since) = lost(&group.servers[call.to]).unwrap_or((
+        Rule::UpToDate,
+        " itself: it compares logs wrongly, or a short request has cut that entry off",
+    ));
     let why =
         format!("server {voter} gives its vote to {candidate}, whose log {last}, and had {known}{since}");
     Some((rule, why))

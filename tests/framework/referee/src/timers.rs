@@ -113,7 +113,7 @@ pub(crate) fn look(group: &mut Group, at: Duration) {
             let silent = (at - since).as_secs_f64();
             let why = || {
                 format!(
-                    "server {name} has heard from no leader for {silent:.1} s, and does not stand for election"
+                    "server {name} has begun no election for {silent:.1} s, though it has neither heard from a leader nor given a vote"
                 )
             };
             group.suspicions.note(number, at, Rule::Timeout, why);

@@ -34,7 +34,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
         _ => (reason(replay, standing), None),
     };
     let mut lines =
-        vec![format!("entry {index} is not known to be committed on server {server} at {at}: {why}")];
+        vec![format!("no message shows that entry {index} is committed on server {server} at {at}: {why}")];
     lines.extend(cut_off(replay));
     lines.extend(leader.into_iter().flat_map(|leader| spread(replay, leader, index)));
     // As long as the leader has not committed it, any follower may be the reason.
