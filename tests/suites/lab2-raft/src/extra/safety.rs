@@ -132,7 +132,8 @@ async fn late_votes_round(cfg: &Config) {
 async fn late_acks(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
-    for _ in 0..40 {
+    // As many rounds as fit into half of a test's time: only some of them make the first leader lead again.
+    while sim.now() < Duration::from_secs(60) {
         late_acks_round(&cfg).await;
         (0..servers).for_each(|i| cfg.connect(i));
     }
