@@ -10,11 +10,10 @@ use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestLateVotes2A" late_votes_2a "Test (2A): votes that arrive in a later term";
-    "2B" Extra "TestLateAcks2B" late_acks "Test (2B): acknowledgements that arrive in a later term";
     "2B" Extra "TestElectableWins2B" electable_wins_2b "Test (2B): the only electable server wins in time";
     "2C" Extra "TestVoteSurvivesCrash2C" vote_survives_crash_2c "Test (2C): a vote survives a crash";
     "2C" Extra "TestLateVotes2C" late_votes_2c "Test (2C): votes that arrive in a later term";
-    "2C" Extra "TestLateAcks2C" late_acks "Test (2C): acknowledgements that arrive in a later term";
+    "2C" Extra "TestLateAcks2C" late_acks_2c "Test (2C): acknowledgements that arrive in a later term";
     "2C" Extra "TestFigure8Scripted2C" figure8_directed_2c "Test (2C): Figure 8, scene by scene";
     "2C" Extra "TestLateRequests2C" late_requests_2c "Test (2C): requests that arrive late";
 };
@@ -129,11 +128,10 @@ async fn late_votes_round(cfg: &Config) {
 /// acknowledgements that come late, loses its entries to another leader, and leads again, in another minority of two: what
 /// it is given there must not commit.
 /// Error: a reply to AppendEntries is not judged by the term of its request; or `match_index` is not reset at an election.
-async fn late_acks(sim: Sim) {
+async fn late_acks_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
-    // As many rounds as fit into half of a test's time: only some of them make the first leader lead again.
-    while sim.now() < Duration::from_secs(60) {
+    for _ in 0..16 {
         late_acks_round(&cfg).await;
         (0..servers).for_each(|i| cfg.connect(i));
     }

@@ -13,6 +13,7 @@ use crate::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestNewerTermInAppendReply2A" newer_term_in_append_reply_2a "Test (2A): the only word of a newer term is a reply";
+    "2B" Extra "TestOldAcks2B" old_acks_2b "Test (2B): acknowledgements of an earlier term";
     "2B" Extra "TestLatePrefix2B" late_prefix "Test (2B): an early request arrives after a later one";
     "2C" Extra "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2c "Test (2C): a candidate learns of a much newer term";
     "2C" Extra "TestLatePrefix2C" late_prefix "Test (2C): an early request arrives after a later one";
@@ -87,6 +88,72 @@ async fn elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
         last = cfg.require_leader(servers).await.1;
     }
     last
+}
+
+/// Goal: what a follower has acknowledged says nothing about the leader's log of a later term (Figure 2, Leaders). Method: one follower of four stores
+/// twenty entries, which another leader then replaces. The first leader is elected again, and is left with another follower: nothing may commit. The old
+/// acknowledgements arrive in their own term, or are held until then.
+/// Error: `match_index` is not reset at an election; or a reply to AppendEntries is not judged by the term of its request.
+async fn old_acks_2b(sim: Sim) {
+    let servers = 5;
+    let cfg = Config::make(&sim, servers, true, false).begun().quick();
+    let mut played = 0;
+    for are_held in [false, true, false, true] {
+        let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
+        let [second, others @ ..] = [1, 2, 3, 4].map(|k| (first + k) % servers);
+        let end = cfg.end_of(first, second);
+        others.iter().for_each(|&i| cfg.disconnect(i));
+        if are_held {
+            cfg.net().hold_replies(&end);
+        }
+        for _ in 0..20 {
+            cfg.start_on(first, cfg.big());
+        }
+        cfg.sleep_ms(300).await;
+        [first, second].into_iter().for_each(|i| cfg.disconnect(i));
+        others.iter().for_each(|&i| cfg.connect(i));
+        cfg.one(cfg.big(), 3, true).await;
+        cfg.connect(first);
+        cfg.one(cfg.big(), 4, true).await;
+        if let Some(follower) = leads_again(&cfg, first, others).await {
+            others.iter().filter(|&&i| i != follower).for_each(|&i| cfg.disconnect(i));
+            let started = cfg.start_on(first, cfg.big());
+            cfg.net().release(&end);
+            cfg.sleep_ms(500).await;
+            if let Some((index, _, true)) = started {
+                let why = if are_held {
+                    "a reply of an earlier term has counted"
+                } else {
+                    "match_index is left from an earlier term"
+                };
+                let message = format!(
+                    "server {first} has committed index {index}, and two servers of five have it: {why}"
+                );
+                sim.check(cfg.n_committed(index).0 == 0, message);
+                played += 1;
+            }
+        }
+        cfg.net().release(&end);
+        (0..servers).for_each(|i| cfg.connect(i));
+        cfg.one(cfg.big(), servers, true).await;
+    }
+    cfg.must_have_played(played);
+    cfg.end("");
+}
+
+/// Cuts off whichever of the `others` leads, up to five times, until `wanted` does. Returns one that is connected to it then.
+async fn leads_again(cfg: &Config, wanted: usize, others: [usize; 3]) -> Option<usize> {
+    let mut connected = [&others[..], &[wanted]].concat();
+    for _ in 0..6 {
+        let (leader, _) = cfg.require_leader(&connected).await;
+        if leader == wanted {
+            return Some(connected[0]);
+        }
+        cfg.disconnect(leader);
+        connected = others.into_iter().filter(|&i| i != leader).chain([wanted]).collect();
+        connected.iter().for_each(|&i| cfg.connect(i));
+    }
+    None
 }
 
 /// Goal: a late request takes nothing away (Figure 2, AppendEntries 3). Method: a leader and one follower, the majority of three, get one
