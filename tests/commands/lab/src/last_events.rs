@@ -110,7 +110,10 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
     }
     events.reverse();
     let lines = events.into_iter().map(line).collect::<String>();
-    format!("    last events of {server}:\n{lines}")
+    // Such an event is a change of `status()`, which is looked at only then.
+    let is_late = |event: &Event| of_server(&event) && matches!(event.what(), What::LogEnds { .. });
+    let when = if trace.events.iter().any(is_late) { ", each dated at its next message" } else { "" };
+    format!("    last events of {server}{when}:\n{lines}")
 }
 
 fn line(event: &Event) -> String {

@@ -115,7 +115,7 @@ fn goes_back(group: &mut Group, call: &Call, prev: Place, at: Duration) {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
-                "server {leader} goes back by one entry each time that server {follower} refuses, {steps} times in a row: that is allowed, but too slow for long logs"
+                "server {leader} has gone back {steps} entries for server {follower}, at most one for each refusal: that is allowed, but too slow for long logs"
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);

@@ -20,7 +20,7 @@ impl<T: Serialize> Contents for Hidden<'_, T> {
     fn read(&self, reader: &mut dyn Reader) {
         match self.1 {
             Some(seed) => {
-                self.0.read(&mut Hiding { reader, choice: (seed, std::any::type_name::<T>()), depth: 0 })
+                self.0.read(&mut Hiding { reader, choice: (seed, std::any::type_name::<T>()), depth: 0 });
             }
             None => self.0.read(reader),
         }

@@ -134,6 +134,11 @@ impl Call<'_> {
         self.attempts.len()
     }
 
+    /// How many of them were sent to a server that could be reached.
+    pub(super) fn may_have_arrived(&self) -> usize {
+        self.attempts.iter().filter(|attempt| attempt.to != "nobody").count()
+    }
+
     /// Whether the network has delivered one of its requests twice.
     pub(super) fn is_duplicated(&self) -> bool {
         self.attempts.iter().any(|attempt| attempt.is_duplicated)

@@ -30,16 +30,23 @@ impl History<'_> {
         })
     }
 
-    /// The value is that of a Put which may have arrived twice, and another write has ended after that Put began.
+    /// The value is that of a Put, and another write that has ended after that Put began is not in it.
     pub(super) fn put_again(&self, key: &str, read: &Read<'_>) -> Option<String> {
         let put = self.writes(key).rfind(|call| call.op == "Put" && call.value == read.text)?;
-        let is_later = |call: &Call<'_>| {
+        let is_later = |call: &&Call<'_>| {
             call.event != put.event && call.has_ended(read.event) && !call.has_ended(put.event)
         };
-        let how = repetition(put).filter(|_| self.writes(key).any(is_later))?;
-        let operation = table::operation(put.op, key, put.value);
+        let later: Vec<_> = self.writes(key).filter(is_later).collect();
+        let operation = |call: &Call<'_>| table::operation(call.op, key, call.value);
+        // That write may never have been carried out. If it began after the Put had ended, it is reported as missing.
+        if let Some((call, why)) = later.iter().find_map(|call| Some((call, self.deposed(call)?))) {
+            return (!put.has_ended(call.event))
+                .then(|| format!("the value does not show {}: {why}", operation(call)));
+        }
+        let how = repetition(put).filter(|_| !later.is_empty())?;
         Some(format!(
-            "the value is that of {operation}{how}: is the answer from an old state, or was the Put carried out again?"
+            "the value is that of {}{how}: is the answer from an old state, or was the Put carried out again?",
+            operation(put)
         ))
     }
 
@@ -81,7 +88,7 @@ fn repetition(call: &Call<'_>) -> Option<String> {
     let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
     match call.attempts() {
         _ if groups.len() > 1 => Some(format!(", which has asked {}", groups.join(" and then "))),
-        times @ 2.. => Some(format!(", which was sent {times} times")),
+        times @ 2.. if call.may_have_arrived() > 1 => Some(format!(", which was sent {times} times")),
         _ => call.is_duplicated().then(|| ", whose request has arrived twice".to_owned()),
     }
 }

@@ -75,7 +75,7 @@ impl History<'_> {
     }
 
     /// The server that has answered did not lead any more.
-    fn deposed(&self, call: &Call<'_>) -> Option<String> {
+    pub(super) fn deposed(&self, call: &Call<'_>) -> Option<String> {
         let (server, (asked, since), (answered, until)) =
             (call.answered_by()?, call.asked_at(), call.answered_at()?);
         let between = self.trace.events[asked..answered].iter();

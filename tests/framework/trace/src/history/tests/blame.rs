@@ -210,6 +210,23 @@ fn a_repeated_put_is_thought_of() {
     );
 }
 
+/// Goal: a Put is not suspected if another one was confirmed by a server that had lost the lead. Method: that one waits while the other is sent twice.
+#[test]
+fn a_put_that_a_deposed_leader_confirms_is_named() {
+    let [request, reply] = asks(2, 6, "client 3", "2", true);
+    let mut events = vec![call(1, "client 3", "Put", "b"), request, call(3, "client 4", "Put", "a")];
+    events.extend([asks(4, 7, "client 4", "0", false), asks(10, 8, "client 4", "0", true)].concat());
+    events.push(answer(19, "client 4", "Put", ""));
+    events.push(json!({"t": 20, "topic": "TERM", "event": "newer term seen", "server": "2"}));
+    events.extend([reply, answer(30, "client 3", "Put", "")]);
+    events.extend(read_wrong(3, "0"));
+    let said = verdict(&events);
+    assert!(
+        said.starts_with("the value does not show put('0', 'b'): 2 was asked") && !said.contains("again"),
+        "{said}"
+    );
+}
+
 /// Goal: where the checker reports more of an answer than the trace, that counts. Method: two answers at the same time, of which the trace has the end only.
 #[test]
 fn an_answer_is_known_as_the_checker_reports_it() {
