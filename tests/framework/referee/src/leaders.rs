@@ -240,11 +240,12 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             }
             group.servers[call.from].campaign.refused[call.to] = refused.map(|prev| (prev.index, at));
         }
-        Some(Request::Question) => campaign.is_unread |= reply.vote == Some(true),
         // Whatever it was, it may have been a vote, or a snapshot.
-        None => {
+        Some(Request::Question) | None => {
             campaign.is_unread |= reply.vote == Some(true);
-            campaign.matched[call.to] = i64::MAX;
+            if call.request.is_none() && call.may_lead {
+                campaign.matched[call.to] = i64::MAX;
+            }
         }
         _ => {}
     }

@@ -149,6 +149,8 @@ struct Call {
     sent: Duration,
     /// `None`: the paper knows none like it.
     request: Option<Request>,
+    /// Its sender has stood for election since it started. If not, a request that the paper does not know is no snapshot.
+    may_lead: bool,
     /// What was known of the other one when it arrived there first.
     before: Option<Before>,
     /// Of new entries: what the other one has in the place of the entry before them.
@@ -288,12 +290,14 @@ impl Referee {
         at: Duration,
     ) -> Option<Broken> {
         let request = messages::request(contents, &mut self.names);
-        self.understood.note_request(request.as_ref(), contents, &mut self.names);
+        let may_lead = self.group.servers[from].campaign.term > 0;
+        self.understood.note_request((request.as_ref(), may_lead), contents, &mut self.names);
         let sent = Call {
             from,
             to,
             sent: at,
             request,
+            may_lead,
             before: None,
             conflict: None,
             reply: None,
@@ -343,11 +347,8 @@ impl Referee {
                 None
             }
             Some(Request::Question) => None,
-            // It may be a leader's, and bring a snapshot.
             None => {
-                let server = &mut self.group.servers[call.to];
-                server.other_request = at;
-                server.is_unreadable();
+                self.group.servers[call.to].gets_other_request(call.may_lead, at);
                 None
             }
         };

@@ -238,6 +238,15 @@ impl Server {
         self.appends += 1;
     }
 
+    /// A request has reached it that the paper does not know. That of a leader may bring a snapshot.
+    pub(crate) fn gets_other_request(&mut self, may_be_leaders: bool, at: Duration) {
+        (self.other_request, self.end_max) = (at, None);
+        self.log.forget();
+        if may_be_leaders {
+            self.is_unreadable();
+        }
+    }
+
     /// It is or was in this term.
     pub(crate) fn was_in(&mut self, term: u64, at: Duration) {
         if term > self.term.term {

@@ -21,15 +21,17 @@ pub(crate) struct Understood {
     has_appends: bool,
     /// The methods of requests that the paper does not know.
     unknown: BTreeSet<&'static str>,
+    /// One of those may have been a leader's, so logs and commits are not followed any more.
+    has_lost_logs: bool,
     /// Fields that seem to be there under another name, and where.
     unread: BTreeSet<(&'static str, &'static str)>,
 }
 
 impl Understood {
-    /// Notes a request, and what it was read as.
+    /// Notes a request, what it was read as, and whether its sender may lead.
     pub(crate) fn note_request(
         &mut self,
-        read: Option<&Request>,
+        (read, may_lead): (Option<&Request>, bool),
         contents: &dyn Contents,
         names: &mut Names,
     ) {
@@ -37,6 +39,7 @@ impl Understood {
         self.has_appends |= matches!(read, Some(Request::Append { .. }));
         let absent = match read {
             None => {
+                self.has_lost_logs |= may_lead;
                 self.unknown.insert(messages::rest(contents, names).method);
                 return;
             }
@@ -89,7 +92,8 @@ impl Understood {
 
     /// What is not understood, and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
-        let unknown = self.unknown.iter().map(|method| format!("the request {method}"));
+        let matters = self.is_lacking() || self.has_lost_logs;
+        let unknown = self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
         let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
         let all = unknown.chain(unread).collect::<Vec<_>>().join("; ");
         let rules = if self.is_lacking() { "the rules" } else { "some rules" };

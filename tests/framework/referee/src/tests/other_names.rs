@@ -183,6 +183,17 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
     }
 }
 
+/// Goal: a greeting takes nothing away from the checks. Method: a server that has just started sends one; then a leader commits alone.
+#[test]
+fn a_request_of_a_new_server_is_no_snapshot() {
+    let mut watched = started();
+    watched.exchange(1, 0, &Own::Transplant { term: 0, floor: 0 }, &Installed { term: 0 });
+    watched.elect(0, 1, (0, 0));
+    watched.ask(0, 1, &append(1, (0, 0), &[1], 0));
+    watched.ask(0, 1, &append(1, (0, 0), &[1], 1));
+    assert_eq!((watched.rules(), watched.referee.not_understood()), (vec![Rule::Replicated], None));
+}
+
 /// Goal: a leader's log grows, whatever else has reached it. Method: servers greet each other first, as real ones do; the first follower leads later.
 #[test]
 fn a_further_request_leaves_no_wrong_end_of_the_log() {
