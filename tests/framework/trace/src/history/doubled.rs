@@ -66,7 +66,7 @@ impl History<'_> {
         // The session table matters as long as a request may arrive. The network may deliver one long after the answer.
         let answered =
             call.answer.as_ref().filter(|_| !call.is_duplicated()).map_or(until, |answer| answer.event);
-        causes.extend(self.snapshot_got(call.event..until, None).map(|(server, micros)| {
+        causes.extend(self.snapshots_got(call.event..until).into_iter().next().map(|(server, micros)| {
             let time = seconds(micros);
             format!("{server} has got a snapshot from the leader at {time}: does its session table replace that of the service?")
         }));

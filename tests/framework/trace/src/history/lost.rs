@@ -147,7 +147,7 @@ impl History<'_> {
         let reads = self.calls.iter().filter(|call| call.op == "Get").filter(answered);
         let server =
             reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
-        let time = seconds(self.snapshot_got(since..until, Some(server))?.1);
+        let time = seconds(self.snapshots_got(since..until).iter().rfind(|(got, _)| got == server)?.1);
         Some(format!(
             "{server}, which has answered the read, has got a snapshot from the leader at {time}: does the service take it over? Did it contain its last entry?"
         ))

@@ -87,11 +87,11 @@ impl History<'_> {
         self.writes(key).filter(|call| call.event >= since).collect()
     }
 
-    /// The last server that has got a leader's snapshot among these events, and when; `only` this one.
-    pub(super) fn snapshot_got(&self, events: Range<usize>, only: Option<&str>) -> Option<(String, u64)> {
+    /// The servers that have got a leader's snapshot among these events, and when.
+    pub(super) fn snapshots_got(&self, events: Range<usize>) -> Vec<(String, u64)> {
         let messages = Messages::new(&self.trace.events);
         let is_silent = !self.trace.events.iter().any(|event| matches!(event.what(), What::Appends { .. }));
-        self.trace.events[events].iter().rev().find_map(|event| {
+        let got = self.trace.events[events].iter().filter_map(|event| {
             let server = match event.what() {
                 What::InstallsSnapshot { .. } => event.server(),
                 // Of a Raft that writes no events. It may have refused the snapshot.
@@ -103,8 +103,9 @@ impl History<'_> {
                 }
                 _ => return None,
             };
-            only.is_none_or(|only| only == server).then(|| (server.to_owned(), event.micros()))
-        })
+            Some((server.to_owned(), event.micros()))
+        });
+        got.collect()
     }
 
     /// All servers of a group, or all that there are, have crashed between two events.
