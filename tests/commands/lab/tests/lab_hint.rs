@@ -70,7 +70,10 @@ fn every_test_of_ours_says_its_goal() {
     {
         let (code, printed) = hint(case.name);
         assert_eq!(code, Some(0), "{} has no goal", case.name);
-        contains(&printed, &[&format!("{} {} (an extra test: it has only this hint)", case.part, case.name)]);
+        contains(
+            &printed,
+            &[&format!("{} {} (ours, not the course's: it has only this hint)", case.part, case.name)],
+        );
         assert!(printed.len() > 120, "{}: {printed}", case.name);
     }
     assert_eq!(hint("careless_code"), hint("TestCarelessCode"));

@@ -27,7 +27,7 @@ impl Goal {
         let Goal { part, name, function, file, words } = self;
         let words = super::text::wrapped(&words.replace(" Error: ", " One error that it detects: "));
         format!(
-            "{part} {name} (an extra test: it has only this hint)\n{words}  in {}, fn {function}\n",
+            "{part} {name} (ours, not the course's: it has only this hint)\n{words}  in {}, fn {function}\n",
             file.display()
         )
     }
