@@ -100,16 +100,16 @@ fn figures(rows: &[Row<'_>]) -> String {
     let passed =
         harmless.iter().filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none()).count();
     let mut text = format!("{} of {} mutants detected", seeds.len(), mutants.len());
-    let in_labs = mutants.iter().filter(|(patch, _)| patch.group != Group::Given).count();
-    if in_labs > 0 {
-        write!(text, ", {plain} of the {in_labs} in the labs by what `make test-…` runs").expect(FITS);
-        write!(text, ", {official} by the official tests alone").expect(FITS);
-    }
     if let Some(median) = median(seeds) {
         let seeds = if median == 1 { "seed" } else { "seeds" };
         write!(text, ", median {median} {seeds} to the first failure").expect(FITS);
     }
-    write!(text, "; {passed} of {} harmless changes passed", harmless.len()).expect(FITS);
+    let in_labs = mutants.iter().filter(|(patch, _)| patch.group != Group::Given).count();
+    if in_labs > 0 {
+        write!(text, ". Of the {in_labs} in the labs, `make test-…` detects {plain}").expect(FITS);
+        write!(text, ", and the official tests alone detect {official}").expect(FITS);
+    }
+    write!(text, ". {passed} of {} harmless changes passed", harmless.len()).expect(FITS);
     text
 }
 
