@@ -14,9 +14,9 @@ use crate::{
 pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestNewerTermInAppendReply2A" newer_term_in_append_reply_2a "Test (2A): the only word of a newer term is a reply";
     "2B" Extra "TestOldAcks2B" old_acks_2b "Test (2B): acknowledgements of an earlier term";
-    "2B" Extra "TestLatePrefix2B" late_prefix "Test (2B): an early request arrives after a later one";
+    "2B" Extra "TestLatePrefix2B" late_prefix_2b "Test (2B): an early request arrives after a later one";
     "2C" Extra "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2c "Test (2C): a candidate learns of a much newer term";
-    "2C" Extra "TestLatePrefix2C" late_prefix "Test (2C): an early request arrives after a later one";
+    "2C" Extra "TestLatePrefix2C" late_prefix_2c "Test (2C): an early request arrives after a later one";
 };
 
 /// Goal: a leader steps down at the first word of a newer term, and a reply is one (§5.1). Method: the others elect another leader
@@ -141,7 +141,7 @@ async fn old_acks_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Cuts off whichever of the `others` leads, up to five times, until `wanted` does. Returns one that is connected to it then.
+/// Cuts off whichever of the `others` leads, up to six times, until `wanted` does. Returns one that is connected to it then.
 async fn leads_again(cfg: &Config, wanted: usize, others: [usize; 3]) -> Option<usize> {
     let mut connected = [&others[..], &[wanted]].concat();
     for _ in 0..6 {
@@ -156,11 +156,17 @@ async fn leads_again(cfg: &Config, wanted: usize, others: [usize; 3]) -> Option<
     None
 }
 
+/// Goal: a request that arrives after a later one takes no entries away (Figure 2, AppendEntries 3). Method: that of `TestLatePrefix2C`, which needs no storage.
+/// Error: what follows the entries of a request is cut off.
+async fn late_prefix_2b(sim: Sim) {
+    late_prefix_2c(sim).await;
+}
+
 /// Goal: a late request takes nothing away (Figure 2, AppendEntries 3). Method: a leader and one follower, the majority of three, get one
 /// command and then another. The requests with the first one alone are kept back until the follower has stored both, and the leader has
 /// committed them and cannot say so any more; then they arrive. Without that leader, the follower must still know both.
 /// Error: what follows the entries of a request is cut off, unless the follower knows it to be committed.
-async fn late_prefix(sim: Sim) {
+async fn late_prefix_2c(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun().quick();
     for _ in 0..5 {
