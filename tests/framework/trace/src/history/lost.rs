@@ -136,17 +136,14 @@ impl History<'_> {
                     self.crashed(gid, since, until)?
                 ))
             };
-            sentences.extend(self.installed(answer, until).into_iter().chain(crashed()));
+            sentences.extend(self.installed(lost.key, answer, until).into_iter().chain(crashed()));
         }
         sentences
     }
 
-    /// The server that has answered a wrong read last, if it has got a snapshot from another one after the event `since`.
-    fn installed(&self, since: usize, until: usize) -> Option<String> {
-        let answered = |call: &&Call<'_>| call.answer.as_ref().is_some_and(|answer| answer.event <= until);
-        let reads = self.calls.iter().filter(|call| call.op == "Get").filter(answered);
-        let server =
-            reads.max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))?.answered_by()?;
+    /// The server that has answered the wrong read of this key, if it has got a snapshot from another one after the event `since`.
+    fn installed(&self, key: &str, since: usize, until: usize) -> Option<String> {
+        let server = self.reading(key, until)?.answered_by()?;
         let time = seconds(self.snapshots_got(since..until).iter().rfind(|(got, _)| got == server)?.1);
         Some(format!(
             "{server}, which has answered the read, has got a snapshot from the leader at {time}: does the service take it over? Did it contain its last entry?"
