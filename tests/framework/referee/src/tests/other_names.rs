@@ -1,9 +1,8 @@
 //! Solutions whose messages have names of their own.
 
-use std::hash::BuildHasher;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use labgob::fields::{Reader, Value};
-use rustc_hash::FxBuildHasher;
 
 use super::*;
 
@@ -29,7 +28,8 @@ impl<T: Serialize> Contents for Hidden<'_, T> {
 
 impl Hiding<'_> {
     fn name(&self, name: &'static str) -> &'static str {
-        let is_hidden = FxBuildHasher.hash_one((self.choice, self.depth, name)).is_multiple_of(5);
+        let hasher = BuildHasherDefault::<DefaultHasher>::default();
+        let is_hidden = hasher.hash_one((self.choice, self.depth, name)).is_multiple_of(5);
         if is_hidden && !name.is_empty() { "own" } else { name }
     }
 }

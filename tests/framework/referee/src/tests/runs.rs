@@ -121,6 +121,7 @@ const COMMITS: &[Run] = &[
         run.send(0, 2, &append(1, (2, 1), &[], 2), true);
         let snapshot = Install { term: 1, last_included_index: 2, last_included_term: 1 };
         run.exchange(0, 1, &snapshot, &Installed { term: 1 });
+        run.apply(1, 2, 0);
         run.elect(1, 2, (2, 1));
         run.send(1, 2, &append(2, (2, 1), &[2], 2), true);
         run.send(1, 2, &append(2, (3, 2), &[], 3), true);
@@ -132,6 +133,17 @@ const COMMITS: &[Run] = &[
         let snapshot = Install { term: 1, last_included_index: 1, last_included_term: 1 };
         run.exchange(0, 1, &snapshot, &Installed { term: 1 });
         run.ask(0, 2, &append(1, (1, 1), &[], 1));
+    }),
+    // A reply says yes by having no conflict.
+    (None, |run| {
+        #[derive(Serialize)]
+        struct Fits {
+            term: u64,
+            conflict: Option<u64>,
+        }
+        run.elect(0, 1, (0, 0));
+        run.exchange(0, 1, &append(1, (0, 0), &[1], 0), &Fits { term: 1, conflict: None });
+        run.apply(0, 1, 0);
     }),
     // The entries are of an older term than their request.
     (None, |run| {
