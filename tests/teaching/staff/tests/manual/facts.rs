@@ -6,8 +6,8 @@ use rig::expect;
 use serde_json::Value;
 
 use super::{
+    figures::GENERATED,
     pages::{Page, chapters, page, read, regex},
-    wording::GENERATED,
 };
 
 /// Runs that have every kind of event between them.

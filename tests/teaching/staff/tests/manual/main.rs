@@ -9,15 +9,15 @@
 //! | `chapters` | is each chapter whole, and does it quote the sources as they are? |
 //! | `facts`, `shown` | are events, scenarios, detecting tests and output those of real runs? |
 //! | `crates`, `clock_rules` | do cargo, make, CI and clippy agree with CONTRIBUTING and with each other? |
-//! | `wording` | one word per idea, and each figure once? |
+//! | `figures` | does each measured figure appear on one page only? |
 
 mod chapters;
 mod clock_rules;
 mod commands;
 mod crates;
 mod facts;
+mod figures;
 mod links;
 mod names;
 mod pages;
 mod shown;
-mod wording;

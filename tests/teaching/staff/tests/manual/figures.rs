@@ -1,0 +1,64 @@
+//! Checks that each measured figure appears on one page only.
+
+use super::pages::{Page, page, pages, regex};
+
+/// From here on a page is what a program has written: names of tests and messages of runs.
+pub(super) const GENERATED: &str = "<!-- generated -->";
+
+/// What people have written of a page. Code is quoted: names that people type, sources, and output, which another test compares.
+fn prose(page: &Page) -> Vec<(usize, String)> {
+    let (quoted, target) = (regex("`[^`]*`"), regex(r"\]\([^)]*\)"));
+    let text = page.text.split(GENERATED).next().unwrap_or_default();
+    let mut is_code = false;
+    let mut lines = Vec::new();
+    for (at, line) in text.lines().enumerate() {
+        is_code ^= line.starts_with("```");
+        let line = if is_code { line.split_once('#').map_or("", |(_, said)| said) } else { line };
+        let line = quoted.replace_all(line, "_");
+        lines.push((at + 1, target.replace_all(&line, "]").into_owned()));
+    }
+    lines
+}
+
+/// The measured figures: numbers with a unit, in the tables of their page.
+fn figures(page: &Page) -> Vec<String> {
+    let figure = regex(r"\d[\d,.]* (?:ms|µs|s|MB|times)\b|\d{1,3}(?:,\d{3})+|\d+\.\d+");
+    let rows = page.text.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| what"));
+    let cells = rows.flat_map(|row| row.split(" | ").skip(1).map(str::to_owned).collect::<Vec<_>>());
+    let all = cells
+        .flat_map(|cell| figure.find_iter(&cell).map(|found| found.as_str().to_owned()).collect::<Vec<_>>());
+    // Short ones mean something else elsewhere.
+    all.filter(|figure| figure.chars().filter(char::is_ascii_digit).count() > 2).collect()
+}
+
+/// Goal: a measured figure is in one place, so that no two can disagree. Method: look for each on all other pages; README may quote some.
+#[test]
+fn figures_are_in_one_place() {
+    let figures = figures(&page("docs/src/figures.md"));
+    assert!(figures.len() > 30, "only {} figures", figures.len());
+    let pages = pages();
+    for page in pages.iter().filter(|page| page.path != "docs/src/figures.md" && page.path != "README.md") {
+        for (at, line) in prose(page) {
+            let again = figures.iter().find(|figure| {
+                let alone = format!(r"(?:^|[^\d.,]){}(?:$|[^\d,]|[,.](?:\D|$))", figure.replace('.', r"\."));
+                line.contains(figure.as_str()) && regex(&alone).is_match(&line)
+            });
+            assert_eq!(again, None, "{}:{at}: this figure is in docs/src/figures.md", page.path);
+        }
+    }
+}
+
+/// Goal: the figures that README shows are the measured ones. Method: each number with a unit in that section is on the page of figures.
+#[test]
+fn readme_quotes_figures_as_they_are() {
+    let (readme, measured) = (page("README.md").text, page("docs/src/figures.md").text);
+    let (_, section) = readme.split_once("\n## Figures\n").expect("README has headline figures");
+    let section = section.split("\n## ").next().unwrap_or_default();
+    let figure = regex(r"\d[\d,.]* (?:to \d+ )?(?:ms|s|MB|times|puts per second)\b");
+    let quoted: Vec<&str> = figure.find_iter(section).map(|found| found.as_str()).collect();
+    assert!(quoted.len() > 1, "README shows no figures");
+    for quote in quoted {
+        let number = quote.split(" puts").next().unwrap_or_default();
+        assert!(measured.contains(number), "README shows {quote}, which is not in docs/src/figures.md");
+    }
+}
