@@ -77,12 +77,6 @@ pub(super) fn pages() -> Vec<Page> {
     files().into_iter().filter(is_page).map(|path| page(&path)).collect()
 }
 
-/// The same, and the pages in the folders of `tests`, some of which are in handouts.
-pub(super) fn all_pages() -> Vec<Page> {
-    let others = files().into_iter().filter(|path| path.starts_with("tests/") && path.ends_with(".md"));
-    pages().into_iter().chain(others.map(|path| page(&path))).collect()
-}
-
 /// The text of all files that are no pages, to look for names in.
 pub(super) fn sources() -> String {
     let is_source = |path: &String| !path.ends_with(".md") && !path.ends_with(".jsonl");
