@@ -1,4 +1,4 @@
-//! The client's side: find the leader, ask until there is an answer.
+//! The client side of a service: finds the leader, and retries until it gets a reply.
 
 #[cfg(feature = "programs")]
 #[path = "../server/large.rs"]
@@ -19,22 +19,23 @@ use crate::{
     session::{ClientId, Request, Serial},
 };
 
-/// After this long without an answer, another server is asked. A leader that is cut off from the others cannot
-/// answer, and would keep us waiting until the network is whole again.
+/// How long to wait for a reply before trying another server. A leader that is cut off from its
+/// followers cannot reply, and would otherwise keep us waiting until the partition heals.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long to wait when no server is the leader: an election takes some hundred milliseconds. It also guarantees
-/// that time passes, even on a network where every call fails at once.
+/// How long to pause after trying all servers without finding a leader. An election takes a few
+/// hundred milliseconds. The pause also ensures that time advances on a network where every call
+/// fails immediately.
 pub const ROUND_PAUSE: Duration = Duration::from_millis(20);
 
-/// A client of one group of servers. It makes one call at a time, which is what `&mut self` says.
+/// A client of one group of servers. Its methods take `&mut self`, so it makes one call at a time.
 pub struct Clerk<S: StateMachine> {
     group: Group<ServiceEnd<S>>,
     identity: Identity,
 }
 
 impl<S: StateMachine> Clerk<S> {
-    /// A new client. `servers` holds one end per server, in any order.
+    /// Creates a client. `servers` holds one endpoint per server, in any order.
     pub fn new(servers: &[End]) -> Self {
         Clerk {
             group: Group::new(servers.iter().map(|end| end.client().attended()).collect()),
@@ -43,7 +44,7 @@ impl<S: StateMachine> Clerk<S> {
     }
 
     // lab: 3A
-    /// Has a command carried out, exactly once, and returns its output. Retries for ever.
+    /// Executes a command on the service exactly once, and returns its output. Retries forever.
     pub async fn submit(&mut self, command: S::Command) -> S::Output {
         let request = self.identity.request(command);
         loop {
@@ -56,7 +57,7 @@ impl<S: StateMachine> Clerk<S> {
 }
 
 // lab: 3A, helper
-/// One attempt at one server.
+/// Sends the request to one server, once. Returns `None` if that server is not the leader.
 async fn ask<S: StateMachine>(
     server: ServiceEnd<S>,
     request: &Request<S::Command>,
@@ -67,30 +68,31 @@ async fn ask<S: StateMachine>(
     })
 }
 
-/// Who a client is, and how many calls it has made.
+/// A client's ID and the number of calls that it has made.
 #[derive(Debug)]
 pub struct Identity {
     id: ClientId,
-    /// Number of the last call.
+    /// The serial number of the latest call.
     serial: Serial,
 }
 
 impl Identity {
-    /// A client that has never existed before.
+    /// Creates the identity of a new client, with a random ID.
     #[expect(clippy::new_without_default, reason = "no two are the same")]
     pub fn new() -> Self {
         Identity { id: rand::random(), serial: 0 }
     }
 
     // lab: 3A
-    /// The next call. Every attempt at it sends this same request: that is what makes it a repetition.
+    /// Creates the request for the next call. Every attempt must send this same request, so that
+    /// the servers can recognise a retry as a duplicate.
     pub fn request<C>(&mut self, command: C) -> Request<C> {
         self.serial += 1;
         Request { client: self.id, serial: self.serial, command }
     }
 }
 
-/// The servers of one group, as a client knows them. `E` is an end: what a call needs to reach one server.
+/// A client's view of one group of servers. `E` is the type of the endpoint for one server.
 #[derive(Clone, Debug)]
 pub struct Group<E> {
     servers: Vec<E>,
@@ -100,14 +102,15 @@ pub struct Group<E> {
 }
 
 impl<E: Clone> Group<E> {
-    /// One end per server, in any order.
+    /// Creates a group from one endpoint per server, in any order.
     pub fn new(servers: Vec<E>) -> Self {
         Group { servers, leader: 0, patience: Patience::default() }
     }
 
     // lab: 3A
-    /// Asks one server after the other, beginning with the one that answered last, until one answers or
-    /// all have failed to. `ask` makes one attempt at one server: `None` means "ask another".
+    /// Tries the servers in turn, starting with the one that answered last, and returns the first
+    /// answer. Returns `None` if no server answers. `ask` makes one attempt at one server, and
+    /// returns `Ok(None)` to mean "try another server".
     pub async fn ask_all<T, F>(&mut self, ask: impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
@@ -122,7 +125,8 @@ impl<E: Clone> Group<E> {
     }
 
     // lab: 3A, helper
-    /// Asks one server, twice if need be: a lost message says nothing about who leads.
+    /// Tries the presumed leader, and tries it once more if the RPC fails. A lost message is no
+    /// reason to think that the leader has changed.
     async fn ask_patiently<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
@@ -138,13 +142,13 @@ impl<E: Clone> Group<E> {
     }
 }
 
-/// The timer of a clerk's attempts. There is one for all of them: putting a timer off costs next to nothing, a new
-/// one for each attempt would be a tenth of the clerk's work.
+/// The timeout timer that all of a clerk's attempts share. Resetting a timer is almost free,
+/// whereas creating one per attempt would take a tenth of the clerk's CPU time.
 #[derive(Debug, Default)]
 struct Patience(Option<Pin<Box<Sleep>>>);
 
 impl Patience {
-    /// What comes of an attempt; `None` if nothing is heard of it for [`ANSWER_TIMEOUT`].
+    /// Returns the result of an attempt, or `None` if the server is silent for [`ANSWER_TIMEOUT`].
     async fn wait_for<T>(&mut self, attempt: Pin<&mut impl Future<Output = T>>) -> Option<T> {
         let timer = self.0.get_or_insert_with(|| Box::pin(sleep(ANSWER_TIMEOUT)));
         while_heard_by(timer.as_mut(), ANSWER_TIMEOUT, attempt).await

@@ -1,5 +1,5 @@
-//! The key/value service of Lab 3: a map from strings to strings. All the rest of the crate is not about keys or
-//! values.
+//! The key/value service of Lab 3, which is a map from strings to strings. The other layers of this
+//! crate are generic.
 
 use labgob::{DecodeError, Decoder, Tag};
 use serde::{Deserialize, Serialize};
@@ -12,41 +12,41 @@ pub type KvServer = Server<Kv>;
 /// A client of the key/value service.
 pub type KvClerk = Clerk<Kv>;
 
-/// The map.
+/// The state machine of the key/value service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kv {
     pub(crate) values: Values,
 }
 
-/// What can be done with it.
+/// An operation on the map.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// The value of a key; empty if there is none.
+    /// Returns the value of a key, or an empty string if the key does not exist.
     Get {
-        /// Which one.
+        /// The key to read.
         key: String,
     },
-    /// Replaces a value.
+    /// Sets the value of a key.
     Put {
-        /// Which one.
+        /// The key to write.
         key: String,
         /// The new value.
         value: String,
     },
-    /// Appends to a value; to a missing one like [`Command::Put`].
+    /// Appends to the value of a key. If the key does not exist, acts like [`Command::Put`].
     Append {
-        /// Which one.
+        /// The key to append to.
         key: String,
-        /// What is appended.
+        /// The text to append.
         value: String,
     },
-    /// What only Redis clients ask for.
+    /// Operations that only Redis clients use.
     #[cfg(feature = "programs")]
     Steps(crate::program::Steps),
 }
 
 impl Command {
-    /// The key it is about.
+    /// Returns the key that the command operates on.
     pub fn key(&self) -> &str {
         match self {
             Command::Get { key } | Command::Put { key, .. } | Command::Append { key, .. } => key,
@@ -55,7 +55,7 @@ impl Command {
         }
     }
 
-    /// How many bytes of keys and values it brings along.
+    /// Returns how many bytes of keys and values the command can add to the store.
     #[cfg(feature = "programs")]
     pub(crate) fn new_bytes(&self) -> usize {
         match self {
@@ -72,11 +72,11 @@ impl StateMachine for Kv {
     const SESSIONS: Option<Tag> = Some(Tag::new("kvraft::session::Sessions<alloc::string::String>"));
 
     type Command = Command;
-    /// The value, for a Get; empty for a Put and an Append.
+    /// The value for a Get, and an empty string for a Put or an Append.
     type Output = String;
 
     // lab: 3A
-    /// Get, Put and Append on the map.
+    /// Executes a Get, Put or Append on the map.
     fn apply(&mut self, command: Command) -> String {
         match command {
             Command::Get { key } => return self.values.get(&key).unwrap_or_default().into(),
@@ -89,20 +89,21 @@ impl StateMachine for Kv {
     }
 
     // lab: 3B
-    /// The whole map.
+    /// Appends the encoded map to `out`.
     fn snapshot(&self, out: &mut Vec<u8>) {
         self.values.write(out).expect("strings can be encoded");
     }
 
     // lab: 3B
-    /// The whole map, as `snapshot` has written it.
+    /// Replaces the map with the one that `snapshot` has written.
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
         self.values = Values::read(from)?;
         Ok(())
     }
 
-    /// A Get goes through the log like the others: a leader that answered it from its own map might have been deposed
-    /// without knowing, and tell of the past. It is a read all the same, with an answer not worth remembering.
+    /// A Get is a read, so its reply need not be stored. It still goes through the log, because a
+    /// leader that has been replaced without knowing it would return a stale value from its own
+    /// map.
     fn is_read(command: &Command) -> bool {
         #[cfg(feature = "programs")]
         if let Command::Steps(steps) = command {
@@ -121,17 +122,17 @@ impl StateMachine for Kv {
 }
 
 impl Clerk<Kv> {
-    /// The value of a key, empty if there is none. Retries for ever.
+    /// Returns the value of a key, or an empty string if the key does not exist. Retries forever.
     pub async fn get(&mut self, key: &str) -> String {
         self.submit(Command::Get { key: key.into() }).await
     }
 
-    /// Replaces the value of a key. Retries for ever.
+    /// Sets the value of a key. Retries forever.
     pub async fn put(&mut self, key: &str, value: &str) {
         self.submit(Command::Put { key: key.into(), value: value.into() }).await;
     }
 
-    /// Appends to the value of a key. Retries for ever.
+    /// Appends to the value of a key. Retries forever.
     pub async fn append(&mut self, key: &str, value: &str) {
         self.submit(Command::Append { key: key.into(), value: value.into() }).await;
     }
@@ -157,7 +158,8 @@ mod tests {
         assert_eq!(get(&mut kv, "b"), "");
     }
 
-    /// A server reads the snapshots of every release, whichever map it has.
+    /// Both implementations of the map use this encoding, so any server can read the snapshots of
+    /// every release.
     #[test]
     fn both_maps_have_the_same_snapshots() {
         let mut kv = Kv::default();

@@ -1,10 +1,12 @@
-//! Lab 3: a fault-tolerant key/value service on Raft, and the layers under it that serve any service.
+//! Lab 3: a fault-tolerant key/value service on Raft, built from layers that any replicated service
+//! can reuse.
 //!
-//! # The tour
+//! # Overview
 //!
-//! A service is a **state machine** ([`machine`]): an ordinary value with an `apply`. Every server has a copy and
-//! feeds it the same commands in the same order; Raft sees to the order. What is between the two is the same for
-//! every service, and is here:
+//! A service is a **state machine** ([`machine`]): an ordinary value with an `apply` method. Every
+//! server has a copy, and applies the same commands to it in the order that Raft decides. This
+//! crate provides the code between the clients, Raft and the state machine, which is the same for
+//! every service:
 //!
 //! ```text
 //!  Clerk ── request ──► service ── submit ──► Rsm ── start ──► Raft
@@ -14,48 +16,55 @@
 //!                                              └─ the machine
 //! ```
 //!
-//! * **[`rsm`]: submit a command, get its output.** [`Rsm::submit`] puts the command into Raft's log and waits until
-//!   it comes back on the apply channel. It is answered exactly once, whatever happens: a caller leaves the table of
-//!   `waiting.rs` by one of five events. Snapshots are taken here too (`replica.rs`).
-//! * **[`session`]: exactly once.** A wrapper around any machine that recognises a repeated request and answers it
-//!   without carrying it out again.
-//! * **[`clerk`]: the client.** Remembers the leader, retries for ever under the same serial number.
-//! * **[`service`], [`server`]**: the RPC between them, and all of it put together.
-//! * **[`kv`]: the service of this lab**: a map (`values.rs`). All the rest is not about keys or values; Lab 4 uses
-//!   it as it is.
+//! * **[`rsm`] is the replicated state machine.** [`Rsm::submit`] adds a command to Raft's log,
+//!   waits until it arrives on the apply channel, and returns its output. Waiting callers are kept
+//!   in a table (`waiting.rs`). Five kinds of event can remove a caller from the table, and each of
+//!   them answers it, so every caller is answered exactly once. This layer also takes the snapshots
+//!   (`replica.rs`).
+//! * **[`session`] provides exactly-once execution.** It wraps any state machine, detects duplicate
+//!   requests, and answers them without executing them again.
+//! * **[`clerk`] is the client.** It remembers the leader, and retries a request with the same
+//!   serial number until it gets a reply.
+//! * **[`service`]** defines the RPC between clerk and server, and **[`server`]** assembles the
+//!   layers.
+//! * **[`kv`] is the service of this lab**, a map (`values.rs`). Nothing else in the crate is
+//!   specific to keys and values, and Lab 4 reuses it unchanged.
 //!
-//! # Why exactly-once is hard
+//! # Why exactly-once execution is hard
 //!
-//! A clerk that hears nothing does not know whether its request was lost, or its answer. If it does not repeat, the
-//! command may never happen; if it does, it may happen twice. So it repeats, and the service must know a repetition
-//! when it sees one: on every server, after a crash, after a snapshot, under another leader. Where each rule is
-//! enforced:
+//! A clerk that gets no reply cannot tell whether its request or the reply was lost. If it does not
+//! retry, the command may never be executed. If it retries, the command may be executed twice. So
+//! the clerk retries, and the service must recognise the duplicate. That has to work on every
+//! server, and also after a crash, a snapshot or a leader change. These are the rules, and where
+//! they are enforced:
 //!
 //! | rule | place |
 //! | --- | --- |
-//! | a retry has the same identity as the first attempt | `Identity::request`: called once per call, not per attempt |
-//! | a repetition is recognised where commands are *applied*, not where they arrive | `ExactlyOnce::apply` |
-//! | the session table travels with the state | `ExactlyOnce::snapshot`, saved by Raft in one step with its state |
-//! | an answer belongs to the command, not to its index | `Waiting::applied` compares the entry's id |
-//! | callers that wait learn when the leadership is gone | `Waiting::lead_changed`, called by `follow_leadership` |
-//! | … when the server is killed, or a snapshot jumps over the index | `Waiting::closed`, `Waiting::skipped` |
+//! | A retry has the same client ID and serial number as the first attempt. | `Identity::request` is called once per operation, not once per attempt. |
+//! | Duplicates are detected when a command is *applied*, not when it arrives. | `ExactlyOnce::apply` |
+//! | The session table is always saved together with the state. | `ExactlyOnce::snapshot`, which Raft saves atomically with its own state |
+//! | A caller gets the output of its own command, not of whatever is applied at its index. | `Waiting::applied` compares the entries, each of which has a unique ID. |
+//! | Waiting callers are answered when the server stops being the leader. | `Waiting::lead_changed`, called by `follow_leadership` |
+//! | They are also answered when the server is killed, or a snapshot covers their index. | `Waiting::closed`, `Waiting::skipped` |
 //!
 //! # Why reads are linearizable
 //!
-//! Because a Get goes through the log like a Put. A leader that answered from its own map might have been deposed
-//! without knowing it, and so return an old value. (§8 shows how to do without the log entry, as real servers do
-//! here.)
+//! A Get goes through the log just like a Put. If the leader answered from its local map instead,
+//! it might have been replaced without knowing it, and would return a stale value. §8 of the paper
+//! shows how to avoid the log entry safely, and the real servers in this workspace do that.
 //!
 //! # The no-op
 //!
-//! A new leader must not commit entries of older terms by counting (§5.4.2); they wait for one of its own. If all
-//! clients wait for just those entries, none comes. So a new leader that has inherited such entries appends a no-op:
-//! here, and not in Raft, whose tests count indices.
+//! A new leader must not commit entries from older terms by counting replicas (§5.4.2), so they
+//! stay uncommitted until it commits an entry from its own term. If all clients are waiting for
+//! those old entries, no new entry will ever come. A new leader that has such entries therefore
+//! appends a no-op. The service does this rather than Raft, because Raft's tests expect particular
+//! indices.
 
-//! # For real
+//! # Real servers
 //!
-//! With the feature `programs` there is also `program`: what `kvserver` needs to be a process among others. No test
-//! of a lab builds it.
+//! The feature `programs` adds the module `program`, which contains what `kvserver` needs in order
+//! to run as a real process. The lab's tests do not build it.
 
 #![warn(clippy::disallowed_methods)]
 

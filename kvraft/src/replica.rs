@@ -1,23 +1,24 @@
-//! One server's copy of the machine, and when it is time to save it whole.
+//! One server's copy of the state machine, and the decision when to take a snapshot of it.
 
 use labgob::Decoder;
 use raft::Persister;
 
 use crate::machine::StateMachine;
 
-/// A machine with its storage.
+/// A state machine together with its storage.
 pub(crate) struct Replica<S> {
     machine: S,
     persister: Persister,
     raft_state_bytes_max: Option<usize>,
-    /// Bytes of the commands applied since the last snapshot: what the next one would let Raft forget.
+    /// The size of the commands that were applied since the last snapshot. This is how much the
+    /// next snapshot would let Raft discard.
     applied_bytes: usize,
-    /// Length of the last snapshot: a good guess for the next.
+    /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,
 }
 
 impl<S: StateMachine> Replica<S> {
-    /// `machine` with the state in storage, if there is any.
+    /// Creates a replica, and restores `machine` from the stored snapshot if there is one.
     pub(crate) fn restored(machine: S, persister: Persister, raft_state_bytes_max: Option<usize>) -> Self {
         let snapshot = persister.read_snapshot();
         let mut replica =
@@ -34,7 +35,7 @@ impl<S: StateMachine> Replica<S> {
         &self.machine
     }
 
-    /// For reads, which leave it as it is.
+    /// Gives mutable access to the state machine. Use it only for reads, which change nothing.
     #[cfg(feature = "read-index")]
     pub(crate) fn machine_mut(&mut self) -> &mut S {
         &mut self.machine
@@ -47,8 +48,9 @@ impl<S: StateMachine> Replica<S> {
         output
     }
 
-    /// Tells the storage how much the machine has, where that decides whether it is full. Before a client hears of
-    /// its write: its next one may need the room.
+    /// Reports the state machine's size to the storage, if the storage has a size limit. This must
+    /// happen before the client gets its reply, because the client's next write may need space that
+    /// this one has freed.
     #[cfg(feature = "programs")]
     fn count(&self) {
         if self.persister.bytes_max().is_some() {
@@ -56,14 +58,15 @@ impl<S: StateMachine> Replica<S> {
         }
     }
 
-    /// Whether snapshots can be made from copies. Then [`Replica::snapshot_after`] makes none; and this is what the
-    /// log may have, in bytes.
+    /// If the state machine can be copied cheaply, switches to making snapshots from copies, and
+    /// returns the limit on the log's size in bytes. From then on, [`Replica::snapshot_after`]
+    /// makes no snapshots.
     #[cfg(feature = "programs")]
     pub(crate) fn has_copies(&mut self) -> Option<usize> {
         if self.machine.copy().is_some() { self.raft_state_bytes_max.take() } else { None }
     }
 
-    /// A copy to make a snapshot from, if it is time for one.
+    /// Returns a copy of the state machine to make a snapshot from, if a snapshot is due.
     #[cfg(feature = "programs")]
     pub(crate) fn copy_if_due(&mut self, log_bytes: usize) -> Option<S> {
         let is_due =
@@ -75,7 +78,7 @@ impl<S: StateMachine> Replica<S> {
         self.machine.copy()
     }
 
-    /// Takes the state of another, and returns its own.
+    /// Replaces the state machine with that of `other`, and returns the old one.
     #[cfg(feature = "programs")]
     pub(crate) fn replace(&mut self, other: Replica<S>) -> S {
         self.applied_bytes = 0;
@@ -85,7 +88,7 @@ impl<S: StateMachine> Replica<S> {
     }
 
     // lab: 3B
-    /// Replaces the state by a snapshot.
+    /// Replaces the state machine's state with a snapshot.
     pub(crate) fn install(&mut self, snapshot: &[u8]) {
         let mut decoder = Decoder::new(snapshot);
         let restored = self.machine.restore(&mut decoder).and_then(|()| decoder.finish());
@@ -96,14 +99,16 @@ impl<S: StateMachine> Replica<S> {
         self.count();
     }
 
-    /// To be called after each entry, with its length. The snapshot to save, if it is time for one.
+    /// Records that an entry of this size was applied, and returns a snapshot to save if one is
+    /// due. Call this after every entry.
     pub(crate) fn snapshot_after(&mut self, entry_bytes: usize) -> Option<Vec<u8>> {
         self.applied_bytes += entry_bytes;
         self.snapshot_if_due(self.raft_state_bytes_max?)
     }
 
     // lab: 3B
-    /// A snapshot, if Raft's state comes near `bytes_max` and a snapshot would free enough of it (§7).
+    /// Returns a snapshot if Raft's state is approaching `bytes_max` and a snapshot would free
+    /// enough of it (§7).
     fn snapshot_if_due(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
         if !self.snapshot_is_due(bytes_max) {
             return None;
@@ -116,8 +121,10 @@ impl<S: StateMachine> Replica<S> {
     }
 
     // lab: 3B, helper
-    /// At three quarters of what is allowed: entries go on arriving while we apply. But only if at least a third of that
-    /// would be freed: a log full of entries that are not applied yet cannot be helped, least of all by a snapshot per entry.
+    /// A snapshot is due when Raft's state reaches three quarters of the limit, which leaves room
+    /// for entries that arrive in the meantime. It must also free at least a quarter of the limit.
+    /// Otherwise, a log full of unapplied entries would trigger a useless snapshot after every
+    /// entry.
     fn snapshot_is_due(&self, bytes_max: usize) -> bool {
         self.applied_bytes >= bytes_max / 4 && self.persister.raft_state_size() >= bytes_max / 4 * 3
     }

@@ -1,4 +1,5 @@
-//! A server of any service: Raft, replicated state machine, sessions, and what it offers on the network.
+//! A server for any service. It combines Raft, the replicated state machine, the session table and
+//! the RPC handlers.
 
 use raft::{Persister, Raft, RaftEnd, ServerId};
 
@@ -16,8 +17,9 @@ impl<S: StateMachine> Clone for Server<S> {
 }
 
 impl<S: StateMachine + Default> Server<S> {
-    /// Starts a server of a machine that is empty, or as `persister` has it. Returns at once. `raft_state_bytes_max`
-    /// is the labs' `maxraftstate`; `None` is its -1, "never snapshot".
+    /// Starts a server and returns immediately. The state machine is restored from `persister`, or
+    /// starts with its default value. `raft_state_bytes_max` is the labs' `maxraftstate`. `None`
+    /// corresponds to -1 there, and means that no snapshots are taken.
     pub fn start(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -29,7 +31,7 @@ impl<S: StateMachine + Default> Server<S> {
 }
 
 impl<S: StateMachine> Server<S> {
-    /// The same with a machine that begins as it is given.
+    /// Like `start`, but uses `machine` as the initial state.
     pub fn start_with(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -41,22 +43,22 @@ impl<S: StateMachine> Server<S> {
         Server { rsm }
     }
 
-    /// The replicated state machine.
+    /// Returns the replicated state machine.
     pub fn rsm(&self) -> &Rsm<ExactlyOnce<S>> {
         &self.rsm
     }
 
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         self.rsm.raft()
     }
 
-    /// What it offers on the network: itself to clerks, and its Raft server to the others.
+    /// Returns this server's RPC services: one for clerks, and Raft's for the other servers.
     pub fn services(&self) -> labrpc::Server {
         labrpc::Server::new().with(service(&self.rsm)).with(self.raft().service())
     }
 
-    /// The server has been given up.
+    /// Stops the server.
     pub fn kill(&self) {
         self.rsm.kill();
     }

@@ -1,7 +1,7 @@
-//! What clerks and servers say to each other: one method, for every state machine.
+//! The RPC between clerks and servers. It has a single method, which works for any state machine.
 //!
-//! Where Raft declares its RPCs with `#[tarpc::service]`, this one is written out by hand: the macro knows no
-//! generics, and this service is the same for every machine.
+//! Raft declares its RPCs with `#[tarpc::service]`. This service is written by hand instead,
+//! because it is generic over the state machine and the macro does not support generics.
 
 use labrpc::{ClientEnd, Service};
 use serde::{Deserialize, Serialize};
@@ -15,13 +15,13 @@ const SERVICE: &str = "Rsm";
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply<T> {
-    /// Carried out, exactly once, with this output.
+    /// The request was executed exactly once, and this is its output.
     Done(T),
-    /// Ask another server. The request may be carried out all the same.
+    /// Try another server. The request may nevertheless be executed.
     NotLeader,
 }
 
-/// The clerk's end of the connection to one server.
+/// The endpoint through which a clerk calls one server.
 pub type ServiceEnd<S> = ClientEnd<Request<<S as StateMachine>::Command>, Reply<<S as StateMachine>::Output>>;
 
 impl<C> RequestName for Request<C> {
@@ -30,7 +30,8 @@ impl<C> RequestName for Request<C> {
     }
 }
 
-/// The service of one server. Its handler returns when [`Rsm::submit`] does, so it never outlives the leadership.
+/// Creates the RPC service of one server. Its handler returns when [`Rsm::submit`] does, so it
+/// stops waiting when the server is no longer the leader.
 pub(crate) fn service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> Service {
     let rsm = rsm.clone();
     Service::new(SERVICE, move |_context, request: Request<S::Command>| {
@@ -49,7 +50,8 @@ pub(crate) fn service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> Service {
     })
 }
 
-/// An outdated request has no output: its client has had it, and does not listen any more.
+/// Converts an output to a reply. An outdated request has no output, but its client has already had
+/// the reply and is no longer waiting, so it does not matter what we send.
 fn answer<T>(output: Option<T>) -> Reply<T> {
     output.map_or(Reply::NotLeader, Reply::Done)
 }

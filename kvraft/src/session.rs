@@ -1,26 +1,32 @@
-//! Exactly once: the session table, by which a server recognises a retry.
+//! Exactly-once execution, using a session table to detect duplicate requests.
 //!
-//! A clerk whose request or answer was lost sends the request again, perhaps to another server; so it may be in the log
-//! twice. Both entries reach every server, in the same order, and the second must not be carried out. Three rules, all
-//! enforced here:
+//! When a request or its reply is lost, the clerk sends the request again, possibly to another
+//! server. The request can therefore appear in the log twice. Every server applies both entries in
+//! the same order, and must not execute the second. This module enforces three rules:
 //!
-//! * **The session table is part of the replicated state.** It changes only by applied entries, so all servers agree
-//!   on what is a repetition; a table filled by request handlers would differ from server to server.
-//! * **It is part of the snapshot**, saved in one step with the state it belongs to. A server that restored one
-//!   without the other would carry out a repetition, or skip a command.
-//! * **One `apply` does it all**: it looks the client up, carries the command out, and notes the answer.
+//! * **The session table is part of the replicated state.** Only applied entries change it, so all
+//!   servers agree on what is a duplicate. If RPC handlers updated it, it would differ from server
+//!   to server.
+//! * **The table is part of the snapshot**, and is saved atomically with the rest of the state. A
+//!   server that restored only one of the two would execute a duplicate or skip a command.
+//! * **A single `apply` does everything.** It looks up the client, executes the command, and stores
+//!   the reply.
 //!
-//! # How much is remembered
+//! # How much is stored
 //!
-//! One serial number and at most one answer per client: a client makes one call at a time, so a new serial number
-//! says that it has seen the answer to the one before. Answers to reads are not kept at all.
+//! The table holds one serial number and at most one reply per client. A client makes one call at a
+//! time, so a new serial number proves that it has received the previous reply. Replies to reads
+//! are not stored at all.
 //!
-//! # What is never forgotten
+//! # Sessions never expire
 //!
-//! A session lasts for ever, about ten bytes each: no server can know that a clerk will not come back with a retry.
-//! Forgetting by a local clock would make the servers differ. A system with many short-lived clients would put the
-//! time into the log, as a command of the leader, and let all servers forget at the same entry; a client that comes
-//! back after that must be refused, or a very late retry would count as new. The labs have a few dozen clerks.
+//! Each session takes about ten bytes and is kept forever, because a server cannot know that a
+//! clerk will never retry. That is fine for the labs, which have a few dozen clerks.
+//!
+//! Expiring sessions by each server's local clock would make the servers diverge. A system with
+//! many short-lived clients would have the leader write the time into the log, so that all servers
+//! expire a session at the same entry. It would also have to reject a client whose session has
+//! expired, or a very late retry would be executed as a new request.
 
 #[cfg(feature = "programs")]
 #[path = "../server/pieces.rs"]
@@ -33,35 +39,36 @@ use serde::{Deserialize, Serialize};
 
 use crate::machine::StateMachine;
 
-/// Names a client. Drawn at random, unique for all time.
+/// Identifies a client. IDs are chosen at random, and are assumed never to collide.
 pub type ClientId = u64;
 
-/// Numbers the calls of one client, upwards from 1. A retry keeps its number.
+/// Numbers the calls of one client, starting at 1. A retry keeps the number of the original.
 pub type Serial = u64;
 
-/// A command with the identity by which a repetition is known.
+/// A command, with the client ID and serial number that are used to detect duplicates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request<C> {
-    /// Who asks.
+    /// The client that sent the request.
     pub client: ClientId,
-    /// Which of the client's calls this is.
+    /// The number of this call among the client's calls.
     pub serial: Serial,
-    /// What is asked.
+    /// The operation to execute.
     pub command: C,
 }
 
-/// What the sessions know of a request.
+/// The result of looking up a request in the session table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Seen<T> {
-    /// Never carried out, or it was a read: carry it out.
+    /// The request is new, or is a read whose reply was not stored. Execute it.
     No,
-    /// Carried out, with this answer.
+    /// The request has already been executed, and this was the reply.
     Yes(T),
-    /// Carried out long ago; the client has had its answer, and made newer calls since.
+    /// The client has made newer calls since, so it already has the reply to this one.
     Outdated,
 }
 
-/// The last call of every client. A service whose state moves from group to group in parts (Lab 4B) keeps one per part.
+/// The session table, which holds the latest call of every client. Lab 4B keeps one table per
+/// shard, because shards move between groups independently.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sessions<T> {
     last: HashMap<ClientId, (Serial, Option<T>)>,
@@ -75,7 +82,7 @@ impl<T> Default for Sessions<T> {
 
 impl<T: Clone> Sessions<T> {
     // lab: 3A
-    /// Whether a request has been carried out (the paper's §8).
+    /// Returns whether a request has already been executed (§8 of the paper).
     pub fn seen(&self, client: ClientId, serial: Serial) -> Seen<T> {
         match self.last.get(&client) {
             Some((last, _)) if serial < *last => Seen::Outdated,
@@ -85,23 +92,23 @@ impl<T: Clone> Sessions<T> {
     }
 
     // lab: 3A
-    /// A request has been carried out. Forgets the client's one before.
+    /// Records that a request has been executed, replacing the record of the client's previous one.
     pub fn remember(&mut self, client: ClientId, serial: Serial, answer: Option<T>) {
         self.last.insert(client, (serial, answer));
     }
 
-    /// How many clients are remembered.
+    /// Returns the number of clients in the table.
     pub fn len(&self) -> usize {
         self.last.len()
     }
 
-    /// Whether no client is remembered.
+    /// Returns whether the table is empty.
     pub fn is_empty(&self) -> bool {
         self.last.is_empty()
     }
 }
 
-/// Any state machine, with each request carried out exactly once.
+/// Wraps a state machine so that each request is executed exactly once.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound = "S: Serialize + serde::de::DeserializeOwned")]
 pub struct ExactlyOnce<S: StateMachine> {
@@ -110,29 +117,29 @@ pub struct ExactlyOnce<S: StateMachine> {
 }
 
 impl<S: StateMachine> ExactlyOnce<S> {
-    /// Wraps a machine. Nothing has been seen yet.
+    /// Wraps `machine`, with an empty session table.
     pub fn new(machine: S) -> Self {
         ExactlyOnce { machine, sessions: Sessions::default() }
     }
 
-    /// The machine inside.
+    /// Returns the wrapped state machine.
     pub fn machine(&self) -> &S {
         &self.machine
     }
 
-    /// Carries out a read, which changes no session.
+    /// Executes a read without updating the session table.
     #[cfg(feature = "read-index")]
     pub fn read(&mut self, command: S::Command) -> S::Output {
         debug_assert!(S::is_read(&command), "this command changes the state, and must go through the log");
         self.machine.apply(command)
     }
 
-    /// What the sessions begin with in a snapshot.
+    /// Returns the type tag of the session table in a snapshot.
     fn sessions_tag() -> Tag {
         S::SESSIONS.unwrap_or_else(Tag::of::<Sessions<S::Output>>)
     }
 
-    /// Who has been here.
+    /// Returns the session table.
     pub fn sessions(&self) -> &Sessions<S::Output> {
         &self.sessions
     }
@@ -140,11 +147,12 @@ impl<S: StateMachine> ExactlyOnce<S> {
 
 impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
     type Command = Request<S::Command>;
-    /// `None` for an outdated request: nobody waits for it any more.
+    /// `None` for an outdated request, whose client is no longer waiting for it.
     type Output = Option<S::Output>;
 
     // lab: 3A
-    /// Carries the command out, unless it is a repetition: then the answer is the one from before (the paper's §8).
+    /// Executes the command, unless the request is a duplicate. In that case, returns the stored
+    /// reply (§8 of the paper).
     fn apply(&mut self, Request { client, serial, command }: Self::Command) -> Self::Output {
         match self.sessions.seen(client, serial) {
             Seen::Yes(answer) => Some(answer),
@@ -162,14 +170,15 @@ impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
     const ENTRY: Option<Tag> = S::ENTRY;
 
     // lab: 3B
-    /// The machine's state together with the session table: neither may ever be without the other.
+    /// Appends both the session table and the wrapped state machine to `out`. Neither may ever be
+    /// saved without the other.
     fn snapshot(&self, out: &mut Vec<u8>) {
         Self::sessions_tag().encode_into(&self.sessions, out).expect("sessions can be encoded");
         self.machine.snapshot(out);
     }
 
     // lab: 3B
-    /// Reads what `snapshot` has written.
+    /// Restores the state that `snapshot` has written.
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
         self.sessions = from.get_tagged(Self::sessions_tag())?;
         self.machine.restore(from)
@@ -251,7 +260,7 @@ mod tests {
         let mut kv = ExactlyOnce::new(Kv::default());
         kv.apply(append(1, 1, "a"));
         let mut snapshot = Vec::new();
-        // As a real server makes it.
+        // Take the snapshot from a copy, as a real server does.
         kv.copy().expect("it has copies").snapshot(&mut snapshot);
         let mut restored = ExactlyOnce::new(Kv::default());
         let mut decoder = Decoder::new(&snapshot);

@@ -1,11 +1,12 @@
-//! The map of the key/value service. Real servers have one that can be copied cheaply, with the same snapshots.
+//! The map that the key/value service uses in the labs. The real servers use a different map, which
+//! is cheap to copy and has the same snapshot format.
 
 use std::collections::BTreeMap;
 
 use labgob::{DecodeError, Decoder, EncodeError, Tag};
 use serde::{Deserialize, Serialize};
 
-/// The name in front of a snapshot: what it was in the first release, a `HashMap`.
+/// The type tag of the map in a snapshot. It names `HashMap`, because existing snapshots do.
 const VALUES: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 
@@ -15,22 +16,22 @@ const VALUES: Tag =
 pub(crate) struct Values(BTreeMap<String, String>);
 
 impl Values {
-    /// The value of a key.
+    /// Returns the value of a key.
     pub(crate) fn get(&self, key: &str) -> Option<&str> {
         self.0.get(key).map(String::as_str)
     }
 
-    /// Replaces a value.
+    /// Sets the value of a key.
     pub(crate) fn insert(&mut self, key: &str, value: &str) {
         self.0.insert(key.into(), value.into());
     }
 
-    /// Appends to a value. A missing key gets this one.
+    /// Appends to the value of a key, creating the key if it does not exist.
     pub(crate) fn append(&mut self, key: &str, more: &str) {
         self.0.entry(key.into()).or_default().push_str(more);
     }
 
-    /// How many bytes keys and values have.
+    /// Returns the total size of all keys and values, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.0.iter().map(|(key, value)| key.len() + value.len()).sum()
     }

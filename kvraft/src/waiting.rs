@@ -1,8 +1,10 @@
-//! Who waits for which index: the table between `submit` and the applier.
+//! The table of callers that are waiting for a log index. `submit` adds them, and the task that
+//! applies entries answers them.
 //!
-//! A waiter leaves the table by exactly one door, and every door answers it: [`applied`](Waiting::applied),
-//! [`skipped`](Waiting::skipped), [`lead_changed`](Waiting::lead_changed), [`closed`](Waiting::closed), or
-//! [`wait`](Waiting::wait) when another takes its place. All are events. Nobody looks from time to time.
+//! Five methods can remove a waiter, and each of them answers it: [`applied`](Waiting::applied),
+//! [`skipped`](Waiting::skipped), [`lead_changed`](Waiting::lead_changed),
+//! [`closed`](Waiting::closed), and [`wait`](Waiting::wait) when a new entry takes over its index.
+//! Each is called when the corresponding event happens, so nothing has to poll.
 
 use std::collections::VecDeque;
 
@@ -10,9 +12,10 @@ use bytes::Bytes;
 use raft::{Index, Term};
 use tokio::sync::oneshot;
 
-/// This server cannot say what has become of the command: it is not the leader, or has ceased to be while the command
-/// was on its way. **The command may still be carried out, later, or may have been already.** Ask another server;
-/// that the command is not carried out twice is the business of [`session`](crate::session).
+/// This server cannot tell what has happened to the command, because it is not the leader or
+/// stopped being the leader before the command was applied. **The command may already have been
+/// executed, or may be executed later.** Try another server. The [`session`](crate::session) layer
+/// ensures that the command is not executed twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotLeader;
 
@@ -26,7 +29,8 @@ impl std::error::Error for NotLeader {}
 
 type Answer<T> = Result<T, NotLeader>;
 
-/// The commands submitted here and not yet answered. Invariant: indices strictly increase, terms never decrease.
+/// The commands that were submitted to this server and have not been answered yet. From front to
+/// back, their indices strictly increase and their terms never decrease.
 pub(crate) struct Waiting<C, T> {
     waiters: VecDeque<Waiter<C, T>>,
 }
@@ -34,9 +38,9 @@ pub(crate) struct Waiting<C, T> {
 struct Waiter<C, T> {
     index: Index,
     term: Term,
-    /// What was given to Raft. No two entries are equal, not even those of two servers.
+    /// The entry that was passed to Raft. No two entries are equal, even across servers.
     entry: Bytes,
-    /// The command in it, until it is applied.
+    /// The decoded command, kept until it is applied.
     command: Option<C>,
     answer_to: oneshot::Sender<Answer<T>>,
 }
@@ -54,8 +58,9 @@ impl<C, T> Waiting<C, T> {
     }
 
     // lab: 3A
-    /// This entry will be applied at `index`, if ever. The entries of callers that wait
-    /// for this index or a later one have been cut off our log, so those wait in vain.
+    /// Registers a caller for the entry that will be applied at `index` if it is committed. Any
+    /// caller that is already waiting for this index or a later one gets an error, because its
+    /// entry has been removed from our log.
     pub(crate) fn wait(
         &mut self,
         (index, term): (Index, Term),
@@ -70,8 +75,9 @@ impl<C, T> Waiting<C, T> {
         answer
     }
 
-    /// A client that asks again does not listen to its first attempt any more: from now on, the answer to the entry
-    /// of that goes to this one. `None` if nobody waits for the entry any more.
+    /// Redirects the result of an entry to a retry of the same request, because the client has
+    /// given up on its first attempt. Returns `None` if no caller is waiting for that entry any
+    /// more.
     #[cfg(feature = "programs")]
     pub(crate) fn ask_again(&mut self, (index, term): (Index, Term)) -> Option<oneshot::Receiver<Answer<T>>> {
         let place = self.waiters.binary_search_by_key(&index, |waiter| waiter.index).ok()?;
@@ -81,16 +87,17 @@ impl<C, T> Waiting<C, T> {
         Some(answer)
     }
 
-    /// The command of the entry that is to be applied at `index`, if it was submitted here: then it need not be
-    /// decoded.
+    /// Returns the command of the entry at `index` if it was submitted to this server, which saves
+    /// decoding it.
     pub(crate) fn command(&mut self, index: Index, entry: &Bytes) -> Option<C> {
         let waiter = self.waiters.front_mut().filter(|waiter| waiter.index == index)?;
         if waiter.entry == entry { waiter.command.take() } else { None }
     }
 
     // lab: 3A
-    /// This entry was applied at `index`. **The rule of the lab: compare the command, not only the
-    /// index.** After a change of leaders, another client's command may be at that index.
+    /// Answers the caller that is waiting for `index`, now that `entry` has been applied there.
+    /// **Compare the command, not only the index.** After a leader change, another client's command
+    /// may be at that index.
     pub(crate) fn applied(&mut self, index: Index, entry: &Bytes, output: T) {
         self.skipped(index - 1);
         if let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index == index) {
@@ -100,8 +107,9 @@ impl<C, T> Waiting<C, T> {
     }
 
     // lab: 3A
-    /// Everything up to `last` has been passed without being seen here: a snapshot came in its place. It
-    /// may contain what was waited for, but not the outputs.
+    /// Gives an error to the callers that are waiting for an index up to `last`, because no output
+    /// will come for those indices. For example, a snapshot has replaced them, and it may include
+    /// the callers' commands but does not include their outputs.
     pub(crate) fn skipped(&mut self, last: Index) {
         while let Some(waiter) = self.waiters.pop_front_if(|waiter| waiter.index <= last) {
             waiter.answer(Err(NotLeader));
@@ -109,18 +117,20 @@ impl<C, T> Waiting<C, T> {
     }
 
     // lab: 3A
-    /// This server is in `term` now. What was started in an earlier one, or in this one by a leader that
-    /// has stepped down, may still be committed or not: we shall not be the first to know.
+    /// Gives an error to the callers whose commands were started before `term`, or in `term` if
+    /// this server is no longer the leader. Those commands may or may not still be committed, and
+    /// this server might not find out soon.
     pub(crate) fn lead_changed(&mut self, term: Term, is_leader: bool) {
         let is_over = |waiter: &mut Waiter<C, T>| waiter.term < term || (waiter.term == term && !is_leader);
-        // Terms never decrease along the table, so those that are over are the first ones.
+        // Terms never decrease along the table, so the affected waiters are at the front.
         while let Some(waiter) = self.waiters.pop_front_if(is_over) {
             waiter.answer(Err(NotLeader));
         }
     }
 
     // lab: 3A
-    /// The server has been killed: nothing will be applied any more.
+    /// Gives an error to all callers, because the server has been killed and will apply nothing
+    /// more.
     pub(crate) fn closed(&mut self) {
         for waiter in self.waiters.drain(..) {
             waiter.answer(Err(NotLeader));
@@ -145,7 +155,7 @@ mod tests {
         (waiting, receivers)
     }
 
-    /// What each has been answered: `None` if it still waits.
+    /// Returns the answer that each caller has received, or `None` if it is still waiting.
     fn answers(receivers: &mut [Receiver; 3]) -> [Option<Answer<&'static str>>; 3] {
         receivers.each_mut().map(|receiver| receiver.try_recv().ok())
     }

@@ -1,13 +1,14 @@
-//! What can go wrong, in words that say what and where.
+//! The errors of encoding and decoding. Their messages say what went wrong, and where.
 //!
-//! Offsets are bytes from the start of the whole input, tags included, and point at the first byte of the
-//! item that was refused. `type_name` is the type the caller asked for, not the field inside it.
+//! An offset counts bytes from the start of the whole input, including tags, and points to the
+//! first byte of the rejected item. `type_name` is the type that the caller asked for, not the type
+//! of a field inside it.
 
 use std::fmt;
 
 use thiserror::Error;
 
-/// Why a value could not be turned into bytes. Whatever was appended before the failure is taken back.
+/// The reason why a value could not be encoded. Any bytes that were already appended are removed.
 #[derive(Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum EncodeError {
@@ -19,22 +20,23 @@ pub enum EncodeError {
         /// The limit, in bytes.
         bytes_max: usize,
     },
-    /// The type's `Serialize` gave up, or asked for what the format does not have: a sequence whose length
-    /// is not known beforehand (which is also what `#[serde(flatten)]` makes of a struct).
+    /// The type's `Serialize` implementation failed, or needed something that the format does not
+    /// support: a sequence whose length is not known in advance. `#[serde(flatten)]` causes this
+    /// too.
     #[error("encoding {type_name}: {reason}")]
     Refused {
         /// The type that was being encoded.
         type_name: &'static str,
-        /// What was wrong, in words.
+        /// A description of the problem.
         reason: String,
     },
 }
 
-/// Why bytes could not be turned into a value.
+/// The reason why bytes could not be decoded.
 #[derive(Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum DecodeError {
-    /// The input as a whole exceeds [`ENCODED_BYTES_MAX`](crate::ENCODED_BYTES_MAX); nothing was looked at.
+    /// The whole input exceeds [`ENCODED_BYTES_MAX`](crate::ENCODED_BYTES_MAX), so it was not read.
     #[error("decoding {type_name}: input of {bytes} bytes exceeds the limit of {bytes_max}")]
     TooLarge {
         /// The type that was to be decoded.
@@ -44,7 +46,7 @@ pub enum DecodeError {
         /// The limit, in bytes.
         bytes_max: usize,
     },
-    /// The tag in front of the value is not that of the wanted type.
+    /// The value's tag does not match the requested type.
     #[error(
         "bytes hold another type than {type_name}: \
          tag {found:#010x} at byte {offset}, expected {expected:#010x}"
@@ -52,7 +54,7 @@ pub enum DecodeError {
     WrongType {
         /// The type that was to be decoded.
         type_name: &'static str,
-        /// Where the tag is.
+        /// The position of the tag.
         offset: usize,
         /// The tag in the input.
         found: u32,
@@ -64,68 +66,70 @@ pub enum DecodeError {
     Truncated {
         /// The type that was being decoded.
         type_name: &'static str,
-        /// Where the item starts that is cut off.
+        /// The position of the incomplete item.
         offset: usize,
-        /// How many bytes that item lacks (there may be more items after it).
+        /// How many bytes that item is missing. More items may be missing after it.
         missing: usize,
     },
-    /// A length prefix claims more than the rest of the input can hold. Nothing was allocated for it.
+    /// A length prefix is larger than the rest of the input allows. No memory was allocated for it.
     #[error("decoding {type_name} at byte {offset}: length {claimed} claimed, {remaining} byte(s) left")]
     LengthTooLarge {
         /// The type that was being decoded.
         type_name: &'static str,
-        /// Where the length prefix is.
+        /// The position of the length prefix.
         offset: usize,
         /// The claimed length: bytes of a string or byte string, elements of a sequence or map.
         claimed: u64,
         /// Bytes that follow the length prefix.
         remaining: usize,
     },
-    /// Sequences hold too many elements that take no bytes at all (such as `()`), so that the length of the
-    /// input no longer bounds the work.
+    /// The sequences contain too many zero-sized elements, such as `()`. These are limited because
+    /// the length of the input does not bound the time that they take.
     #[error("decoding {type_name} at byte {offset}: more than {count_max} elements that take no bytes")]
     TooManyEmpty {
         /// The type that was being decoded.
         type_name: &'static str,
-        /// Where the last item was read before the limit was met.
+        /// The position of the last item that was read before the limit was reached.
         offset: usize,
         /// The limit: [`EMPTY_ELEMENTS_MAX`](crate::EMPTY_ELEMENTS_MAX).
         count_max: usize,
     },
-    /// The value nests deeper than [`DEPTH_MAX`](crate::DEPTH_MAX); going on would risk the stack.
+    /// The value is nested more deeply than [`DEPTH_MAX`](crate::DEPTH_MAX), which could overflow
+    /// the stack.
     #[error("decoding {type_name} at byte {offset}: nested deeper than {depth_max} levels")]
     TooDeep {
         /// The type that was being decoded.
         type_name: &'static str,
-        /// Where the content begins that is one level too deep.
+        /// The position of the content that is one level too deep.
         offset: usize,
         /// The limit, in levels.
         depth_max: usize,
     },
-    /// The bytes are of the right number but mean nothing: a boolean of 7, an unknown enum variant, text
-    /// that is not UTF-8, or whatever else the type's `Deserialize` refused.
+    /// The bytes are not a valid value. Examples are a boolean of 7, an unknown enum variant, text
+    /// that is not UTF-8, and anything else that the type's `Deserialize` implementation rejects.
     #[error("decoding {type_name} at byte {offset}: {reason}")]
     Invalid {
         /// The type that was being decoded.
         type_name: &'static str,
-        /// Where the last item starts that was read.
+        /// The position of the last item that was read.
         offset: usize,
-        /// What was wrong, in words.
+        /// A description of the problem.
         reason: String,
     },
-    /// The value is complete, but the input goes on.
+    /// The value is complete, but more input follows.
     #[error("{trailing} byte(s) left over at byte {offset}, after {type_name}")]
     TrailingBytes {
         /// The last type that was decoded, `"nothing"` if none was.
         type_name: &'static str,
-        /// Where the first byte after the value is.
+        /// The position of the first byte after the value.
         offset: usize,
         /// How many bytes are left.
         trailing: usize,
     },
 }
 
-// `expect` and `unwrap` show an error so, and that is how most people meet these: in words too.
+// Most people see these errors through `expect` or `unwrap`, which use `Debug`. So `Debug` prints
+// the readable message too.
 impl fmt::Debug for EncodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)

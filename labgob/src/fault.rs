@@ -1,7 +1,7 @@
-//! An error on its way up through the type being decoded.
+//! The internal error type that is used during decoding.
 //!
-//! Every item returns a `Result`, so the error is one pointer wide; it learns where it happened and what
-//! was being decoded only at the top, where both are known anyway.
+//! Decoding returns a `Result` for every item, so this error is only one pointer wide. The position
+//! and the type's name are added at the top level, where both are known anyway.
 
 use std::fmt;
 
@@ -47,14 +47,15 @@ impl Fault {
         Self::new(Kind::Invalid(reason))
     }
 
-    /// The format carries no field names and no types, so it can only be read by who knows what is in it.
+    /// The error for a type that needs a self-describing format. This format has no field names or
+    /// types, so the reader must know in advance what to expect.
     pub(crate) fn not_self_describing() -> Self {
         Self::invalid(
             "the type asks what comes next (untagged, flatten, ...): the bytes cannot tell".to_owned(),
         )
     }
 
-    /// The error the caller sees.
+    /// Converts this into the public error, adding the type's name and the position.
     pub(crate) fn locate(self, type_name: &'static str, offset: usize) -> DecodeError {
         match *self.0 {
             Kind::Truncated { missing } => DecodeError::Truncated { type_name, offset, missing },

@@ -1,5 +1,6 @@
-//! Any value that can be encoded, by the names of its fields. Traces and checks of a simulated run read the messages of
-//! every solution with this, whatever its types are; real servers do not use it.
+//! Walks any serializable value by the names of its fields. The simulator's traces and checks use
+//! this to read the messages of any solution, whatever its types are. The real servers do not use
+//! it.
 
 mod text;
 
@@ -15,7 +16,7 @@ use serde::{
 
 pub use text::in_words;
 
-/// A value without parts.
+/// A primitive value, which has no fields or elements.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[expect(missing_docs, reason = "each is what it is called")]
 pub enum Value<'a> {
@@ -28,36 +29,37 @@ pub enum Value<'a> {
     Bytes(&'a [u8]),
 }
 
-/// Reads a value part by part. Elements of a list have no name.
+/// A visitor that receives a value one field at a time. The elements of a list have no name.
 pub trait Reader {
-    /// A field that is a value.
+    /// Receives a field that has a primitive value.
     fn value(&mut self, name: &'static str, value: Value<'_>);
-    /// A field with parts, which follow. `is_list`: any number of one kind.
+    /// Starts a compound field, whose parts follow. `is_list` is true if it is a sequence of
+    /// elements of one type.
     fn begin(&mut self, name: &'static str, is_list: bool);
-    /// All parts of the last field that has begun have been read.
+    /// Ends the compound field that was started last.
     fn end(&mut self);
 }
 
-/// A value of any type that can be encoded.
+/// A serializable value of any type.
 pub trait Contents {
-    /// Shows all parts to `reader`. The parts of an enum's variant have the variant's name.
+    /// Passes all fields to `reader`. The contents of an enum variant are named after the variant.
     fn read(&self, reader: &mut dyn Reader);
 }
 
 impl<T: Serialize> Contents for T {
     fn read(&self, reader: &mut dyn Reader) {
-        // A value that cannot be serialized could not have been encoded.
+        // Errors can be ignored, because a value that fails to serialize was never encoded or sent.
         self.serialize(Part { reader, name: "" }).ok();
     }
 }
 
-/// A part that is to be read.
+/// Serializes one field into a [`Reader`].
 struct Part<'r> {
     reader: &'r mut dyn Reader,
     name: &'static str,
 }
 
-/// The parts of a field.
+/// Serializes the parts of a compound field.
 struct Parts<'r>(&'r mut dyn Reader);
 
 impl<'r> Part<'r> {
@@ -71,7 +73,7 @@ impl<'r> Part<'r> {
         Ok(Parts(self.reader))
     }
 
-    /// The name of a variant replaces that of its field.
+    /// Replaces the name of the field with the name of its enum variant.
     fn variant(self, name: &'static str) -> Part<'r> {
         Part { reader: self.reader, name }
     }
@@ -210,7 +212,7 @@ impl<'r> Serializer for Part<'r> {
         self.variant(variant).parts(false)
     }
 
-    /// As in the encoding.
+    /// Matches the binary encoding.
     fn is_human_readable(&self) -> bool {
         false
     }

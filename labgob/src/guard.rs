@@ -1,9 +1,11 @@
-//! How serde reads from a [`Reader`]: bincode's format, but nothing is allocated on the word of the input.
+//! Implements serde's `Deserializer` for [`Reader`]. It reads bincode's format, but never trusts a
+//! length in the input when it allocates.
 //!
-//! bincode's own deserializer makes a buffer of the claimed length before it looks whether the bytes are
-//! there, and hands claimed lengths on to collections as size hints. Here strings and byte strings are lent
-//! from the input (the visitor copies what exists), size hints are cut to what the rest of the input can
-//! hold, and depth and empty elements are counted.
+//! bincode's own deserializer allocates a buffer of the claimed length before it checks that the
+//! bytes exist, and passes claimed lengths to collections as size hints. This one borrows strings
+//! and byte strings from the input, so the visitor copies only bytes that exist. It also caps size
+//! hints at what the remaining input can hold, and limits the depth and the number of zero-sized
+//! elements.
 
 use serde::de::value::U32Deserializer;
 use serde::de::{
@@ -13,7 +15,7 @@ use serde::de::{
 use crate::fault::Fault;
 use crate::reader::Reader;
 
-/// Items that bincode decodes alone.
+/// Implements the methods for primitive types, which bincode decodes directly.
 macro_rules! items {
     ($($deserialize:ident => $visit:ident,)*) => {$(
         #[inline]
@@ -23,7 +25,7 @@ macro_rules! items {
     )*};
 }
 
-/// Requests that only a self-describing format can answer.
+/// Implements the methods that only a self-describing format can support. They return an error.
 macro_rules! unanswerable {
     ($($deserialize:ident)*) => {$(
         fn $deserialize<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Fault> {
@@ -161,7 +163,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
     }
 }
 
-/// Fields of a struct, tuple or array: their number is part of the type, so it needs no guarding.
+/// The fields of a struct, tuple or array. Their number comes from the type, so it needs no check.
 struct Fields<'a, 'de> {
     reader: &'a mut Reader<'de>,
     left: usize,
@@ -185,13 +187,13 @@ impl<'de> SeqAccess<'de> for Fields<'_, 'de> {
     }
 }
 
-/// Elements of a sequence or entries of a map, whose number is the input's claim.
+/// The elements of a sequence or the entries of a map. Their number comes from the untrusted input.
 struct Elements<'a, 'de> {
     reader: &'a mut Reader<'de>,
     left: usize,
-    /// How many of `left` are promised: the size hint.
+    /// How many of the `left` elements are covered by the size hint.
     promised: usize,
-    /// `remaining` before the key of the entry being read.
+    /// The value of `remaining` before the key of the current map entry.
     entry_start: usize,
 }
 
@@ -212,7 +214,7 @@ impl<'de> Elements<'_, 'de> {
         })
     }
 
-    /// Takes the next element, if there is one, off the count.
+    /// Counts off the next element. Returns false if there is none.
     #[inline]
     fn take(&mut self) -> bool {
         if self.left == 0 {
@@ -277,7 +279,7 @@ impl<'de> MapAccess<'de> for &mut Elements<'_, 'de> {
     }
 }
 
-/// An enum: the variant's number, then its content.
+/// An enum, which is encoded as the variant's number followed by its content.
 struct Variant<'a, 'de> {
     reader: &'a mut Reader<'de>,
 }

@@ -1,9 +1,9 @@
-//! What the bytes of a type consist of, in words: a test that compares them with recorded ones finds each change of a
-//! format.
+//! Describes the encoding of a type as text. A test can compare this text with a recorded copy to
+//! detect any change of the format.
 //!
-//! serde has a type say what it consists of, and gives it a value for each part. Here, these are zeros and empty
-//! texts, and each question is written down. An enum gets one variant at a time, so the type is read again until all
-//! have been seen.
+//! When serde deserializes a type, the type asks for each of its parts in turn. This module records
+//! those requests, and answers them with zeros and empty strings. An enum can take only one variant
+//! per pass, so the type is deserialized repeatedly until all variants have been seen.
 
 use std::any::type_name;
 use std::fmt::Write;
@@ -16,7 +16,8 @@ use serde::de::{
 
 type Names = &'static [&'static str];
 
-/// The parts of a `T` in the order of their bytes, a line for each. For tests: a change here is one of the format.
+/// Lists the parts of `T` in the order in which they are encoded, one per line. Use it in tests: if
+/// the result changes, the format has changed.
 ///
 /// ```
 /// # use serde::Deserialize;
@@ -29,7 +30,7 @@ type Names = &'static [&'static str];
 /// ```
 ///
 /// # Panics
-/// If the type contains itself, or refuses zeros and empty texts.
+/// Panics if the type is recursive, or rejects zeros or empty strings.
 pub fn layout<T: DeserializeOwned>() -> String {
     let mut whole = Part::default();
     while !whole.is_known() {
@@ -41,11 +42,11 @@ pub fn layout<T: DeserializeOwned>() -> String {
     lines
 }
 
-/// A part of a type, and its own parts.
+/// One part of a type, with the parts that it contains.
 #[derive(Default, PartialEq)]
 struct Part {
     name: &'static str,
-    /// Empty until it is asked for.
+    /// The kind of this part. Empty until the type has asked for it.
     what: String,
     parts: Vec<Part>,
 }
@@ -58,27 +59,27 @@ impl Part {
     fn write(&self, depth: usize, lines: &mut String) {
         let between = if self.name.is_empty() { "" } else { ": " };
         writeln!(lines, "{:1$}{2}{between}{3}", "", 2 * depth, self.name, self.what).expect("memory");
-        // An array has one line for all its places.
+        // Print one line for all the elements of an array.
         let is_array = self.parts.windows(2).all(|pair| pair[0] == pair[1]);
         let parts = if is_array { self.parts.get(..1).unwrap_or_default() } else { &self.parts };
         parts.iter().for_each(|part| part.write(depth + 1, lines));
     }
 }
 
-/// What is this part?
+/// A deserializer that records what the type asks for in `part`.
 struct Question<'a> {
     part: &'a mut Part,
     inside: Option<&'a Inside<'a>>,
 }
 
-/// A type that contains the part.
+/// One of the types that enclose the current part, used to detect recursion.
 struct Inside<'a> {
     names: Names,
     outer: Option<&'a Inside<'a>>,
 }
 
 impl Question<'_> {
-    /// Notes the answer, and how many parts there are.
+    /// Records the kind of this part, and how many parts it contains.
     fn is(&mut self, what: &str, count: usize) {
         if self.part.what.is_empty() {
             self.part.what = what.into();
@@ -86,7 +87,8 @@ impl Question<'_> {
         }
     }
 
-    /// The same for parts that have names. The type's own name does not count: another one changes no byte.
+    /// Like `is`, for a part with named fields or variants. The name of the type itself is not
+    /// recorded, because it does not affect the layout.
     fn has(&mut self, what: &str, names: Names) -> Result<(), Error> {
         let mut types = std::iter::successors(self.inside, |inside| inside.outer);
         if !names.is_empty() && types.any(|inside| std::ptr::eq(inside.names, names)) {
@@ -104,7 +106,7 @@ impl<'a> Question<'a> {
     }
 }
 
-/// The answers of types without parts.
+/// Implements the methods for primitive types.
 macro_rules! plain {
     ($($ask:ident, $give:ident($value:expr), $what:literal;)*) => {
         $(fn $ask<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
@@ -219,7 +221,7 @@ impl<'de> Deserializer<'de> for Question<'_> {
     }
 }
 
-/// The parts of one value, one after another.
+/// Yields the parts of one value in order.
 struct Parts<'a> {
     left: std::slice::IterMut<'a, Part>,
     inside: Option<&'a Inside<'a>>,

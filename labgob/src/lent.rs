@@ -1,10 +1,11 @@
-//! Payloads that are parts of the message they came in.
+//! Payloads that share the memory of the message in which they arrived.
 //!
-//! A leader's request may carry thousands of commands. To copy each into memory of its own takes longer than all the
-//! rest of the decoding; instead they can share the message's. Then the message lives as long as the last of them:
-//! worth it where payloads are most of the message, and live about equally long.
+//! A leader's request can carry thousands of commands. Copying each into its own allocation would
+//! take longer than all the rest of decoding, so they can share the message's buffer instead. The
+//! buffer then stays allocated until the last payload is dropped. This pays off when the payloads
+//! make up most of the message and have similar lifetimes.
 //!
-//! The same the other way round: what is encoded here shares memory with what is encoded before and after it.
+//! Encoding works similarly: values that are encoded one after another share one buffer.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -17,25 +18,25 @@ use serde::ser::Serializer;
 use crate::{DecodeError, EncodeError, Tag};
 
 thread_local! {
-    /// The message that is being decoded, if its payloads may share it.
+    /// The message that is being decoded, if its payloads may share its buffer.
     static MESSAGE: RefCell<Option<Bytes>> = const { RefCell::new(None) };
-    /// Where [`encode`] puts values, one behind the other.
+    /// The buffer in which [`encode`] places values, one after another.
     static ROOM: RefCell<BytesMut> = RefCell::default();
 }
 
-/// So much room is made at a time.
+/// The size of each buffer that encoded values share.
 const ROOM_BYTES: usize = 16 << 10;
 
-/// Shorter messages are copied: it costs something, too, to share one.
+/// Payloads of shorter messages are copied, because sharing a buffer also has a cost.
 const SHARED_FROM: usize = 1024;
 
-/// Decodes one `T` that fills `message` exactly, like [`decode`](crate::decode). Fields marked `#[serde(with =
-/// "labgob::lent")]` become parts of the message, if it is not a short one.
+/// Decodes one `T` that takes up all of `message`, like [`decode`](crate::decode). Unless the
+/// message is short, the fields marked `#[serde(with = "labgob::lent")]` share its buffer.
 ///
 /// # Errors
-/// As [`decode`](crate::decode).
+/// The same as for [`decode`](crate::decode).
 pub fn decode<T: DeserializeOwned>(message: Vec<u8>) -> Result<T, DecodeError> {
-    /// Also after a panic: the next message is another one.
+    /// Restores the previous value of `MESSAGE`, even after a panic.
     struct Over(Option<Bytes>);
     impl Drop for Over {
         fn drop(&mut self) {
@@ -50,17 +51,17 @@ pub fn decode<T: DeserializeOwned>(message: Vec<u8>) -> Result<T, DecodeError> {
     crate::decode(&message)
 }
 
-/// Encodes `value` like [`encode`](crate::encode). For many short payloads that live about equally long, such as the
-/// entries of a log: for each to have memory of its own, and a counter for who shares it, would cost as much as the
-/// encoding. A long one has its own.
+/// Encodes `value` like [`encode`](crate::encode), but into a shared buffer. Use this for many
+/// short payloads with similar lifetimes, such as log entries. Giving each its own allocation and
+/// reference count would cost as much as encoding it. A long payload still gets its own allocation.
 ///
 /// # Errors
-/// As [`encode`](crate::encode).
+/// The same as for [`encode`](crate::encode).
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Bytes, EncodeError> {
     Tag::of::<T>().encode_lent(value)
 }
 
-/// A copy of `bytes` behind the ones before.
+/// Copies `bytes` to the end of the shared buffer.
 pub(crate) fn copy(bytes: &[u8]) -> Bytes {
     if bytes.len() > ROOM_BYTES {
         return Bytes::copy_from_slice(bytes);
@@ -74,18 +75,19 @@ pub(crate) fn copy(bytes: &[u8]) -> Bytes {
     })
 }
 
-/// The same bytes as without the attribute.
+/// Serializes a payload. The bytes are the same as without the attribute.
 ///
 /// # Errors
-/// Those of the serializer.
+/// Returns the serializer's errors.
 pub fn serialize<S: Serializer>(payload: &Bytes, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_bytes(payload)
 }
 
-/// A part of the message, if it is decoded by [`decode`]; otherwise a copy.
+/// Deserializes a payload. Inside [`decode`], the result shares the message's buffer. Otherwise it
+/// is a copy.
 ///
 /// # Errors
-/// Those of the deserializer.
+/// Returns the deserializer's errors.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Bytes, D::Error> {
     deserializer.deserialize_byte_buf(Payload)
 }

@@ -1,9 +1,9 @@
-//! Values to bytes and back: the checking codec of the labs.
+//! Encodes values as bytes and decodes them, with checks that catch common mistakes.
 //!
-//! Three things in the labs leave a server's memory: the arguments and replies of RPCs, the Raft state that
-//! is saved before anything is answered, and the snapshots of services. All three go through this crate,
-//! and only through it: serde says what a value consists of, bincode 2 says what that looks like in bytes,
-//! and neither shows on the outside, so that the format can be exchanged here alone.
+//! Three kinds of data leave a server's memory in the labs: RPC arguments and replies, Raft's
+//! persistent state, and the snapshots of services. All three are encoded by this crate. It uses
+//! serde to take a value apart and bincode 2 to lay it out as bytes. No other crate depends on that
+//! layout, so the format can be changed in this one place.
 //!
 //! ```
 //! use serde::{Deserialize, Serialize};
@@ -25,64 +25,78 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # What the bytes look like
+//! # The format
 //!
-//! The fields in the order of their declaration, and nothing in between: no names, no types. Unsigned integers up to
-//! 250 take one byte, larger ones a mark and 2, 4, 8 or 16 bytes; signed ones are first folded (0, -1, 1, -2 become
-//! 0, 1, 2, 3). Strings, sequences and maps begin with their length; an `Option` with 0 or 1; an enum with the number
-//! of its variant. `tests/golden.rs` spells this out. Two consequences:
+//! A struct is encoded as its fields in the order of their declaration, without names or types. An
+//! unsigned integer up to 250 takes one byte, and a larger one takes a marker byte plus 2, 4, 8 or
+//! 16 bytes. Signed integers are first zigzag-encoded, so 0, -1, 1, -2 become 0, 1, 2, 3. Strings,
+//! sequences and maps start with their length, an `Option` with 0 or 1, and an enum with the number
+//! of its variant. `tests/golden.rs` shows examples. This has two consequences:
 //!
-//! * **Order is meaning.** Two fields that are swapped, or a variant inserted in the middle, make a new format,
-//!   and what was saved before is read wrongly or not at all. A type whose bytes outlive the program
-//!   deserves a test of its [`layout`].
-//! * **`Vec<u8>` is a list of numbers** to serde, and goes byte by byte. `bytes::Bytes` has the very same
-//!   encoding and is copied in one piece: prefer it for payloads.
+//! * **The order of fields and variants matters.** Swapping two fields, or inserting a variant in
+//!   the middle, changes the format. Data that was saved earlier is then misread or rejected. If a
+//!   type is stored on disk, write a test for its [`layout`].
+//! * **serde treats `Vec<u8>` as a list of numbers**, and processes it byte by byte. `bytes::Bytes`
+//!   has the same encoding but is copied in one step, so prefer it for payloads.
 //!
-//! # Why each value carries a tag
+//! # Why each value has a tag
 //!
-//! Go's gob sends a description of each type along, and refuses bytes that do not fit. A positional format
-//! cannot: the bytes of a vote decode happily as a lease, if both are a number, a text and a flag. So four
-//! bytes come before each value, a hash of its type's name, and decoding refuses a mismatch before it
-//! looks further. (The course's format spends 50 to 250 bytes per message on the same question.)
+//! Go's gob sends a description of each type along with the data, and rejects data that does not
+//! fit. A positional format cannot do that: if a vote and a lease both consist of a number, a
+//! string and a flag, the bytes of one decode as the other. So each value starts with a four-byte
+//! tag, which is a hash of its type's name, and decoding first checks that the tag matches. The
+//! course's format spends 50 to 250 bytes per message for the same purpose.
 //!
-//! `T`, `&T`, `str` and `String`, `[T]` and `Vec<T>` share their tags, so what is encoded from a borrow is decoded as
-//! the owned type; that goes for the outermost type only, not for what is inside a tuple or a struct. The name is the
-//! compiler's, and changes when the type moves to another module: whatever outlives the program has a [`Tag`] with a
-//! text of its own. And a name is not a schema: a type that has grown a field keeps its tag.
+//! `T` and `&T` have the same tag, and so do `str` and `String`, and `[T]` and `Vec<T>`. You can
+//! therefore encode a borrowed value and decode it as the owned type. This applies to the outermost
+//! type, and not to types nested inside it.
 //!
-//! # What cannot go wrong here
+//! The default name comes from the compiler, and changes when the type moves to another module.
+//! Give long-lived data a [`Tag`] with a fixed name. Note that a tag is not a schema: a type keeps
+//! its tag when you add a field.
 //!
-//! The course's labgob is a wrapper that watches for two mistakes which Go makes easy. Here is what became of them:
+//! # Differences from Go
+//!
+//! The course's labgob is a wrapper that warns about two mistakes that are easy to make in Go. This
+//! table shows what has become of those, and of some other habits from Go:
 //!
 //! | in Go | here |
 //! | --- | --- |
-//! | A field in lower case is private, so it is silently not sent, and arrives as zero. | Derives send every field, private or not. What can still lose data is an attribute (`#[serde(skip)]`, `default`) or a hand-written `Serialize`: [`check_round_trip`] finds it by trying. |
-//! | Zero values are not sent and decoding fills in an existing variable, so a reused reply keeps its old value. | [`decode`] returns a new value. There is no decoding into an existing one, on purpose. |
-//! | A type must be registered before it can travel inside an interface value. | The compiler knows every type; generic code is generic over its command. |
-//! | Unknown or missing fields are passed over. | There are no names to compare; trailing bytes are refused. |
-//! | Warnings are printed once, and counted for the tests. | The same: [`warnings`]. |
+//! | A lowercase field is private, so it is silently not sent and arrives as zero. | The derives encode every field, private or not. An attribute (`#[serde(skip)]`, `default`) or a hand-written `Serialize` can still lose data. [`check_round_trip`] detects that by encoding and decoding a value. |
+//! | Zero values are not sent, and decoding fills in an existing variable, so a reused reply keeps its old value. | [`decode`] always returns a new value. There is deliberately no way to decode into an existing one. |
+//! | A type must be registered before it can be sent inside an interface value. | The compiler knows every type, because generic code is generic over its command type. |
+//! | Unknown or missing fields are ignored. | The format has no field names to compare. Trailing bytes are an error. |
+//! | Warnings are printed once, and counted for the tests. | The same: see [`warnings`]. |
 //!
-//! `labgob.NewEncoder(w)` with several `Encode(x)` is [`Encoder`] with several [`put`](Encoder::put);
-//! `NewDecoder(r)` with `Decode(&x)` is [`Decoder`] with [`get`](Decoder::get), in the same order. Unlike
-//! in Go, an error cannot be overlooked: it is in the place of the value.
+//! Go's `labgob.NewEncoder(w)` followed by several calls of `Encode(x)` corresponds to an
+//! [`Encoder`] with several calls of [`put`](Encoder::put). `NewDecoder(r)` with `Decode(&x)`
+//! corresponds to a [`Decoder`] with [`get`](Decoder::get), in the same order. Unlike in Go, you
+//! cannot overlook an error, because it is returned instead of the value.
 //!
-//! # Hostile input
+//! # Malicious input
 //!
-//! Decoding never panics, and never allocates on the mere word of the input. Lengths are compared with the bytes that
-//! are left before room is made; collections inside one another share that allowance; strings are looked
-//! at in place and copied once they are known to exist. What the input's length does not bound has a limit of its
-//! own: nesting ([`DEPTH_MAX`]) because of the stack, elements without bytes ([`EMPTY_ELEMENTS_MAX`]) because of
-//! time, the message as a whole ([`ENCODED_BYTES_MAX`]) because of memory. Those first two limits bind the reader
-//! only; a value beyond them can be encoded, and [`check_round_trip`] says that it will not come back.
+//! Decoding never panics, and never allocates memory just because the input claims a large length.
+//! Each length is compared with the number of remaining bytes first, and nested collections share
+//! that budget. Strings are checked in place, and copied only when their bytes are known to exist.
 //!
-//! Every [`DecodeError`] names the type that was wanted and the byte where it went wrong.
+//! Three further limits cover what the length of the input does not. [`DEPTH_MAX`] limits nesting,
+//! to protect the stack. [`EMPTY_ELEMENTS_MAX`] limits elements that take no bytes, to bound the
+//! time. [`ENCODED_BYTES_MAX`] limits the whole message, to bound the memory. The first two apply
+//! only to decoding. A value that exceeds them can be encoded, and [`check_round_trip`] reports
+//! that it cannot be decoded again.
 //!
-//! # Which file does what
+//! Every [`DecodeError`] names the requested type and the position of the problem.
 //!
-//! `tag.rs` the four bytes; `writer.rs` bytes out; `reader.rs` bytes in, with all budgets; `guard.rs`
-//! serde's questions put to the reader; `fault.rs` and `error.rs` what went wrong, on the way up and at the
-//! top; `stream.rs` several values in a row; `lent.rs` payloads that are not copied; `round_trip.rs` and
-//! `layout.rs` what tests ask; `fields.rs` any value by the names of its fields.
+//! # Source files
+//!
+//! * `tag.rs` computes the type tags.
+//! * `writer.rs` writes bytes, and `reader.rs` reads them and enforces the limits.
+//! * `guard.rs` implements serde's `Deserializer` on top of the reader.
+//! * `fault.rs` is the internal error type, and `error.rs` has the public ones.
+//! * `stream.rs` encodes several values in sequence.
+//! * `lent.rs` avoids copying payloads.
+//! * `round_trip.rs` and `layout.rs` are checks for tests.
+//! * `fields.rs` walks any value by the names of its fields.
 
 mod error;
 mod fault;
@@ -105,42 +119,43 @@ pub use tag::Tag;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The most bytes one message may have, a single value or a whole stream: 1 GiB.
+/// The maximum size of one message, whether it is a single value or a whole stream: 1 GiB.
 pub const ENCODED_BYTES_MAX: usize = 1 << 30;
 
-/// The most levels of sequences, maps, options and enums inside one another.
+/// The maximum nesting depth of sequences, maps, options and enums.
 ///
-/// Only these count, because only through them can a type contain itself.
+/// Only these count, because a type can contain itself only through them.
 pub const DEPTH_MAX: usize = 128;
 
-/// The most elements of sequences and maps in one value that take no bytes, such as `()`.
+/// The maximum number of zero-sized elements, such as `()`, in the sequences and maps of one value.
 ///
-/// All others are bounded by the length of the input.
+/// The number of all other elements is bounded by the length of the input.
 pub const EMPTY_ELEMENTS_MAX: usize = 4096;
 
-/// Encodes `value`, with its type tag in front.
+/// Encodes `value`, preceded by its type tag.
 ///
 /// # Errors
-/// [`EncodeError::TooLarge`] above [`ENCODED_BYTES_MAX`], [`EncodeError::Refused`] if the type's
-/// `Serialize` gives up.
+/// Returns [`EncodeError::TooLarge`] if the result would exceed [`ENCODED_BYTES_MAX`], and
+/// [`EncodeError::Refused`] if the type's `Serialize` implementation fails.
 #[inline]
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, EncodeError> {
     Tag::of::<T>().encode(value)
 }
 
-/// Encodes `value` and appends the bytes to `out`; after an error `out` is as it was.
+/// Encodes `value` and appends the bytes to `out`. After an error, `out` is unchanged.
 ///
 /// # Errors
-/// As [`encode`]. The limit holds for the bytes appended.
+/// The same as for [`encode`]. The size limit applies to the appended bytes.
 #[inline]
 pub fn encode_into<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError> {
     Tag::of::<T>().encode_into(value, out)
 }
 
-/// The same with the tag of `Before`, by the compiler's name. A [`Tag`] with a name of its own lasts longer.
+/// Like [`encode_into`], but uses the default tag of the type `Before`. Prefer a [`Tag`] with a
+/// fixed name, which does not change when a type is moved.
 ///
 /// # Errors
-/// As [`encode_into`].
+/// The same as for [`encode_into`].
 pub fn encode_into_as<Before, T>(value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError>
 where
     Before: ?Sized,
@@ -149,19 +164,21 @@ where
     Tag::of::<Before>().encode_into(value, out)
 }
 
-/// Decodes one `T` that fills `bytes` exactly.
+/// Decodes one `T`, which must take up all of `bytes`.
 ///
 /// # Errors
-/// Any [`DecodeError`]: `bytes` are cut off, too many, of another type, or not what `T` accepts.
+/// Returns a [`DecodeError`] if `bytes` is too short, too long, of another type, or not a valid
+/// `T`.
 #[inline]
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     Tag::of::<T>().decode(bytes)
 }
 
-/// How many bytes [`encode`] would make of `value`, tag included; the bytes themselves are not made.
+/// Returns the size that [`encode`] would produce for `value`, including the tag, without
+/// allocating the bytes.
 ///
 /// # Errors
-/// As [`encode`].
+/// The same as for [`encode`].
 #[inline]
 pub fn encoded_len<T: Serialize + ?Sized>(value: &T) -> Result<usize, EncodeError> {
     writer::count(value)

@@ -1,7 +1,7 @@
-//! The input while a value is decoded: where we are, and what the rest of the bytes can still justify.
+//! Tracks the position in the input during decoding, and enforces the limits.
 //!
-//! Single items are decoded by bincode, one at a time; strings, lengths and nesting are ours, because they
-//! are where hostile input would make us allocate, spin or overflow the stack.
+//! bincode decodes the primitive values, one at a time. This module handles strings, lengths and
+//! nesting, because malicious input could use those to exhaust memory, time or the stack.
 
 use bincode::config::{self, Configuration};
 use bincode::de::read::Reader as BincodeReader;
@@ -11,14 +11,14 @@ use bincode::error::DecodeError as BincodeError;
 use crate::fault::Fault;
 use crate::{DEPTH_MAX, EMPTY_ELEMENTS_MAX};
 
-/// A cursor over one value's bytes, with the budgets that the value may use up.
+/// A cursor over the bytes of one value, with the remaining budgets for decoding it.
 ///
-/// * `promised` never exceeds `rest.len()` at the time a promise is made: the elements that all open
-///   sequences have announced to their collections, each worth at least one byte of input.
-/// * `depth_left` is the same before and after each item that decodes without an error.
+/// * `promised` is the number of elements that all open sequences have reported as size hints. Each
+///   element takes at least one byte, so `promised` is never raised above `rest.len()`.
+/// * `depth_left` is the same before and after each item that is decoded successfully.
 pub(crate) struct Reader<'de> {
     rest: &'de [u8],
-    /// Length of `rest` when the current item began: all that is needed to say where an error is.
+    /// The length of `rest` at the start of the current item, which gives the position of an error.
     item_rest: usize,
     promised: usize,
     empties_left: usize,
@@ -37,13 +37,13 @@ impl<'de> Reader<'de> {
         }
     }
 
-    /// Bytes not yet read.
+    /// Returns the number of unread bytes.
     #[inline]
     pub(crate) fn remaining(&self) -> usize {
         self.rest.len()
     }
 
-    /// Bytes not yet read when the current item began.
+    /// Returns the number of bytes that were unread at the start of the current item.
     pub(crate) fn remaining_at_item(&self) -> usize {
         self.item_rest
     }
@@ -56,7 +56,7 @@ impl<'de> Reader<'de> {
         T::decode(&mut DecoderImpl::new(Cursor(&mut self.rest), config, ())).map_err(Fault::from)
     }
 
-    /// The next byte as it is; the fastest of all items, and the most frequent (a `Vec<u8>` is made of them).
+    /// Reads one raw byte. This is a fast path, because a `Vec<u8>` is decoded byte by byte.
     #[inline]
     pub(crate) fn byte(&mut self) -> Result<u8, Fault> {
         self.item_rest = self.rest.len();
@@ -65,7 +65,8 @@ impl<'de> Reader<'de> {
         Ok(byte)
     }
 
-    /// A length-prefixed run of bytes, borrowed from the input: nothing is allocated for a length that lies.
+    /// Reads a length-prefixed byte string. It is borrowed from the input, so a false length
+    /// allocates nothing.
     pub(crate) fn bytes(&mut self) -> Result<&'de [u8], Fault> {
         let claimed = self.item::<u64>()?;
         let split = usize::try_from(claimed).ok().and_then(|len| self.rest.split_at_checked(len));
@@ -79,8 +80,8 @@ impl<'de> Reader<'de> {
         std::str::from_utf8(bytes).map_err(|error| Fault::invalid(format!("text is not UTF-8: {error}")))
     }
 
-    /// The length prefix of a sequence or map. Elements take at least one byte each, unless they are of the
-    /// few that take none.
+    /// Reads the length prefix of a sequence or map, and checks that it is plausible. Every element
+    /// takes at least one byte, except for a limited number of zero-sized ones.
     pub(crate) fn sequence_len(&mut self) -> Result<usize, Fault> {
         let claimed = self.item::<u64>()?;
         match usize::try_from(claimed) {
@@ -89,8 +90,9 @@ impl<'de> Reader<'de> {
         }
     }
 
-    /// How many elements a collection may make room for at once: as many as announced, but over all open
-    /// sequences together no more than there are bytes left. Undone by [`Reader::keep_promise`].
+    /// Returns how many of `len` elements a collection may allocate in advance. All open sequences
+    /// together get no more elements than there are bytes left. [`Reader::keep_promise`] releases
+    /// them.
     #[inline]
     pub(crate) fn promise(&mut self, len: usize) -> usize {
         let granted = len.min(self.rest.len().saturating_sub(self.promised));
@@ -98,20 +100,20 @@ impl<'de> Reader<'de> {
         granted
     }
 
-    /// `count` of the promised elements have arrived (or never will).
+    /// Releases `count` promised elements, which have now been read or never will be.
     #[inline]
     pub(crate) fn keep_promise(&mut self, count: usize) {
         self.promised -= count;
     }
 
-    /// Notes an element that took no bytes.
+    /// Counts a zero-sized element against its limit.
     #[inline]
     pub(crate) fn count_empty(&mut self) -> Result<(), Fault> {
         self.empties_left = self.empties_left.checked_sub(1).ok_or_else(Fault::too_many_empty)?;
         Ok(())
     }
 
-    /// Goes one level deeper for the time of `body`.
+    /// Runs `body` one nesting level deeper.
     #[inline]
     pub(crate) fn nested<T>(&mut self, body: impl FnOnce(&mut Self) -> Result<T, Fault>) -> Result<T, Fault> {
         let Some(depth_left) = self.depth_left.checked_sub(1) else {
@@ -125,7 +127,7 @@ impl<'de> Reader<'de> {
     }
 }
 
-/// What bincode sees of the reader: the bytes, and nothing that allocates.
+/// The reader that bincode sees. It provides bytes, and cannot allocate.
 struct Cursor<'a, 'de>(&'a mut &'de [u8]);
 
 impl BincodeReader for Cursor<'_, '_> {

@@ -1,8 +1,9 @@
-//! The net: encode, decode, compare.
+//! Checks that a value is unchanged after it has been encoded and decoded.
 //!
-//! The course's labgob walks the static type and complains about private fields, because Go does not send
-//! them. Rust derives send every field, and no library can walk a type; what can still lose data is an
-//! attribute (`skip`, `default`) or a hand-written `Serialize`, and the value itself shows that best.
+//! The course's labgob inspects a type and warns about private fields, because Go does not send
+//! them. Rust's derives encode every field, and Rust has no reflection for inspecting a type. But
+//! an attribute (`skip`, `default`) or a hand-written `Serialize` can still lose data, and the best
+//! way to find out is to try it on a value.
 
 use std::any::type_name;
 use std::collections::BTreeSet;
@@ -15,18 +16,19 @@ use serde::de::DeserializeOwned;
 
 static WARNINGS: AtomicU64 = AtomicU64::new(0);
 
-/// Names of the types already reported: the same mistake is met in every message, but said once.
+/// The names of the types that have been reported. The same bug affects every message, but is
+/// reported only once.
 static REPORTED: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
 
-/// Whether `value` comes back from its bytes unchanged.
+/// Returns whether `value` is unchanged after being encoded and decoded.
 ///
-/// If it does not (or cannot be encoded or decoded at all), the type is reported: one line on standard
-/// error, and [`warnings`] grows by one. Each type is reported once per process, however often it is met;
-/// the answer is `false` every time.
+/// If it is not, or if encoding or decoding fails, this prints one line to standard error and
+/// increments [`warnings`]. Each type is reported only once per process, but the result is `false`
+/// every time.
 ///
-/// Call it in debug builds on whatever is about to be persisted, and in tests on one value of each RPC
-/// type. Give it a value whose fields are *not* their defaults: a skipped field that is empty anyway looks
-/// healthy. A value that does not equal itself (a NaN) is reported too.
+/// Call this in debug builds on everything that you persist, and in tests on one value of each RPC
+/// type. Use a value whose fields do *not* have their default values, or a skipped field goes
+/// unnoticed. A value that is not equal to itself, such as NaN, is reported too.
 pub fn check_round_trip<T>(value: &T) -> bool
 where
     T: Serialize + DeserializeOwned + PartialEq + Debug,
@@ -46,7 +48,7 @@ fn after_round_trip<T: Serialize + DeserializeOwned>(value: &T) -> Result<T, Str
 }
 
 fn warn_once(name: &'static str, complaint: &str) {
-    // Nothing can be half done under this lock, so a panic elsewhere is no reason to stop reporting.
+    // The set cannot be left inconsistent, so it is safe to use even if the lock is poisoned.
     let is_new = REPORTED.lock().unwrap_or_else(PoisonError::into_inner).insert(name);
     if is_new {
         WARNINGS.fetch_add(1, Ordering::Relaxed);
@@ -54,9 +56,9 @@ fn warn_once(name: &'static str, complaint: &str) {
     }
 }
 
-/// How many warnings this process has counted, over all threads; it never goes down.
+/// Returns the number of warnings so far in all threads of this process. It never decreases.
 ///
-/// Tests read it before and after, and assert the difference.
+/// A test reads it before and after an operation, and checks the difference.
 pub fn warnings() -> u64 {
     WARNINGS.load(Ordering::Relaxed)
 }

@@ -1,4 +1,5 @@
-//! Several values, one after another: what the course does with one `LabEncoder` and several `Encode` calls.
+//! Encodes and decodes several values in sequence, like the course's `LabEncoder` with several
+//! calls of `Encode`.
 
 use std::any::type_name;
 
@@ -10,10 +11,10 @@ use crate::reader::Reader;
 use crate::tag::TAG_BYTES;
 use crate::{DecodeError, ENCODED_BYTES_MAX, EncodeError, Tag, writer};
 
-/// Room made at the first value: most messages of the labs fit, and the buffer need not grow in steps of 8, 16, 32.
+/// The initial capacity of the buffer. Most messages in the labs fit, so the buffer rarely grows.
 pub(crate) const CAPACITY_FIRST: usize = 128;
 
-/// Writes several values into one stream of bytes, each with a tag of its own.
+/// Writes several values into one byte stream, each with its own tag.
 ///
 /// ```
 /// let bytes = labgob::Encoder::new().put(&7_u64)?.put("seven")?.finish();
@@ -30,7 +31,7 @@ pub struct Encoder {
 }
 
 impl Encoder {
-    /// An empty stream.
+    /// Creates an empty stream.
     #[inline]
     pub fn new() -> Self {
         Self::default()
@@ -39,7 +40,8 @@ impl Encoder {
     /// Appends `value`.
     ///
     /// # Errors
-    /// As [`encode`](crate::encode); the limit [`ENCODED_BYTES_MAX`] holds for the stream as a whole.
+    /// The same as for [`encode`](crate::encode). [`ENCODED_BYTES_MAX`] applies to the whole
+    /// stream.
     #[inline]
     pub fn put<T: Serialize + ?Sized>(mut self, value: &T) -> Result<Self, EncodeError> {
         if self.bytes.is_empty() {
@@ -50,17 +52,17 @@ impl Encoder {
         Ok(self)
     }
 
-    /// The bytes of all values put so far.
+    /// Returns the encoded stream.
     #[inline]
     pub fn finish(self) -> Vec<u8> {
         self.bytes
     }
 }
 
-/// Reads the values of one stream, in the order in which they were put.
+/// Reads the values of a stream in the order in which they were written.
 ///
-/// A value that could not be read is not skipped: the decoder stays in front of it, and the same bytes may
-/// be tried as another type.
+/// If a value cannot be decoded, the decoder does not advance, so you can try to decode the same
+/// bytes as another type.
 #[derive(Debug, Clone)]
 pub struct Decoder<'a> {
     bytes: &'a [u8],
@@ -69,34 +71,35 @@ pub struct Decoder<'a> {
 }
 
 impl<'a> Decoder<'a> {
-    /// Reads from the start of `bytes`.
+    /// Creates a decoder that starts at the beginning of `bytes`.
     #[inline]
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { bytes, offset: 0, type_name_last: "nothing" }
     }
 
-    /// The next value, always a new one: there is no decoding into an existing value.
+    /// Decodes the next value. There is no way to decode into an existing value.
     ///
     /// # Errors
-    /// As [`decode`](crate::decode), except that bytes may follow.
+    /// The same as for [`decode`](crate::decode), except that more bytes may follow.
     #[inline]
     pub fn get<T: DeserializeOwned>(&mut self) -> Result<T, DecodeError> {
         self.get_tagged(Tag::of::<T>())
     }
 
-    /// The next value, with the tag of `Before`: see [`encode_into_as`](crate::encode_into_as).
+    /// Decodes the next value, which has the default tag of the type `Before`. See
+    /// [`encode_into_as`](crate::encode_into_as).
     ///
     /// # Errors
-    /// As [`Decoder::get`].
+    /// The same as for [`Decoder::get`].
     #[inline]
     pub fn get_as<Before: ?Sized, T: DeserializeOwned>(&mut self) -> Result<T, DecodeError> {
         self.get_tagged(Tag::of::<Before>())
     }
 
-    /// The next value, with this tag.
+    /// Decodes the next value, which has the given tag.
     ///
     /// # Errors
-    /// As [`Decoder::get`].
+    /// The same as for [`Decoder::get`].
     #[inline]
     pub fn get_tagged<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T, DecodeError> {
         let body = self.after_tag(tag, type_name::<T>())?;
@@ -111,7 +114,7 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    /// Checks size and tag; what is left is the value and what follows it.
+    /// Checks the input's size and the next tag, and returns the bytes after the tag.
     fn after_tag(&self, expected: Tag, type_name: &'static str) -> Result<&'a [u8], DecodeError> {
         let (bytes, offset) = (self.bytes.len(), self.offset);
         if bytes > ENCODED_BYTES_MAX {
@@ -133,22 +136,23 @@ impl<'a> Decoder<'a> {
         fault.locate(type_name, self.bytes.len() - reader.remaining_at_item())
     }
 
-    /// Bytes not yet read.
+    /// Returns the number of unread bytes.
     #[inline]
     pub fn remaining(&self) -> usize {
         self.bytes.len() - self.offset
     }
 
-    /// Whether every byte has been read.
+    /// Returns whether all bytes have been read.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.remaining() == 0
     }
 
-    /// Ends the reading: to be called after the last value that is expected.
+    /// Checks that all bytes have been read. Call this after the last value that you expect.
     ///
     /// # Errors
-    /// [`DecodeError::TrailingBytes`] if there is more, which means that writer and reader disagree.
+    /// Returns [`DecodeError::TrailingBytes`] if bytes remain, which means that the writer and the
+    /// reader disagree about the contents.
     #[inline]
     pub fn finish(self) -> Result<(), DecodeError> {
         if self.is_empty() {

@@ -1,8 +1,9 @@
-//! The four bytes in front of every value that say which type it is.
+//! Type tags: the four bytes before every value that identify its type.
 //!
-//! The format behind them is positional: without a tag, the bytes of a vote would decode happily as
-//! the bytes of a lease. A tag is a hash of the type's *name*, so it tells types apart, not versions of
-//! one type. The name is the compiler's, unless the source gives one: [`Tag::new`].
+//! The format itself is positional, so without a tag, the bytes of one type could be decoded as any
+//! other type of the same shape. A tag is a hash of the type's *name*. It therefore distinguishes
+//! types, but not versions of one type. The name comes from the compiler, unless you choose one
+//! with [`Tag::new`].
 
 use std::any::type_name;
 use std::cell::Cell;
@@ -13,31 +14,33 @@ use serde::de::DeserializeOwned;
 
 use crate::{DecodeError, Decoder, ENCODED_BYTES_MAX, EncodeError, lent, writer};
 
-/// Bytes a tag takes in front of each value.
+/// The size of a tag in bytes.
 pub(crate) const TAG_BYTES: usize = 4;
 
 const VEC: &[u8] = b"alloc::vec::Vec<";
 const STRING: &[u8] = b"alloc::string::String";
 
-/// Two odd constants without structure (the fractions of pi and of the golden ratio).
+/// Two arbitrary odd constants: the fractional parts of pi and of the golden ratio.
 const SEED: u64 = 0x243F_6A88_85A3_08D3;
 const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
 
-/// Sets a sequence of `T` apart from a `T`.
+/// Makes the tag of a sequence of `T` differ from the tag of `T`.
 const SEQUENCE: u64 = 0x1319_8A2E_0370_7344;
 
-/// A buffer that has grown beyond this is not kept.
+/// A scratch buffer that has grown beyond this size is freed instead of being reused.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
 thread_local! {
-    /// Where values are encoded first.
+    /// A scratch buffer into which values are encoded first.
     static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
-/// The name under which values are stored or sent: a text that never changes, whatever becomes of the type.
+/// The name under which values are stored or sent. It stays the same even if the type is renamed or
+/// moved.
 ///
-/// The name that the compiler has for a type changes when the type moves to another module, and what was stored
-/// before cannot be read any more. So whatever outlives the program, or is sent to another build of it, needs a name:
+/// The compiler's name for a type changes when the type moves to another module, which makes stored
+/// data unreadable. So give a fixed name to anything that is stored on disk or sent to another
+/// build of the program:
 ///
 /// ```
 /// # use serde::{Deserialize, Serialize};
@@ -51,43 +54,45 @@ thread_local! {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
-/// A type that has been stored without a name gets the one it had for the compiler: `Tag::new("raft::ready::Head")`
-/// reads what [`encode`](crate::encode) made of a `raft::ready::Head`.
+/// If a type has already been stored without a fixed name, use the name that the compiler gave it.
+/// For example, `Tag::new("raft::ready::Head")` reads what [`encode`](crate::encode) produced for a
+/// `raft::ready::Head`.
 #[derive(Clone, Copy, Debug)]
 pub struct Tag(&'static str);
 
 impl Tag {
-    /// The tag with this name.
+    /// Creates a tag with a fixed name.
     pub const fn new(name: &'static str) -> Self {
         Self(name)
     }
 
-    /// The tag that [`encode`](crate::encode) and [`decode`](crate::decode) use, by the compiler's name. It is the
-    /// same for `T`, `&T` and `&mut T`, for `str` and `String`, for `[T]` and `Vec<T>`, and for tuples of references:
-    /// what was encoded from a borrow is decoded as the owned type.
+    /// Returns the default tag of `T`, which [`encode`](crate::encode) and
+    /// [`decode`](crate::decode) use. It is based on the compiler's name for the type. Borrowed and
+    /// owned forms share a tag, so you can encode one and decode the other. This covers `T`, `&T`
+    /// and `&mut T`; `str` and `String`; `[T]` and `Vec<T>`; and tuples of references.
     #[inline]
     pub fn of<T: ?Sized>() -> Self {
         Self(type_name::<T>())
     }
 
-    /// The first bytes of each value: a hash of the name.
+    /// Returns the bytes that precede each value with this tag. They are a hash of the name.
     #[inline]
     pub fn bytes(self) -> [u8; TAG_BYTES] {
         known(self.0).to_le_bytes()
     }
 
-    /// Puts this tag in the place of the one that an encoded value has: for values of another program, in which the
-    /// type has another name.
+    /// Overwrites the tag of an encoded value with this one. Use it for a value from another
+    /// program, in which the type has a different name.
     pub fn replace(self, encoded: &mut [u8]) {
         if let Some(tag) = encoded.first_chunk_mut() {
             *tag = self.bytes();
         }
     }
 
-    /// [`encode`](crate::encode) with this tag.
+    /// Like [`encode`](crate::encode), but with this tag.
     ///
     /// # Errors
-    /// As there.
+    /// The same as for [`encode`](crate::encode).
     #[inline]
     pub fn encode<T: Serialize + ?Sized>(self, value: &T) -> Result<Vec<u8>, EncodeError> {
         let mut buffer = BUFFER.take();
@@ -96,25 +101,26 @@ impl Tag {
         if buffer.capacity() > BUFFER_BYTES_MAX {
             return Ok(buffer);
         }
-        // Copied once: the result is as long as it must be, and most messages are short.
+        // Copy the result, so that it has no spare capacity. This is cheap, as most messages are
+        // short.
         let bytes = buffer.to_vec();
         BUFFER.set(buffer);
         Ok(bytes)
     }
 
-    /// [`encode_into`](crate::encode_into) with this tag.
+    /// Like [`encode_into`](crate::encode_into), but with this tag.
     ///
     /// # Errors
-    /// As there.
+    /// The same as for [`encode_into`](crate::encode_into).
     #[inline]
     pub fn encode_into<T: Serialize + ?Sized>(self, value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         writer::append(self, value, out, ENCODED_BYTES_MAX)
     }
 
-    /// [`lent::encode`] with this tag.
+    /// Like [`lent::encode`], but with this tag.
     ///
     /// # Errors
-    /// As there.
+    /// The same as for [`lent::encode`].
     #[inline]
     pub fn encode_lent<T: Serialize + ?Sized>(self, value: &T) -> Result<Bytes, EncodeError> {
         let mut buffer = BUFFER.take();
@@ -126,10 +132,11 @@ impl Tag {
         taken
     }
 
-    /// [`decode`](crate::decode) with this tag. In a row of values, that is [`Decoder::get_tagged`].
+    /// Like [`decode`](crate::decode), but with this tag. To read from a sequence of values, use
+    /// [`Decoder::get_tagged`].
     ///
     /// # Errors
-    /// As there.
+    /// The same as for [`decode`](crate::decode).
     #[inline]
     pub fn decode<T: DeserializeOwned>(self, bytes: &[u8]) -> Result<T, DecodeError> {
         let mut decoder = Decoder::new(bytes);
@@ -140,11 +147,12 @@ impl Tag {
 }
 
 thread_local! {
-    /// Tags that have been worked out, each with its name: one name is at one place in the program.
+    /// A cache of computed tags. Names are static strings, so they are looked up by address.
     static KNOWN: [Cell<(&'static str, u32)>; 64] = const { [const { Cell::new(("", 0)) }; 64] };
 }
 
-/// The same few types are encoded again and again; to look for a tag costs a tenth of working it out.
+/// Returns the tag for a name, using the cache. The same few types are encoded again and again, and
+/// a lookup costs a tenth as much as hashing the name.
 fn known(name: &'static str) -> u32 {
     KNOWN.with(|known| {
         let place = &known[(name.as_ptr() as usize / 16 + name.len()) % known.len()];
@@ -158,8 +166,9 @@ fn known(name: &'static str) -> u32 {
     })
 }
 
-/// Not generic, so that it is compiled once and not in every crate that encodes something. It works on
-/// bytes and not on characters because it runs for every message, also in builds with little optimisation.
+/// Computes the tag for a name. This is not generic, so it is compiled once instead of in every
+/// crate that encodes something. It works on bytes rather than characters, so that it is fast even
+/// in unoptimised builds.
 fn of_name(name: &str) -> u32 {
     let name = strip_references(name.as_bytes());
     match name {
@@ -173,7 +182,7 @@ fn of_name(name: &str) -> u32 {
     }
 }
 
-/// The name of a tuple without the references in it.
+/// Returns the name of a tuple type with its references removed.
 fn owned(tuple: &[u8]) -> String {
     let name = String::from_utf8_lossy(tuple).replace("&mut ", "&");
     ["&str,", "&str)"]
@@ -189,7 +198,8 @@ fn strip_references(mut name: &[u8]) -> &[u8] {
     name
 }
 
-/// `T` if the name is `[T]` or `Vec<T>`. Of an array it is `T; 3`, which is no type's name and stays apart.
+/// Returns `T` if the name is `[T]` or `Vec<T>`. For an array it returns something like `T; 3`,
+/// which is not the name of any type, so arrays get their own tags.
 fn element_of_sequence(name: &[u8]) -> Option<&[u8]> {
     match name {
         [b'[', element @ .., b']'] => Some(element),
@@ -197,8 +207,8 @@ fn element_of_sequence(name: &[u8]) -> Option<&[u8]> {
     }
 }
 
-/// A multiply-and-fold hash over eight bytes at a time. Names are some fifty bytes long and hashed for
-/// every message, so a byte-wise hash would cost more than encoding a small message does.
+/// A multiply-and-fold hash that processes eight bytes at a time. Names are about fifty bytes long,
+/// so hashing one byte by byte would cost more than encoding a small message.
 fn hash(seed: u64, mut bytes: &[u8]) -> u32 {
     let mut state = seed ^ (bytes.len() as u64).wrapping_mul(MULTIPLIER);
     while let Some((word, rest)) = bytes.split_first_chunk::<8>() {
@@ -236,7 +246,7 @@ mod tests {
         assert_eq!(of::<(u8, &str, &&str)>(), of::<(u8, String, String)>());
     }
 
-    /// Types that are near each other by name or by shape must still differ.
+    /// Types with similar names or shapes must still get different tags.
     #[test]
     fn distinct_types_have_distinct_tags() {
         let tags = [
@@ -261,7 +271,7 @@ mod tests {
         assert_eq!(distinct.len(), tags.len());
     }
 
-    /// However many types there are: some of them have their place where another one had it.
+    /// The cache returns the right tag even when several names map to the same slot.
     #[test]
     fn a_known_tag_is_the_right_one() {
         for number in 1000..2000 {
@@ -270,7 +280,7 @@ mod tests {
         }
     }
 
-    /// The hash itself is arithmetic and must not change unnoticed; only the names are the compiler's.
+    /// The hash function must never change. Only the names depend on the compiler.
     #[test]
     fn the_hash_is_fixed() {
         assert_eq!(of_name("raft::rpc::RequestVoteArgs"), 1_147_532_130);

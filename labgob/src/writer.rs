@@ -1,4 +1,4 @@
-//! Where encoded bytes go: to the end of a `Vec`, or only to be counted; within the limit either way.
+//! Writers that append encoded bytes to a `Vec` or only count them. Both enforce the size limit.
 
 use std::any::type_name;
 
@@ -9,7 +9,8 @@ use serde::Serialize;
 
 use crate::{ENCODED_BYTES_MAX, EncodeError, Tag};
 
-/// Appends tag and value to `out`, at most `bytes_max` bytes in all. After an error `out` is as before.
+/// Appends the tag and the value to `out`, using at most `bytes_max` bytes. After an error, `out`
+/// is unchanged.
 #[inline]
 pub(crate) fn append<T: Serialize + ?Sized>(
     tag: Tag,
@@ -26,7 +27,7 @@ pub(crate) fn append<T: Serialize + ?Sized>(
     result
 }
 
-/// Counts the bytes of tag and value.
+/// Returns the encoded size of the tag and the value.
 pub(crate) fn count<T: Serialize + ?Sized>(value: &T) -> Result<usize, EncodeError> {
     let mut writer = Counting { bytes: 0 };
     write(Tag::of::<T>(), value, &mut writer)?;
@@ -54,7 +55,7 @@ fn translate(error: BincodeError, type_name: &'static str) -> EncodeError {
     EncodeError::Refused { type_name, reason }
 }
 
-/// Payloads of this length are most of their message.
+/// A payload of at least this size is assumed to make up most of its message.
 const LONG_BYTES: usize = 64 << 10;
 
 struct Appending<'a> {
@@ -63,14 +64,16 @@ struct Appending<'a> {
 }
 
 impl Writer for Appending<'_> {
-    /// The limit is checked before the bytes are copied, so an oversized value costs no oversized buffer.
+    /// Checks the limit before it copies, so an oversized value never allocates an oversized
+    /// buffer.
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result<(), BincodeError> {
         if bytes.len() > self.len_max - self.out.len() {
             return Err(BincodeError::UnexpectedEnd);
         }
         if bytes.len() >= LONG_BYTES {
-            // What follows is short, and would have all of this copied if there were no room for it.
+            // Reserve a little extra, or the short fields that follow would force a reallocation
+            // that copies the whole payload.
             self.out.reserve(bytes.len() + LONG_BYTES / 16);
         }
         self.out.extend_from_slice(bytes);

@@ -1,4 +1,4 @@
-//! One request on its way.
+//! A request that is travelling through the network.
 
 use std::{backtrace::Backtrace, mem, sync::Arc};
 
@@ -13,25 +13,26 @@ use crate::{
     tasks::{self, Watched},
 };
 
-/// One request on its way.
+/// A request in flight.
 pub(crate) struct Call {
-    /// Numbers the calls of a network, for its events.
+    /// Identifies this call in the network's events.
     pub(crate) id: u64,
-    /// The request's name, if a [`Chooser`](crate::Chooser) decides what becomes of it.
+    /// The request's name, if a [`Chooser`](crate::Chooser) decides what happens to it.
     pub(crate) name: Option<Arc<str>>,
     pub(crate) end: usize,
     pub(crate) service: Arc<str>,
     pub(crate) context: Context,
     pub(crate) bytes: Vec<u8>,
-    /// The stack by which it was sent, if that is remembered.
+    /// The sender's stack trace, if it was recorded.
     pub(crate) sent_at: Option<Arc<Backtrace>>,
     pub(crate) listener: Option<Arc<dyn Listener>>,
-    /// The reply as a value, for the listener and the trace.
+    /// Receives the reply before it is encoded, for the listener and the trace.
     pub(crate) reply: Option<oneshot::Receiver<Box<dyn Contents + Send>>>,
 }
 
 impl Call {
-    /// Starts the handler for it on a server of this name, and returns the future reply. It takes the request's bytes.
+    /// Starts the handler on server `to`, which is called `name`, and returns a future of the
+    /// reply. Moves the request's bytes out of this call.
     pub(crate) fn dispatch(&mut self, to: &Server, name: Arc<str>) -> Watched<BoxFuture<'static, Vec<u8>>> {
         let bytes = mem::take(&mut self.bytes);
         let is_observed = self.listener.is_some() || crate::observer::is_recorded();
@@ -41,14 +42,15 @@ impl Call {
             shown
         });
         let handler = tasks::hand_over(self.sent_at.take(), || {
-            // Both ends are in this program: a request that cannot be read is a bug.
+            // Sender and receiver are in the same program, so an undecodable request is a bug.
             to.dispatch(&self.service, self.context, bytes, shown)
                 .unwrap_or_else(|problem| panic!("labrpc: {problem}"))
         });
         tasks::watched_handler(handler, name)
     }
 
-    /// The same request once more, without a caller. What becomes of a copy is decided with the request itself.
+    /// Returns a duplicate of this request that has no caller. The duplicate has no name, because
+    /// its fate was decided together with the original's.
     pub(crate) fn copy(&self) -> Call {
         Call {
             name: None,

@@ -1,67 +1,70 @@
-//! Decisions in place of chance, by a schedule or a search. Not part of the official model: the search for the smallest
-//! cause of a failure decides about each single message.
+//! Lets a schedule or a search decide what happens to each message, instead of the random number
+//! generator. This is not part of the course's model. It is needed to find the smallest set of
+//! faults that causes a failure.
 
 use std::{fmt::Debug, sync::Arc, time::Duration};
 
 use crate::{call::Call, faults::Leg, network::Network, random::Latency, state::State};
 
-/// What is decided about a message. Each decision is a time, or none: then it does not happen.
+/// A question about a message. Each answer is a duration, or `None` if the event does not happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Chance {
-    /// It is lost. The time means nothing.
+    /// Whether the message is lost. The duration is ignored.
     Lost,
-    /// How long the healthy link takes. Below a millisecond no time passes: the microseconds count the rounds in which
-    /// other tasks go first.
+    /// How long the message takes on a healthy link. A value below one millisecond takes no time.
+    /// Instead, the message yields to other tasks once per microsecond of the value.
     Takes,
-    /// How long it is held up in addition.
+    /// How long the message is delayed on top of that.
     Waits,
-    /// How much later a copy of it arrives.
+    /// How much later a duplicate of the message arrives.
     Again,
-    /// It cannot be delivered: when its sender learns that.
+    /// How long it takes until an undeliverable request fails.
     Fails,
 }
 
-/// Two proposals for a decision.
+/// Two possible answers to a question, from which a chooser may pick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Draw {
-    /// What the network's seed and its modes have drawn.
+    /// The random answer, according to the network's seed and modes.
     pub drawn: Option<Duration>,
-    /// What happens without faults.
+    /// The answer if there are no faults.
     pub calm: Option<Duration>,
 }
 
-/// Decides what becomes of messages.
+/// Decides what happens to each message.
 pub trait Chooser: Debug + Send + Sync {
-    /// A name for a request that is being sent. `method` is the whole name that tarpc gives it, `bytes` its payload.
+    /// Returns a name for a request that is being sent. `method` is its full tarpc name, and
+    /// `bytes` is its payload.
     fn name(&self, from: &str, to: &str, method: &str, bytes: &[u8]) -> Arc<str>;
-    /// What becomes of the request of this name, or of the reply to it. Called under the network's lock: it must not
-    /// use the network.
+    /// Answers a question about the named request, or about its reply. This is called with the
+    /// network's lock held, so it must not use the network.
     fn decide(&self, request: &Arc<str>, is_reply: bool, chance: Chance, draw: Draw) -> Option<Duration>;
 }
 
-/// How long a healthy link takes without faults; and with [`Latency::Slow`].
+/// The time that a hop takes without faults: normally, and with [`Latency::Slow`].
 const USUAL_HOP: Duration = Duration::from_millis(1);
 const USUAL_SLOW_HOP: Duration = Duration::from_millis(3);
-/// After how long the sender of an undeliverable request learns it. Not at once: a caller that repeats the request
-/// would do so without end in no time.
+/// How long an undeliverable request takes to fail. This must not be zero, or a caller that retries
+/// would loop forever without time advancing.
 const USUAL_FAILURE: Duration = Duration::from_millis(50);
 
 impl Network {
-    /// From now on, `chooser` decides. To be called before anything is sent.
+    /// Lets `chooser` decide what happens to all messages. Call this before anything is sent.
     pub fn steer(&self, chooser: Arc<dyn Chooser>) {
         self.shared.state().chooser = Some(chooser);
     }
 }
 
 impl State {
-    /// The name of a request, if a chooser decides about it.
+    /// Returns the chooser's name for a request, if there is a chooser.
     pub(crate) fn request_name(&self, call: &Call, method: &str) -> Option<Arc<str>> {
         let chooser = self.chooser.as_ref()?;
         let (from, to) = self.both_sides(call.end);
         Some(chooser.name(from, to, method, &call.bytes))
     }
 
-    /// What is decided about a request, or the reply to it. `calm` is what happens without faults.
+    /// Answers a question about a request or its reply. `calm` is the answer if there are no
+    /// faults.
     pub(crate) fn decide(
         &self,
         request: &Option<Arc<str>>,
@@ -78,13 +81,13 @@ impl State {
         }
     }
 
-    /// When the sender of a request that cannot be delivered learns it.
+    /// Returns how long an undeliverable request takes to fail.
     pub(crate) fn failure_delay(&mut self, request: &Option<Arc<str>>, long: bool) -> Duration {
         let (drawn, usual) = (self.random.failure_delay(long), USUAL_FAILURE);
         self.decide(request, Leg::Request, Chance::Fails, Some(drawn), Some(usual)).unwrap_or(usual)
     }
 
-    /// How a message takes one healthy hop.
+    /// Returns how long a message takes on a healthy link.
     pub(crate) fn hop(&mut self, request: &Option<Arc<str>>, leg: Leg) -> Duration {
         let drawn = self.random.hop(self.latency);
         let usual = if self.latency == Latency::Slow { USUAL_SLOW_HOP } else { USUAL_HOP };

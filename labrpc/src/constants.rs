@@ -1,35 +1,38 @@
-//! The numbers of the official fault model, all in one place.
+//! The probabilities and delays of the course's fault model.
 //!
-//! They are the contract with the tests: change none of them. Ranges include both ends.
+//! The tests depend on these values, so do not change them. All ranges are inclusive.
 
 use std::{ops::RangeInclusive, time::Duration};
 
-/// An undeliverable request fails after this many milliseconds …
+/// The time in milliseconds until an undeliverable request fails.
 pub const DEAD_DELAY_MS: RangeInclusive<u64> = 0..=99;
-/// … or after this many, if long delays are switched on.
+/// The same time when long delays are enabled.
 pub const LONG_DEAD_DELAY_MS: RangeInclusive<u64> = 0..=6999;
-/// Unreliable network: wait in milliseconds before a request is delivered.
+/// The delay in milliseconds before an unreliable network delivers a request.
 pub const UNRELIABLE_DELAY_MS: RangeInclusive<u64> = 0..=26;
-/// Unreliable network: how many of [`LOSS_OF`] requests, and again of replies, are lost.
+/// An unreliable network loses this many out of [`LOSS_OF`] requests, and the same share of
+/// replies.
 pub const LOSS: u32 = 100;
 /// See [`LOSS`].
 pub const LOSS_OF: u32 = 1000;
-/// Long reordering: how many of [`REORDER_OF`] replies are held back.
+/// Long reordering delays this many out of [`REORDER_OF`] replies.
 pub const REORDER: u32 = 600;
 /// See [`REORDER`].
 pub const REORDER_OF: u32 = 900;
-/// Long reordering: the least time in milliseconds a held-back reply waits.
+/// The minimum delay in milliseconds of a reply that long reordering delays.
 pub const REORDER_DELAY_MIN_MS: u64 = 200;
-/// Long reordering: the further wait is `U{0..U{0..1999}}`; this is the range of the inner draw.
+/// Long reordering picks a random number from this range, and then adds a random delay between 0
+/// and that many milliseconds to the minimum.
 pub const REORDER_DELAY_MS: RangeInclusive<u64> = 0..=1999;
-/// While a handler runs, the network looks this often whether the call is still alive.
+/// While a handler runs, the network checks this often that its server and its end are still up.
 pub const LIVENESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Not part of the official model: with [late requests](crate::Network::late_requests), a lost request arrives after
-/// this many milliseconds.
+/// With [late requests](crate::Network::late_requests), a "lost" request arrives after this many
+/// milliseconds. This is not part of the course's model.
 pub const LATE_REQUEST_DELAY_MS: RangeInclusive<u64> = 27..=999;
 
-/// Not part of the official model: with [faults](crate::Faults), a message that is not late takes up to this long.
+/// With [faults](crate::Faults), the maximum delay of a message that is not late. This is not part
+/// of the course's model.
 pub const FAULTY_DELAY: Duration = Duration::from_millis(20);
 
 #[doc(hidden)]

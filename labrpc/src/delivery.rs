@@ -1,4 +1,4 @@
-//! The path of a call, step by step as in the original.
+//! Delivers a call, following the same steps as the course's labrpc.
 
 use std::{
     future::{poll_fn, ready},
@@ -28,8 +28,8 @@ use crate::{
     tasks,
 };
 
-/// Takes a request from its sender and counts it. From here calls are concurrent and unordered, also those of one end.
-/// There is no answer if the network has ended.
+/// Accepts a request from its sender and counts it. From here on, calls are concurrent and
+/// unordered, even those of one end. The call fails if the network has been shut down.
 pub(crate) fn send(
     shared: &Arc<Shared>,
     end: usize,
@@ -60,9 +60,10 @@ pub(crate) fn send(
     PendingCall::new(deliver(shared.clone(), call, hop))
 }
 
-/// One call from the network's queue to its reply.
+/// Carries one call to its server, and the reply back.
 ///
-/// Its size matters: above a kilobyte the allocator is slower, and a thousand calls need more than the processor's cache.
+/// Keep this future small. Allocations above a kilobyte are slower, and a thousand such calls no
+/// longer fit into the CPU cache.
 #[expect(clippy::manual_async_fn, reason = "an async fn keeps room for its arguments twice")]
 fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Output = Reply> + Send {
     async move {
@@ -92,7 +93,8 @@ fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Ou
             }
             return reply;
         }
-        // As in the original, a delay does not change where a request goes. With faults it does.
+        // As in the course's labrpc, a delayed request still goes to the server that was chosen
+        // before the delay. With `Faults`, it goes to the server that has the name now.
         let server = if modes.faults.is_none() { Some(server) } else { shared.state().server_at(slot).1 };
         let Some(server) = server else { return no_reply(call.id, "undeliverable") };
         observer::arrived(&shared, &call, "deliver");
@@ -102,12 +104,13 @@ fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Ou
             biased;
             reply = &mut handler => reply,
             () = found_dead(&shared, is_dead) => {
-                // The handler runs on to its end, and its result is dropped.
+                // Let the handler run to completion, and drop its result.
                 tasks::on_behalf_of(name, || tokio::spawn(handler));
                 return no_reply(call.id, "died in its handler");
             }
         };
-        // Or a server being crashed could acknowledge what it saved into storage that has been replaced.
+        // Without this check, a crashed server could acknowledge data that it saved to storage
+        // which has already been replaced.
         if is_dead() {
             call.listener.iter().for_each(|listener| listener.discards(call.id));
             return no_reply(call.id, "died before its reply");
@@ -116,7 +119,7 @@ fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Ou
     }
 }
 
-/// Where a request goes, and what happens to it on the way there.
+/// The destination of a request, and what happens to it on the way.
 struct Route {
     slot: usize,
     /// The name of the server.
@@ -126,10 +129,10 @@ struct Route {
     passage: Passage,
 }
 
-/// Reads, at once and once only, all that decides about this call.
+/// Reads all the network state that affects this call, once and under one lock.
 ///
-/// `Err`: the request goes nowhere, for this reason. Its caller learns it after a delay: one that repeats its request
-/// would do so without end in no time.
+/// Returns `Err` with a delay and a reason if the request cannot be delivered. The caller's call
+/// fails only after that delay, or a caller that retries would loop forever without time advancing.
 fn take(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)> {
     let mut state = shared.state();
     let modes = state.modes;
@@ -145,9 +148,12 @@ fn take(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)>
     Ok(Route { slot, name, server, modes, passage })
 }
 
-/// Delivers a request whose reply is dropped: a copy, or one that is late. It goes to the server that has the name when
-/// it arrives; with `only_to`, only if that is the same one and the end is enabled. Reports of a hang show its handler,
-/// but not the task that carries it: that one belongs to no server.
+/// Delivers a duplicate or late request, and drops its reply. The request goes to the server that
+/// has the name when it arrives. If `only_to` is set, it is delivered only if that is still the
+/// same server and the end is enabled.
+///
+/// The report of a hang shows the handler, but not the task that carries the request, because that
+/// task belongs to no server.
 pub(crate) async fn deliver_unanswered(
     shared: Arc<Shared>,
     mut call: Call,
@@ -172,8 +178,8 @@ pub(crate) async fn deliver_unanswered(
     }
 }
 
-/// Looks every 100 ms whether the call is still alive, and returns when it is dead. A call can only die when a test
-/// changes the network: until then no look would find anything, so there is no timer for it.
+/// Returns once a check finds the call dead. Checks happen every 100 ms. A call can only die when
+/// the test changes the network, so no timer is set until that happens.
 async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
     let start = Instant::now();
     loop {
@@ -181,7 +187,8 @@ async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
         if is_dead() {
             let looks = start.elapsed().as_nanos() / LIVENESS_INTERVAL.as_nanos();
             Box::pin(sleep_until(start + LIVENESS_INTERVAL * (looks as u32 + 1))).await;
-            // A call that is alive again by then has never been dead.
+            // If the call is alive again by the time of the check, it continues as if nothing
+            // happened.
             if is_dead() {
                 return;
             }
@@ -191,8 +198,8 @@ async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
     }
 }
 
-/// The way back. There is no liveness check after the delay: a reply that was held back is delivered even if its end
-/// has been disabled or its server deleted in the meantime.
+/// Carries a reply back to the caller. There is no liveness check after the delay, so a delayed
+/// reply arrives even if its end has been disabled or its server deleted in the meantime.
 async fn deliver_reply(shared: &Shared, call: &mut Call, modes: &Modes, reply: Vec<u8>) -> Reply {
     observer::answered(call, true);
     let held = shared.state().hold(call.end, Leg::Reply);
@@ -219,13 +226,13 @@ async fn deliver_reply(shared: &Shared, call: &mut Call, modes: &Modes, reply: V
     Some(reply)
 }
 
-/// There is no answer, for this reason.
+/// Records why a call gets no reply, and returns `None`.
 fn no_reply(call: u64, why: &str) -> Reply {
     trace!(target: "labrpc", topic = "NET", call, why, "drop");
     None
 }
 
-/// Waits as long as a test holds this message. True: the test has lost it.
+/// Waits for as long as the test holds this message. Returns true if the test then drops it.
 async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
     match held {
         Some(released) => released.await.is_err(),
@@ -233,17 +240,18 @@ async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
     }
 }
 
-/// Takes a healthy link. Below a millisecond no time passes: see [`Chance::Takes`](crate::Chance::Takes).
+/// Waits for one hop on a healthy link. A value below one millisecond only yields to other tasks:
+/// see [`Chance::Takes`](crate::Chance::Takes).
 async fn travel(time: Duration) {
     if time.as_millis() == 0 { let_others_go_first(time.as_micros()).await } else { sleep(time).await }
 }
 
-/// Waits; also a wait of nothing lets the others go first.
+/// Sleeps for `delay`. If that is zero, still yields to other tasks once.
 async fn pause(delay: Duration) {
     if delay.is_zero() { let_others_go_first(1).await } else { sleep(delay).await }
 }
 
-/// Goes to the back of the queue of ready tasks, `rounds` times over.
+/// Yields to all other ready tasks, `rounds` times.
 async fn let_others_go_first(mut rounds: u128) {
     poll_fn(|cx| {
         if rounds == 0 {

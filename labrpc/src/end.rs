@@ -1,4 +1,4 @@
-//! Client ends: the ports through which calls enter the network.
+//! Client ends: the endpoints through which calls enter the network.
 
 use std::{
     borrow::Borrow,
@@ -18,28 +18,30 @@ use tokio::sync::oneshot;
 
 use crate::{delivery, state::Shared, tasks};
 
-/// One directed port into the network, made by [`Network::make_end`](crate::Network::make_end). Many calls may
-/// be in progress on it at once. Give it a type by [`End::client`].
+/// A one-way endpoint for calling one server, created by
+/// [`Network::make_end`](crate::Network::make_end). Many calls can use it at the same time. Call
+/// [`End::client`] to get a typed client.
 #[derive(Clone)]
 pub struct End(pub(crate) Transport);
 
-/// What calls go through.
+/// The means by which an end's calls are delivered.
 #[derive(Clone)]
 pub(crate) enum Transport {
-    /// The simulated network, and which of its ends this is.
+    /// The simulated network, and this end's index in it.
     Network(Arc<Shared>, usize),
-    /// Another process that has the network, and the number of this end there.
+    /// The simulated network of another process, and this end's number there.
     Carrier(Arc<dyn Carrier>, u64),
     #[cfg(feature = "tcp")]
     Real(crate::tcp::Transport),
 }
 
-/// Takes calls out of a process that has no network, to one that makes them there by [`End::forward`].
+/// Passes calls from a process without a network to the process that has it, which sends them with
+/// [`End::forward`].
 pub trait Carrier: Send + Sync {
-    /// Sends an encoded request through the end of this number. `method` is its full name, `Service.method`. The
-    /// reply is dropped if there is none.
+    /// Sends an encoded request through the end with this number. `method` is the full name,
+    /// `Service.method`. If the call fails, the sender of the returned channel is dropped.
     fn call(&self, end: u64, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>>;
-    /// The name of the server that this end is bound to.
+    /// Returns the name of the server that this end is connected to.
     fn server_name(&self, end: u64) -> Option<String>;
 }
 
@@ -50,7 +52,7 @@ impl fmt::Debug for End {
 }
 
 impl End {
-    /// An end whose calls `carrier` makes.
+    /// Creates an end whose calls are delivered by `carrier`.
     pub fn carried(carrier: Arc<dyn Carrier>, number: u64) -> Self {
         End(Transport::Carrier(carrier, number))
     }
@@ -59,10 +61,11 @@ impl End {
         End(Transport::Network(shared, id))
     }
 
-    /// Sends an encoded request at once, and returns its reply as it came; `None`: no answer.
+    /// Sends an encoded request immediately. The future returns the encoded reply, or `None` if the
+    /// call fails.
     ///
     /// # Panics
-    /// If this is no end of a [`Network`](crate::Network).
+    /// Panics if this end does not belong to a [`Network`](crate::Network).
     pub fn forward(
         &self,
         method: &str,
@@ -74,7 +77,7 @@ impl End {
         delivery::send(shared, *end, service_of(method), tarpc::context::current(), (method, None), request)
     }
 
-    /// This end as the client side of one tarpc service.
+    /// Returns a typed client end for one tarpc service.
     pub fn client<Req, Resp>(&self) -> ClientEnd<Req, Resp> {
         ClientEnd { end: self.clone(), service: Arc::default(), is_attended: false, types: PhantomData }
     }
@@ -89,12 +92,13 @@ impl End {
     }
 }
 
-/// A typed client end: what tarpc calls a stub. `HelloClient::from(end)` turns it into the generated client.
+/// A typed client end, which tarpc calls a stub. `HelloClient::from(end)` turns it into the
+/// generated client.
 ///
-/// Cloning is cheap; clones share the port.
+/// Cloning is cheap, and clones share the same end.
 pub struct ClientEnd<Req, Resp> {
     end: End,
-    /// Name of the service, learnt from the first request: every request of one type has the same.
+    /// The name of the service. It is taken from the first request, because it is the same for all.
     service: Arc<OnceLock<Arc<str>>>,
     /// See [`ClientEnd::attended`].
     is_attended: bool,
@@ -115,27 +119,28 @@ impl<Req, Resp> fmt::Debug for ClientEnd<Req, Resp> {
 }
 
 impl<Req, Resp> ClientEnd<Req, Resp> {
-    /// The end without its type.
+    /// Returns the underlying untyped end.
     pub fn untyped(&self) -> &End {
         &self.end
     }
 
-    /// This end for a caller that awaits each call, or drops it, and does nothing else in between. Such a caller
-    /// carries the request along its path, and its handler too; that saves a task per call. While a call is neither
-    /// awaited nor dropped, its request stands still.
+    /// Makes this end run each call, including its handler, in the caller's task, which saves
+    /// spawning a task per call. The caller must await each call or drop it, without doing anything
+    /// else in between. A call makes no progress while it is neither awaited nor dropped.
     #[must_use]
     pub fn attended(self) -> Self {
         ClientEnd { is_attended: true, ..self }
     }
 
-    /// The name of the server that this end is bound to now, for events and reports.
+    /// Returns the name of the server that this end is connected to, for events and reports.
     pub fn server_name(&self) -> Option<String> {
         self.end.server_name()
     }
 }
 
-/// The one error a call can end with: no answer. Nothing tells a lost request from a lost reply, a dead server
-/// from a cut cable; the handler may or may not have run.
+/// Returns the only error that a call can have, which means that no reply arrived. The caller
+/// cannot tell a lost request from a lost reply, or a dead server from a broken link, so the
+/// handler may or may not have run.
 pub fn no_answer() -> RpcError {
     RpcError::DeadlineExceeded
 }
@@ -159,19 +164,22 @@ where
     Req: RequestName + Serialize,
     Resp: DeserializeOwned,
 {
-    /// Sends one request and waits for its reply. The context reaches the handler as it is, and means nothing to the
-    /// network: its deadline is a real-clock instant, which must decide nothing in virtual time. A caller that lends
-    /// the request still has it for another attempt.
+    /// Sends one request and waits for its reply. Pass the request by reference if you need it for
+    /// another attempt.
+    ///
+    /// The context is passed to the handler unchanged. The network ignores its deadline, which is
+    /// based on the real clock and must not affect a run in virtual time.
     ///
     /// # Errors
-    /// [`no_answer`], and no other.
+    /// The only error is [`no_answer`].
     ///
     /// # Panics
-    /// If the request cannot be encoded or the reply cannot be decoded: programming errors, as in the original.
+    /// Panics if the request cannot be encoded or the reply cannot be decoded. As in the course's
+    /// labrpc, these are programming errors.
     pub async fn ask(&self, context: Context, request: impl Borrow<Req>) -> Result<Resp, RpcError> {
         let asked = request.borrow();
         let service = self.service.get_or_init(|| service_of(asked.name())).clone();
-        // The bytes are made before the request is queued: nothing is ever shared between the two sides.
+        // Encode the request before queuing it, so that caller and handler never share memory.
         let bytes =
             labgob::encode(asked).unwrap_or_else(|e| panic!("labrpc: cannot encode {}: {e}", asked.name()));
         let reply = match &self.end.0 {
@@ -201,7 +209,7 @@ where
     }
 }
 
-/// The service in `Service.method`, split at the last dot.
+/// Returns the service part of `Service.method`, which ends at the last dot.
 fn service_of(request_name: &str) -> Arc<str> {
     request_name.rsplit_once('.').map_or(request_name, |(service, _)| service).into()
 }

@@ -1,28 +1,32 @@
-//! What can happen to a message on its way: loss, delay, and a second copy.
+//! The faults that can affect a message: loss, delay and duplication.
 
 use std::{sync::Arc, time::Duration};
 
 use crate::{chooser::Chance, network::Network, state::State};
 
-/// Faults of a network that are not part of the official model: real networks have them, and extra tests want them.
-/// They happen to requests as well as replies. Chances are per cent.
+/// Network faults beyond the course's model. Real networks have them, and the extra tests use them.
+/// They affect both requests and replies. All probabilities are percentages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Faults {
-    /// A message is lost. The caller learns a little later that there is no answer.
+    /// The probability that a message is lost. The call fails a little later.
     pub lost: u8,
-    /// A request arrives twice, at two times. The reply to the copy is dropped.
+    /// The probability that a request arrives twice, at different times. The second reply is
+    /// dropped.
     pub doubled: u8,
-    /// A message takes up to `late_up_to`, and its sender waits. The others take up to
-    /// [`FAULTY_DELAY`](crate::constants::FAULTY_DELAY).
+    /// The probability that a message is delayed by up to `late_up_to`, while its caller waits.
+    /// Other messages are delayed by up to [`FAULTY_DELAY`](crate::constants::FAULTY_DELAY).
     pub late: u8,
-    /// See `late`.
+    /// The maximum delay of a late message.
     pub late_up_to: Duration,
 }
 
 impl Network {
-    /// From now on, these faults happen to messages; with `None`, what the other modes say. A request goes to the
-    /// server that has the name when it arrives: crashes, restarts and cuts in the meantime do not stop it. Replaces
-    /// [`Network::reliable`] and [`Network::long_reordering`]; requests are kept as without it.
+    /// Applies these faults to all later messages, instead of [`Network::reliable`] and
+    /// [`Network::long_reordering`]. `None` switches back to those modes.
+    ///
+    /// With faults, a request goes to the server that has the name when the request arrives.
+    /// Crashes, restarts and disconnections in the meantime do not stop it. Keeping requests works
+    /// as usual.
     pub fn faults(&self, faults: Option<Faults>) {
         self.shared.state().modes.faults = faults;
     }
@@ -33,7 +37,8 @@ impl Network {
     }
 }
 
-/// What is switched on. A call keeps the modes that it met when the network took its request.
+/// The network's current modes. A call uses the modes that were set when the network took its
+/// request.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Modes {
     pub(crate) unreliable: bool,
@@ -43,24 +48,24 @@ pub(crate) struct Modes {
     pub(crate) faults: Option<Faults>,
 }
 
-/// One of the two ways of a call.
+/// The direction of a message within a call.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Leg {
     Request,
     Reply,
 }
 
-/// What becomes of one message.
+/// What happens to one message.
 pub(crate) struct Passage {
     pub(crate) lost: bool,
-    /// How long it is held up.
+    /// How long the message is delayed.
     pub(crate) delay: Option<Duration>,
-    /// After how long a copy of it arrives.
+    /// The delay after which a duplicate arrives.
     pub(crate) copy: Option<Duration>,
 }
 
 impl State {
-    /// What becomes of a message: by chance, unless a [`Chooser`](crate::Chooser) decides.
+    /// Decides what happens to a message, at random unless there is a [`Chooser`](crate::Chooser).
     pub(crate) fn passage(&mut self, request: &Option<Arc<str>>, leg: Leg, modes: &Modes) -> Passage {
         let drawn = self.random.passage(leg, modes);
         let lost =
@@ -68,7 +73,7 @@ impl State {
         let delay = self.decide(request, leg, Chance::Waits, drawn.delay, None);
         let (delay, may_be_copied) = match modes.faults {
             Some(_) => (Some(delay.unwrap_or_default()), true),
-            // As in the original: the caller of a lost reply does not wait for it.
+            // As in the course's labrpc, a call whose reply is lost fails without a delay.
             None => (delay.filter(|_| !lost || leg == Leg::Request), !lost),
         };
         if leg == Leg::Reply || !may_be_copied {
@@ -77,7 +82,7 @@ impl State {
         Passage { lost, delay, copy: self.decide(request, leg, Chance::Again, drawn.copy, None) }
     }
 
-    /// After how long a request that is lost arrives all the same, if it does.
+    /// Returns the delay after which a "lost" request arrives after all, if it does.
     pub(crate) fn late_request(&mut self, request: &Option<Arc<str>>, modes: &Modes) -> Option<Duration> {
         if modes.faults.is_some() {
             return None;

@@ -1,27 +1,31 @@
-//! A network that can lose, delay, reorder and cut, for tarpc services. The crate's README shows how to use it, and
-//! `examples/from_go.rs` is a whole program.
+//! A simulated network for tarpc services, which can lose, delay and reorder messages and
+//! disconnect servers. The crate's README shows how to use it, and `examples/from_go.rs` is a
+//! complete program.
 //!
-//! # What a caller may rely on
+//! # What a caller can rely on
 //!
-//! * `Ok`: the handler ran, and this is its reply. `Err`: no answer. Nothing tells why, and the handler may or may
-//!   not have run: the network delivers each request at most once, and never says what it lost.
-//! * A call always returns in the end, unless its handler never returns while the server lives and the end stays
-//!   enabled. There is no other time-out.
-//! * Requests are not ordered, not even those of one end.
-//! * Every message is really encoded by [`labgob`] on one side and decoded on the other. No memory is shared, and the
-//!   byte counters are honest (payload only).
+//! * `Ok` means that the handler ran, and contains its reply. `Err` means that no reply arrived.
+//!   The caller is not told why, so the handler may or may not have run. In the course's model,
+//!   each request is delivered at most once.
+//! * A call always returns eventually, unless its handler never returns while the server stays up
+//!   and the end stays enabled. There is no other timeout.
+//! * Requests can arrive in any order, even those from one end.
+//! * Every message is encoded with [`labgob`] on one side and decoded on the other. No memory is
+//!   shared, and the byte counters count the real size of the payload.
 //!
-//! What the network does to a call, in which order and with which numbers, is in `docs/src/network.md`. Extra tests
-//! have means beyond the course's model: [late requests](Network::late_requests), requests that are
-//! [kept](Network::keep_requests) or [held](Network::hold_requests) until the worst moment, and
-//! [faults](Network::faults).
+//! `docs/src/network.md` describes each step of a call, with its delays and probabilities. The
+//! extra tests use features beyond the course's model: [late requests](Network::late_requests),
+//! requests that are [kept](Network::keep_requests) or [held](Network::hold_requests) until the
+//! worst possible moment, and additional [faults](Network::faults).
 //!
-//! # Which file does what
+//! # Source files
 //!
-//! `delivery.rs` is the path of a call (`call.rs`) from an end (`end.rs`) to a server (`server.rs`) and back; all its
-//! numbers are in [`constants`]. What happens to a message is decided by chance (`random.rs`), [`Faults`], a
-//! [`Chooser`], or a test that holds it (`held.rs`). `network.rs` is what testers use, `observer.rs` what traces and
-//! checks see. With the feature `tcp`, ends and servers also meet over real sockets: `tcp/`.
+//! * `delivery.rs` carries a call (`call.rs`) from an end (`end.rs`) to a server (`server.rs`) and
+//!   back. Its delays and probabilities are in [`constants`].
+//! * What happens to a message is decided at random (`random.rs`), by [`Faults`], by a [`Chooser`],
+//!   or by a test that holds it (`held.rs`).
+//! * `network.rs` is the interface for tests, and `observer.rs` the one for traces and checks.
+//! * With the feature `tcp`, the code in `tcp/` connects ends and servers over real sockets.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -57,6 +61,6 @@ pub use random::Latency;
 pub use server::{Server, Service};
 pub use tokio::tasks;
 
-// The names of these in earlier releases.
+// Older names, kept for compatibility.
 #[doc(hidden)]
 pub use {chooser::Chooser as Pilot, faults::Faults as Rough};

@@ -1,4 +1,4 @@
-//! What sees the messages of a run: its trace, and the checks of a test. Real servers never come here.
+//! Shows the messages of a run to its trace and to the test's checks. Real servers do not use this.
 
 use std::{fmt::Display, sync::Arc};
 
@@ -11,28 +11,31 @@ use crate::{
     state::{Shared, State},
 };
 
-/// Sees the messages of one end, each by the number of its call. It must not use the network.
+/// Observes the messages of one end. Each call is identified by a number. A listener must not use
+/// the network.
 pub trait Listener: Send + Sync {
-    /// A request leaves.
+    /// Called when a request is sent.
     fn asks(&self, call: u64, request: &dyn Contents);
-    /// A request has arrived, and its handler begins. With [`Faults`](crate::Faults) it may arrive twice.
+    /// Called when a request arrives and its handler starts. With [`Faults`](crate::Faults), this
+    /// can happen twice.
     fn arrives(&self, call: u64);
-    /// The handler has returned this. `is_heard`: it is on its way to the caller.
+    /// Called when the handler returns. `is_heard` is true if the reply is being sent to a caller.
     fn answers(&self, call: u64, reply: &dyn Contents, is_heard: bool);
-    /// The reply has reached the caller.
+    /// Called when the reply reaches the caller.
     fn returns(&self, call: u64);
-    /// The handler has returned, but the server has died meanwhile, or the end was disabled: there is no reply.
+    /// Called when a reply is discarded, because the server died or the end was disabled while the
+    /// handler was running.
     fn discards(&self, _call: u64) {}
 }
 
 /// A message that has arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Message<'a> {
-    /// The server or client that sends it; empty if it has no name.
+    /// The server or client that sent it, or an empty string if the sender has no name.
     pub from: &'a str,
     /// The server or client that receives it.
     pub to: &'a str,
-    /// The message as it travels.
+    /// The encoded message.
     pub bytes: &'a [u8],
     /// Whether it is the reply to a request.
     pub is_reply: bool,
@@ -41,24 +44,26 @@ pub struct Message<'a> {
 pub(crate) type Reader = Arc<dyn Fn(Message<'_>) + Send + Sync>;
 
 impl Network {
-    /// From now on, `listener` sees what is sent through this end.
+    /// Lets `listener` observe all later calls through this end.
     pub fn listen(&self, end: impl Display, listener: Arc<dyn Listener>) {
         self.shared.state().port(&end.to_string()).listener = Some(listener);
     }
 
-    /// Shows every message of a run that is recorded to `reader`, which must not use the network: it is called under
-    /// its lock. A run that is not recorded is not slowed down by this.
+    /// Passes every message to `reader`, but only while the run is being traced, so other runs are
+    /// not slowed down. `reader` is called with the network's lock held, so it must not use the
+    /// network.
     pub fn read_by(&self, reader: impl Fn(Message<'_>) + Send + Sync + 'static) {
         self.shared.state().reader = Some(Arc::new(reader));
     }
 }
 
-/// Whether each message of the run is written down.
+/// Returns whether the run's messages are being traced.
 pub(crate) fn is_recorded() -> bool {
     event_enabled!(target: "labrpc", Level::TRACE)
 }
 
-/// The first event of a call has all that is known about it; the later ones have its number.
+/// Records that a request was sent. This event has all the details of the call, and later events
+/// refer to it by number.
 pub(crate) fn sent(state: &State, call: &Call, method: &str, contents: Option<&dyn Contents>) {
     if is_recorded() {
         let (from, to) = state.both_sides(call.end);
@@ -67,7 +72,7 @@ pub(crate) fn sent(state: &State, call: &Call, method: &str, contents: Option<&d
     }
 }
 
-/// A request has arrived, and its handler begins.
+/// Records that a request has arrived and its handler is starting.
 pub(crate) fn arrived(shared: &Shared, call: &Call, how: &str) {
     trace!(target: "labrpc", topic = "NET", call = call.id, "{how}");
     read(shared, call.end, &call.bytes, false);
@@ -76,7 +81,7 @@ pub(crate) fn arrived(shared: &Shared, call: &Call, how: &str) {
     }
 }
 
-/// The handler has returned. `is_heard`: its reply is for a caller that waits.
+/// Records that the handler has returned. `is_heard` is true if a caller is waiting for the reply.
 pub(crate) fn answered(call: &mut Call, is_heard: bool) {
     let reply = call.reply.take().and_then(|mut reply| reply.try_recv().ok());
     if is_heard {
@@ -88,7 +93,7 @@ pub(crate) fn answered(call: &mut Call, is_heard: bool) {
     }
 }
 
-/// The reply has reached the caller.
+/// Records that the reply has reached the caller.
 pub(crate) fn returned(shared: &Shared, call: &Call, reply: &[u8]) {
     trace!(target: "labrpc", topic = "NET", call = call.id, bytes = reply.len(), "return");
     read(shared, call.end, reply, true);

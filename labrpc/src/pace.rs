@@ -1,4 +1,4 @@
-//! Notices a program that sends requests without end in no time.
+//! Detects a program that sends requests in an endless loop while time does not advance.
 
 use std::collections::BTreeMap;
 
@@ -6,23 +6,25 @@ use tokio::time::Instant;
 
 use crate::{call::Call, state::State};
 
-/// Requests in one millisecond of the run's clock: many times what the largest test of the labs makes.
+/// The limit on requests per millisecond of the run's clock. It is many times more than any test of
+/// the labs needs.
 const REQUESTS_MAX: u32 = 20_000;
-/// From here on, requests are counted by sender and method. Before, counting must cost nothing.
+/// Above this number, requests are also counted by sender and method. That is too expensive to do
+/// all the time.
 const REQUESTS_MANY: u32 = REQUESTS_MAX / 2;
 
-/// How many requests a network has taken in the present millisecond.
+/// Counts the requests that a network has accepted in the current millisecond.
 #[derive(Default)]
 pub(crate) struct Pace {
-    /// When it began.
+    /// The start of that millisecond.
     since: Option<Instant>,
     requests: u32,
     by_sender: BTreeMap<(String, String), u32>,
 }
 
 impl Pace {
-    /// Counts one request that is sent `now`. At the moment when there are too many in a millisecond, returns the
-    /// sender and the method of most of them, and how many of a hundred those are.
+    /// Counts a request that is sent at time `now`. If this request reaches the limit, returns the
+    /// most frequent sender and method, and their share of the requests as a percentage.
     fn count(
         &mut self,
         now: Instant,
@@ -44,8 +46,8 @@ impl Pace {
 }
 
 impl State {
-    /// Counts a request. The event of too many ends the run. A test may send as much as it likes: only senders with a
-    /// name are counted.
+    /// Counts a request. If there are too many, records an event that ends the run. Only senders
+    /// with a name are counted, so the test itself may send any number of requests.
     pub(crate) fn note_pace(&mut self, call: &Call, method: &str) {
         let owner = &self.ends[call.end].owner;
         if owner.is_empty() {

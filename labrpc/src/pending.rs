@@ -1,4 +1,5 @@
-//! A call as its caller sees it. Either the caller itself carries the request along its path, or a task does.
+//! The caller's side of a call in flight. The call is driven either by the caller or by its own
+//! task.
 
 use std::{
     future::Future,
@@ -13,19 +14,19 @@ use tokio::{runtime::Handle, task::JoinHandle};
 
 use crate::tasks;
 
-/// The encoded reply. `None`: there is no answer.
+/// The encoded reply, or `None` if the call has failed.
 pub(crate) type Reply = Option<Vec<u8>>;
 
-/// A call that has no answer yet: a future of its reply.
+/// A future that returns the reply to a call.
 ///
-/// To poll it carries the request along its path. If it is dropped, a task does the rest: a caller that has gone away
-/// stops nothing.
+/// Polling it drives the request through the network. If it is dropped, a new task finishes the
+/// job, because a request is not cancelled when its caller goes away.
 pub(crate) struct PendingCall(Carried);
 
 enum Carried {
     ByCaller(BoxFuture<'static, Reply>),
     ByTask(JoinHandle<Reply>),
-    /// It has had its reply.
+    /// The call has finished.
     Over,
 }
 
@@ -34,10 +35,10 @@ impl PendingCall {
         PendingCall(Carried::ByCaller(Box::pin(path)))
     }
 
-    /// From here on, a task carries the request.
+    /// Moves the rest of the call into its own task.
     pub(crate) fn leave_to_task(&mut self) {
         self.0 = match mem::replace(&mut self.0, Carried::Over) {
-            // Without a runtime there is no network any more.
+            // If the runtime has shut down, so has the network.
             Carried::ByCaller(path) => match Handle::try_current() {
                 Ok(runtime) => Carried::ByTask(runtime.spawn(path)),
                 Err(_) => Carried::Over,
@@ -52,12 +53,14 @@ impl Future for PendingCall {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Reply> {
         if tasks::are_asked() {
-            // The report of a run that hangs has one place for the caller, and another one for the handler.
+            // Use a separate task, so that the report of a hang can show where the caller waits and
+            // where the handler waits.
             self.leave_to_task();
         }
         let reply = match &mut self.0 {
             Carried::ByCaller(path) => {
-                // A handler that panics ends its own call and not its caller, as in a task of its own.
+                // A panic in the handler fails only this call and not the caller, just as it would
+                // in a separate task.
                 catch_unwind(AssertUnwindSafe(|| tasks::apart(|| path.as_mut().poll(cx))))
                     .unwrap_or(Poll::Ready(None))
             }

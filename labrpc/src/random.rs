@@ -1,4 +1,4 @@
-//! Every random decision of the network, drawn from one seeded stream.
+//! All random decisions of the network, which come from one seeded stream.
 
 use std::time::Duration;
 
@@ -12,16 +12,19 @@ use crate::{
 /// How long a message takes on a healthy link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Latency {
-    /// Nothing is added: on a real clock, scheduling supplies the jitter (as in the original).
+    /// No delay is added. On the real clock, scheduling provides enough jitter, as in the course's
+    /// labrpc.
     None,
-    /// A hop costs 1 ms or some yields, by coin toss. For virtual clocks, where messages that take no time
-    /// would all be ties: races would never be run, and a loop without sleeps would stop the clock.
+    /// A hop takes either 1 ms or a few yields, with equal probability. Use this on a virtual
+    /// clock. If messages took no time there, they would always arrive in the same order and hide
+    /// races, and a loop without sleeps would stop the clock.
     Jitter,
-    /// A hop costs 1 ms, or some yields one time in four. For tests with a single client that never pauses:
-    /// it makes as many calls per second as the original's does.
+    /// A hop takes 1 ms, except that one in four takes a few yields. Use this for a single client
+    /// that never pauses, so that it makes about as many calls per second as in the course's tests.
     Quick,
-    /// A hop costs 0 to 6 ms. For tests with many clients that never pause: at 1 ms a hop or less they would make
-    /// ten times as many calls per second as the original's, which are slowed down by real work.
+    /// A hop takes 0 to 6 ms. Use this for many clients that never pause. With hops of at most 1
+    /// ms, they would make ten times as many calls as in the course's tests, where CPU time slows
+    /// them down.
     Slow,
 }
 
@@ -33,7 +36,7 @@ impl Random {
         Random(SmallRng::seed_from_u64(seed))
     }
 
-    /// How long a message takes on a healthy link; for times below a millisecond see
+    /// Returns how long a message takes on a healthy link. For values below one millisecond, see
     /// [`Chance::Takes`](crate::Chance::Takes).
     pub(crate) fn hop(&mut self, latency: Latency) -> Duration {
         let yields_below = match latency {
@@ -49,7 +52,7 @@ impl Random {
         if drawn < yields_below { Duration::from_micros(drawn.into()) } else { Duration::from_millis(1) }
     }
 
-    /// What becomes of a message that is delivered with these modes.
+    /// Decides what happens to a message under these modes.
     pub(crate) fn passage(&mut self, leg: Leg, modes: &Modes) -> Passage {
         if let Some(faults) = &modes.faults {
             let lost = self.happens(faults.lost);
@@ -63,7 +66,7 @@ impl Random {
         Passage { lost, delay: wait.or(held_back), copy: None }
     }
 
-    /// When the sender of a request that cannot be delivered learns it.
+    /// Returns how long an undeliverable request takes to fail.
     pub(crate) fn failure_delay(&mut self, long: bool) -> Duration {
         self.milliseconds(if long { LONG_DEAD_DELAY_MS } else { DEAD_DELAY_MS })
     }
@@ -85,7 +88,7 @@ impl Random {
         self.milliseconds(0..=longest.as_millis() as u64)
     }
 
-    /// `None`: this reply is not held back.
+    /// Returns the delay that long reordering adds to a reply, or `None` if it adds none.
     fn reorder_delay(&mut self) -> Option<Duration> {
         if !self.0.random_ratio(REORDER, REORDER_OF) {
             return None;
@@ -101,7 +104,7 @@ mod tests {
 
     use super::{DEAD_DELAY_MS, Latency, Random};
 
-    /// Goal: no two seeds give the same network because a part of them is dropped. Method: change each bit.
+    /// Checks that every bit of the seed affects the network, by flipping each bit in turn.
     #[test]
     fn every_bit_of_the_seed_counts() {
         let drawn = |seed| {
@@ -112,15 +115,15 @@ mod tests {
         assert_eq!(all.len(), 65);
     }
 
-    /// Goal: clients are as quick as the tests of their lab want them.
-    /// Method: how many of 8000 hops take a millisecond or more.
+    /// Checks the distribution of each latency, by counting how many of 8000 hops take at least a
+    /// millisecond.
     #[test]
     fn each_latency_has_its_own_hops() {
         let mut random = Random::new(1);
         let mut share = |latency| (0..8000).filter(|_| random.hop(latency).as_millis() > 0).count() / 100;
         let [usual, quick, slow] = [Latency::Jitter, Latency::Quick, Latency::Slow].map(&mut share);
         assert!((38..42).contains(&usual) && (58..62).contains(&quick), "{usual} and {quick} of 80");
-        // One in seven is a usual one.
+        // One slow hop in seven is drawn like an ordinary hop.
         assert!((72..77).contains(&slow), "{slow} of 80");
         let longest = (0..1000).filter(|_| random.hop(Latency::Slow).as_millis() == 6).count();
         assert!((100..190).contains(&longest), "{longest} of 1000 take the longest time");

@@ -1,4 +1,4 @@
-//! Servers: named bundles of services.
+//! Servers, each of which is a named collection of services.
 
 use std::{
     fmt,
@@ -15,29 +15,34 @@ use serde::{Serialize, de::DeserializeOwned};
 use tarpc::{RequestName, ServerError, context::Context};
 use tokio::sync::oneshot;
 
-/// Where a handler leaves its reply as a value, if a listener or the trace wants to see it.
+/// The channel on which a handler also sends its unencoded reply, if a listener or the trace needs
+/// it.
 type Shown = Option<oneshot::Sender<Box<dyn Contents + Send>>>;
 
-/// Starts a handler for a request to the service of this name, or says why the request cannot be read.
+/// Starts the handler for a request to the named service, or explains why the request cannot be
+/// decoded.
 type Handler =
     Box<dyn Fn(&str, Context, Vec<u8>, Shown) -> Result<BoxFuture<'static, Vec<u8>>, String> + Send + Sync>;
 
-/// One object whose methods can be called: a `#[tarpc::service]` behind its codec.
+/// An object whose methods can be called remotely: a `#[tarpc::service]`, with the code that
+/// decodes its requests and encodes its replies.
 pub struct Service {
     name: Arc<str>,
-    /// What its requests begin with. `None`: they have more than one type.
+    /// The type tag of its requests, or `None` if they can have more than one type.
     tag: Option<Tag>,
     handler: Handler,
 }
 
-/// The name of the service that takes all requests that are for no other service of the same server.
+/// The name of a catch-all service, which receives the requests that match no other service.
 const ANY: &str = "*";
 
 impl Service {
-    /// Makes a service from the name of its `#[tarpc::service]` trait and a function that serves one request.
+    /// Creates a service from the name of its `#[tarpc::service]` trait and a function that handles
+    /// one request.
     ///
-    /// The function is a closure over the server object, `move |ctx, request| object.clone().serve().serve(ctx,
-    /// request)`, because tarpc promises no `Send` future in generic code, only at a concrete type.
+    /// Pass a closure such as `move |ctx, request| object.clone().serve().serve(ctx, request)`.
+    /// This method cannot take the object itself, because tarpc's futures are known to be `Send`
+    /// only for a concrete type, not in generic code.
     pub fn new<Req, Resp, F, Fut>(name: impl Into<String>, serve: F) -> Self
     where
         Req: RequestName + DeserializeOwned + Send + 'static,
@@ -55,13 +60,13 @@ impl Service {
                     labgob::lent::decode(bytes).map_err(|e| format!("bad request for {label}: {e}"))?;
                 let answer = serve(context, request);
                 let label = label.clone();
-                // Not an async block, which would keep room for `answer` twice.
+                // An async block here would reserve space for `answer` twice.
                 Ok(Box::pin(answer.map(move |response| {
                     let response = response.unwrap_or_else(|e| panic!("labrpc: {label} failed: {e}"));
                     let reply = labgob::encode(&response)
                         .unwrap_or_else(|e| panic!("labrpc: bad reply of {label}: {e}"));
                     if let Some(shown) = shown {
-                        // The call may be over.
+                        // The receiver is gone if the call has already failed.
                         shown.send(Box::new(response)).ok();
                     }
                     reply
@@ -70,8 +75,9 @@ impl Service {
         }
     }
 
-    /// Takes the requests to all services, still encoded, and passes them on, for example to another process. `pass_on`
-    /// gets the name of the service and the request, and returns the reply, as [`Server::try_dispatch`] does.
+    /// Creates a catch-all service that forwards encoded requests, for example to another process.
+    /// `pass_on` receives the service's name and the request, and returns the reply, like
+    /// [`Server::try_dispatch`].
     pub fn elsewhere(
         pass_on: impl Fn(&str, Vec<u8>) -> BoxFuture<'static, Vec<u8>> + Send + Sync + 'static,
     ) -> Self {
@@ -89,10 +95,10 @@ impl fmt::Debug for Service {
     }
 }
 
-/// A named bundle of services and a counter of incoming requests.
+/// A collection of services, with a counter of incoming requests.
 ///
-/// A restarted server is a *new* `Server` under the old name: its counter starts at 0, and calls still inside
-/// the old object fail at their next liveness check.
+/// A restarted server is a *new* `Server` under the old name. Its counter starts at 0, and calls
+/// that the old one is still handling fail at their next liveness check.
 #[derive(Debug, Default)]
 pub struct Server {
     services: Vec<Service>,
@@ -100,7 +106,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// A server without services.
+    /// Creates a server without services.
     pub fn new() -> Self {
         Self::default()
     }
@@ -112,7 +118,7 @@ impl Server {
         self
     }
 
-    /// Requests whose handler was started on this very object.
+    /// Returns the number of requests for which this instance has started a handler.
     pub fn count(&self) -> u64 {
         self.count.load(Ordering::Relaxed)
     }
@@ -122,11 +128,12 @@ impl Server {
         named(service).or_else(|| named(ANY))
     }
 
-    /// Starts the handler of `service` for an encoded request of another process, and returns its encoded reply.
-    /// There the type of the request may be in another module: the name of the service says which one it is.
+    /// Starts the handler of `service` for an encoded request from another process, and returns a
+    /// future of the encoded reply. The request's type may have a different path in that process,
+    /// so it is identified by the service's name instead of by its tag.
     ///
     /// # Errors
-    /// What is wrong with the request.
+    /// Returns a description of what is wrong with the request.
     pub fn try_dispatch(
         &self,
         service: &str,
@@ -139,7 +146,7 @@ impl Server {
         self.dispatch(service, context, request, None)
     }
 
-    /// The same for a request of this process.
+    /// Like [`Server::try_dispatch`], but for a request from this process.
     pub(crate) fn dispatch(
         &self,
         service: &str,

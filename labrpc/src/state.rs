@@ -1,4 +1,4 @@
-//! What a network knows: ends, servers, modes and counters.
+//! The state of a network: its ends, servers, modes and counters.
 
 use std::{
     collections::HashMap,
@@ -18,39 +18,41 @@ use crate::{
     server::Server,
 };
 
-/// What all clones of a network, its ends and its calls have in common.
+/// The state that all clones of a network share with its ends and its calls.
 pub(crate) struct Shared {
     pub(crate) total_bytes: AtomicU64,
-    /// An end has been enabled or disabled, or a name has another server: calls may have died of it.
+    /// Notified when an end is enabled or disabled, or a server is added or removed, because that
+    /// can make calls in flight fail.
     pub(crate) changed: Notify,
     state: Mutex<State>,
 }
 
-/// Everything behind the one lock. Never held over an await.
+/// The state that the network's lock protects. The lock is never held across an `.await`.
 pub(crate) struct State {
     pub(crate) latency: Latency,
     pub(crate) random: Random,
-    /// Decides in place of chance, if there is one.
+    /// If set, makes the decisions that would otherwise be random.
     pub(crate) chooser: Option<Arc<dyn Chooser>>,
     pub(crate) reader: Option<Reader>,
     pub(crate) modes: Modes,
     pub(crate) closed: bool,
-    /// Requests taken so far.
+    /// The number of requests accepted so far.
     pub(crate) calls: u64,
     pub(crate) pace: Pace,
     pub(crate) ends: Vec<Port>,
     end_ids: HashMap<String, usize>,
-    /// Server names, and the servers that have them now. There is one for each name that an end is connected to, too.
+    /// Each server name, with the server that currently has it. A name that an end is connected to
+    /// has a slot even if there is no such server.
     slots: Vec<(Arc<str>, Option<Arc<Server>>)>,
     slot_ids: HashMap<String, usize>,
 }
 
-/// The network's side of a client end: one directed port.
+/// The network's state for one client end.
 #[derive(Default)]
 pub(crate) struct Port {
     pub(crate) enabled: bool,
     slot: Option<usize>,
-    /// The server or client that sends through it, for the events. Empty if it has no name.
+    /// The server or client that sends through this end, for events. Empty if it has no name.
     pub(crate) owner: Arc<str>,
     pub(crate) listener: Option<Arc<dyn Listener>>,
     pub(crate) held: Held,
@@ -81,15 +83,15 @@ impl Shared {
         Shared { total_bytes: AtomicU64::new(0), changed: Notify::new(), state: Mutex::new(state) }
     }
 
-    /// The state; a poisoned lock is taken over, because a panic elsewhere is already the run's failure and
-    /// must not be hidden behind a second one here.
+    /// Locks the state. Poisoning is ignored, because the panic that caused it has already failed
+    /// the run, and a second panic here would hide it.
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl State {
-    /// Makes an end, disabled and bound to no server, and returns its number.
+    /// Creates a disabled, unconnected end, and returns its index.
     pub(crate) fn add_end(&mut self, name: String) -> usize {
         assert!(!self.end_ids.contains_key(&name), "labrpc: an end called {name} exists already");
         self.end_ids.insert(name, self.ends.len());
@@ -97,7 +99,7 @@ impl State {
         self.ends.len() - 1
     }
 
-    /// The end of this name.
+    /// Returns the end with this name.
     pub(crate) fn port(&mut self, end: &str) -> &mut Port {
         let id = *self.end_ids.get(end).unwrap_or_else(|| panic!("labrpc: no end is called {end}"));
         &mut self.ends[id]
@@ -110,19 +112,19 @@ impl State {
         })
     }
 
-    /// Binds an end to a server name.
+    /// Connects an end to a server name.
     pub(crate) fn bind(&mut self, end: &str, server: String) {
         self.port(end).slot = Some(self.slot_id(server));
     }
 
-    /// The place of the server of this name.
+    /// Returns the slot for the server with this name.
     pub(crate) fn server(&mut self, name: String) -> &mut Option<Arc<Server>> {
         let slot = self.slot_id(name);
         &mut self.slots[slot].1
     }
 
-    /// Where a request of this end would go now, with the server's name. `None`: the end is disabled or unbound, or the
-    /// server is gone.
+    /// Returns the slot, name and server that a request from this end would go to now. Returns
+    /// `None` if the end is disabled or unconnected, or the server does not exist.
     pub(crate) fn route(&self, end: usize) -> Option<(usize, Arc<str>, Arc<Server>)> {
         let port = &self.ends[end];
         let slot = port.slot.filter(|_| port.enabled)?;
@@ -130,22 +132,23 @@ impl State {
         Some((slot, name, server?))
     }
 
-    /// The name of this slot, and the server that has it now.
+    /// Returns the name of a slot, and the server that is currently in it.
     pub(crate) fn server_at(&self, slot: usize) -> (Arc<str>, Option<Arc<Server>>) {
         self.slots[slot].clone()
     }
 
-    /// The sender and the receiver of an end's requests, for the events.
+    /// Returns the names of the sender and the receiver of an end's requests, for events.
     pub(crate) fn both_sides(&self, end: usize) -> (&str, &str) {
         (&self.ends[end].owner, self.server_name(end).unwrap_or("nobody"))
     }
 
-    /// The name of the server that an end is bound to.
+    /// Returns the name of the server that an end is connected to.
     pub(crate) fn server_name(&self, end: usize) -> Option<&str> {
         Some(&self.slots[self.ends[end].slot?].0)
     }
 
-    /// Whether a call in flight has lost its end, or the very server object it was delivered to.
+    /// Returns whether a call in flight must fail, because its end is disabled or the server that
+    /// received it has been removed or replaced.
     pub(crate) fn is_dead(&self, end: usize, slot: usize, server: &Arc<Server>) -> bool {
         let same = self.slots[slot].1.as_ref().is_some_and(|now| Arc::ptr_eq(now, server));
         !(self.ends[end].enabled && same)

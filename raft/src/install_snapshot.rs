@@ -1,11 +1,13 @@
-//! *InstallSnapshot RPC*, as in Figure 13. The labs send a snapshot whole; only real servers send chunks (`server/pieces.rs`).
+//! The *InstallSnapshot RPC* of Figure 13. The labs send a snapshot in one message. Only the real
+//! servers send it in chunks (see `server/pieces.rs`).
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::{Index, ServerId, Term, Time, ready::Request, state::Core, trace::trace};
 
-/// Invoked by the leader to send a snapshot to a follower that is behind the start of the leader's log (§7).
+/// Invoked by the leader to send its snapshot to a follower that needs entries which the leader has
+/// already discarded (§7).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallSnapshotArgs {
     /// Leader's term.
@@ -29,8 +31,9 @@ pub struct InstallSnapshotReply {
 
 impl Core {
     // lab: 2D
-    /// The service holds everything up to and including `index` in `snapshot`: the log up to there goes, and both are saved in
-    /// one step (§7). An index that is not ahead of the last snapshot, or that was never handed to the service, changes nothing.
+    /// Discards the log up to and including `index`, because the service's `snapshot` covers those
+    /// entries (§7). The snapshot and the trimmed log must be saved in one step. Does nothing if
+    /// `index` is not beyond the previous snapshot, or has not been delivered to the service.
     pub fn snapshot(&mut self, index: Index, snapshot: Bytes) {
         if index <= self.log.last_included_index() || index > self.last_applied {
             return;
@@ -41,7 +44,7 @@ impl Core {
     }
 
     // lab: 2D, helper
-    /// Takes the snapshot, and drops the entries that it covers.
+    /// Stores the snapshot and discards the entries that it covers.
     fn replace_snapshot(&mut self, index: Index, term: Term, snapshot: Bytes) {
         self.log.compact(index, term);
         self.snapshot = snapshot;
@@ -49,32 +52,36 @@ impl Core {
     }
 
     // lab: 2D
-    /// Receiver implementation of InstallSnapshot (Figure 13, without chunks): a snapshot that is ahead of what is committed
-    /// here takes the place of the log up to its end, and goes to the service.
+    /// Handles an InstallSnapshot request (Figure 13, receiver implementation, without chunks). If
+    /// the snapshot goes beyond our commit index, it replaces the entries that it covers and is
+    /// delivered to the service.
     pub fn install_snapshot(&mut self, args: InstallSnapshotArgs, now: Time) -> InstallSnapshotReply {
         self.observe_term(args.term, now);
         let reply = InstallSnapshotReply { term: self.current_term };
-        // 1. An older leader is refused.
+        // 1. Reject a leader from an older term.
         if args.term < self.current_term {
             return reply;
         }
         self.recognise_leader(now);
-        // A late snapshot must not move the service back: it has what is committed here, or is about to get it.
+        // A late snapshot must not roll the service back. The service already has everything up to
+        // our commit index, or is about to receive it.
         if args.last_included_index <= self.commit_index {
             return reply;
         }
-        // 2. to 4. are about chunks. 5. to 7.: keep the entries after the snapshot if our log agrees with it.
+        // Steps 2 to 4 deal with chunks and do not apply. Steps 5 to 7: store the snapshot, and
+        // keep the entries after it if our log matches it.
         let InstallSnapshotArgs { last_included_index: index, last_included_term, data, .. } = args;
         self.replace_snapshot(index, last_included_term, data);
         self.commit_index = index;
-        // 8. The next apply message resets the service in any case: what the snapshot covers was not committed here.
+        // 8. The service must be reset from the snapshot even if our log matched, because we had
+        //    not committed all the entries that the snapshot covers.
         self.snapshot_to_apply = true;
         trace!(self, "SNAP", index, "installed from the leader");
         reply
     }
 
     // lab: 2D
-    /// Sender's half: sends our snapshot, with the arguments of Figure 13.
+    /// Queues an InstallSnapshot request that sends our snapshot to `peer` (Figure 13).
     pub(crate) fn queue_install_snapshot(&mut self, peer: ServerId) {
         let args = InstallSnapshotArgs {
             term: self.current_term,
@@ -87,7 +94,8 @@ impl Core {
     }
 
     // lab: 2D
-    /// Sender's half: the follower holds everything up to the snapshot's index now (§7).
+    /// Handles the reply to an InstallSnapshot request. The follower now has everything up to the
+    /// last index of the snapshot that was sent (§7).
     pub fn install_snapshot_reply(
         &mut self,
         from: ServerId,
@@ -104,13 +112,13 @@ impl Core {
     }
 }
 
-/// What the leader must remember of a request to understand the reply.
+/// The parts of a request that the leader needs in order to interpret the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InstallSnapshotSent {
     /// Term of the request.
     pub term: Term,
     /// Last index in the snapshot.
     pub last_included_index: Index,
-    /// Number of the request.
+    /// Sequence number of the request.
     pub seq: u64,
 }

@@ -1,4 +1,4 @@
-//! The replicated log, or what a snapshot has left of it.
+//! The replicated log, without the entries that a snapshot has replaced.
 
 use std::collections::VecDeque;
 
@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Index, Term};
 
-/// One log entry: a command for the state machine, and the term in which the leader received it (Figure 2).
+/// A log entry: a command for the state machine, and the term in which the leader received it
+/// (Figure 2).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// Term in which a leader appended the entry.
@@ -17,10 +18,13 @@ pub struct Entry {
     pub command: Bytes,
 }
 
-/// The entries after `last_included_index`; the ones up to it live in the snapshot only (§7). What always holds:
+/// The entries after `last_included_index`. Earlier entries exist only in the snapshot (§7).
+///
+/// Invariants:
 /// 1. The entry at position `k` of `entries` has index `last_included_index + 1 + k`.
 /// 2. Terms never decrease from one entry to the next, and none is below `last_included_term`.
-/// 3. The log begins with index 1 as long as there is no snapshot: index 0, term 0 means "nothing".
+/// 3. Without a snapshot, `last_included_index` and `last_included_term` are 0, so the first entry
+///    has index 1.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Log {
     last_included_index: Index,
@@ -29,7 +33,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// A log as it was saved: what the snapshot covers, and the entries after it.
+    /// Rebuilds a saved log from the snapshot's last index and term, and the entries after it.
     pub fn restore(last_included_index: Index, last_included_term: Term, entries: Vec<Entry>) -> Self {
         let log = Log { last_included_index, last_included_term, entries: entries.into() };
         let terms = log.entries.iter().map(|entry| entry.term);
@@ -40,32 +44,36 @@ impl Log {
         log
     }
 
-    /// Index of the last entry that only the snapshot holds; 0 without a snapshot.
+    /// Returns the index of the last entry in the snapshot, or 0 if there is no snapshot.
     pub fn last_included_index(&self) -> Index {
         self.last_included_index
     }
 
-    /// Term of that entry; 0 without a snapshot.
+    /// Returns the term of the last entry in the snapshot, or 0 if there is no snapshot.
     pub fn last_included_term(&self) -> Term {
         self.last_included_term
     }
 
-    /// Index of the last entry; equal to `last_included_index` if there is none after the snapshot.
+    /// Returns the index of the last entry, or `last_included_index` if no entry follows the
+    /// snapshot.
     pub fn last_index(&self) -> Index {
         self.last_included_index + self.entries.len() as Index
     }
 
-    /// Term of the last entry.
+    /// Returns the term of the last entry, or `last_included_term` if no entry follows the
+    /// snapshot.
     pub fn last_term(&self) -> Term {
         self.entries.back().map_or(self.last_included_term, |e| e.term)
     }
 
-    /// The entry at `index`, unless it lies in the snapshot or beyond the end.
+    /// Returns the entry at `index`, or `None` if it is in the snapshot or beyond the end of the
+    /// log.
     pub fn entry(&self, index: Index) -> Option<&Entry> {
         self.entries.get(self.position(index)?)
     }
 
-    /// Term of the entry at `index`: known for every entry here and for the last one in the snapshot.
+    /// Returns the term of the entry at `index`. The term is known for every entry in the log, and
+    /// for the last entry in the snapshot.
     pub fn term(&self, index: Index) -> Option<Term> {
         if index == self.last_included_index {
             return Some(self.last_included_term);
@@ -73,7 +81,8 @@ impl Log {
         self.entry(index).map(|e| e.term)
     }
 
-    /// At most `count_max` entries from `from` on, and no more than `bytes_max` of commands (but always one).
+    /// Returns up to `count_max` entries, starting at index `from`. Their commands total at most
+    /// `bytes_max` bytes, except that the first entry is included whatever its size.
     pub fn slice(&self, from: Index, count_max: usize, bytes_max: usize) -> Vec<Entry> {
         let Some(start) = self.position(from) else { return Vec::new() };
         let entries = self.entries.range(start.min(self.entries.len())..).take(count_max);
@@ -83,14 +92,15 @@ impl Log {
             bytes += entry.command.len() + 1;
             is_first || bytes <= bytes_max
         };
-        // Counted first, to allocate once.
+        // Count the entries first, so that the result needs only one allocation.
         let count = entries.clone().take_while(fits).count();
         entries.take(count).cloned().collect()
     }
 
     // lab: 2B
-    /// The greatest index, not above `index`, whose term is at most `term` (end of §5.3). Terms never decrease, so a log that has `term` at
-    /// `index` cannot agree with this one after it. It may lie in the snapshot, where no terms are known any more.
+    /// Returns the greatest index, up to `index`, whose term is at most `term` (end of §5.3). Terms
+    /// never decrease, so a log that has `term` at `index` cannot match this log between the result
+    /// and `index`. The result may lie inside the snapshot, where the terms are no longer known.
     pub fn last_index_of_term_at_most(&self, index: Index, term: Term) -> Index {
         if index < self.last_included_index {
             return index;
@@ -116,7 +126,8 @@ impl Log {
     }
 
     // lab: 2D
-    /// Drops the entries up to and including `index`, which a snapshot covers; all, if none has that index and term (Figure 13, steps 6, 7).
+    /// Discards the entries up to and including `index`, which a snapshot now covers. Discards all
+    /// entries if the log has none with this index and term (Figure 13, steps 6 and 7).
     pub fn compact(&mut self, index: Index, term: Term) {
         debug_assert!(index > self.last_included_index, "a snapshot never goes back");
         if self.term(index) == Some(term) {
@@ -124,7 +135,7 @@ impl Log {
         } else {
             self.entries.clear();
         }
-        // Gives back the memory of a burst.
+        // Free the memory that a burst of entries has left unused.
         if self.entries.capacity() > 4 * self.entries.len().max(64) {
             self.entries.shrink_to_fit();
         }

@@ -1,4 +1,5 @@
-//! What the core wants done. `node.rs` saves first, and then sends, replies and applies.
+//! The I/O that the core asks for. `node.rs` performs it in a fixed order: first it saves, and only
+//! then does it send, reply and apply.
 
 use bytes::Bytes;
 
@@ -10,28 +11,31 @@ use crate::{
 /// A batch of work from the core.
 #[derive(Debug, Default)]
 pub struct Ready {
-    /// To be saved before anything below leaves, and before the reply to the RPC at hand does.
+    /// State that must be saved before `messages` are sent, and before the current RPC is answered.
     pub persist: Option<Persist>,
-    /// Requests to send. They may be lost: the core repeats what matters.
+    /// Requests to send. It is safe to lose them, because the core retries when necessary.
     pub messages: Vec<Message>,
-    /// Whether [`Core::take_committed`](crate::state::Core::take_committed) has something to hand over.
+    /// Whether [`Core::take_committed`](crate::state::Core::take_committed) has anything to
+    /// deliver.
     pub committed: bool,
 }
 
-/// A change of the persistent state: all of it becomes durable, or nothing.
+/// A change to the persistent state, which must be saved atomically.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Persist {
-    /// The small part of the state, saved whole each time.
+    /// The fixed-size part of the state, which is saved in full every time.
     pub head: Head,
-    /// `entries` replace the stored ones from this index on; those before stay until a snapshot covers them. So a long log costs a save nothing.
+    /// The index from which `entries` replace the stored entries. Earlier entries stay in storage
+    /// until a snapshot covers them, so the cost of a save does not depend on the log's length.
     pub from: Index,
     /// The entries `from`, `from + 1`, … up to the end of the log.
     pub entries: Vec<Entry>,
-    /// The new snapshot, if it changed. Saved in the same step, or a crash in between would lose entries.
+    /// The new snapshot, if it has changed. It is saved together with the trimmed log, because a
+    /// crash between two separate saves would lose entries.
     pub snapshot: Option<Bytes>,
 }
 
-/// Figure 2's persistent state except for the log, and where the log begins.
+/// The persistent state of Figure 2 apart from the log, plus the point at which the log starts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Head {
     /// Latest term this server has seen.
@@ -44,12 +48,12 @@ pub struct Head {
     pub last_included_term: Term,
 }
 
-/// One request on its way to one peer.
+/// A request to send to one peer.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// The peer it goes to.
+    /// The recipient.
     pub to: ServerId,
-    /// Number of this request at its sender, by which a late reply is recognised.
+    /// The sender's sequence number for this request, used to recognise a late reply.
     pub seq: u64,
     /// The request itself.
     pub request: Request,
@@ -58,10 +62,10 @@ pub struct Message {
 /// The three RPCs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// §5.2
+    /// Asks for a vote (§5.2).
     RequestVote(RequestVoteArgs),
-    /// §5.3
+    /// Replicates entries, or serves as a heartbeat (§5.3).
     AppendEntries(AppendEntriesArgs),
-    /// §7
+    /// Sends a snapshot (§7).
     InstallSnapshot(InstallSnapshotArgs),
 }

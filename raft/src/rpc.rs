@@ -1,4 +1,4 @@
-//! The RPC service of a Raft server, as a tarpc trait. Its messages are Figure 2's and Figure 13's.
+//! The RPC service of a Raft server, as a tarpc trait. The messages are those of Figures 2 and 13.
 
 use labrpc::ClientEnd;
 
@@ -8,16 +8,16 @@ use crate::{
     request_vote::{RequestVoteArgs, RequestVoteReply},
 };
 
-/// What Raft servers ask of each other.
+/// The RPCs that Raft servers send to each other.
 #[tarpc::service]
 pub trait RaftService {
-    /// §5.2
+    /// Asks for a vote (§5.2).
     async fn request_vote(args: RequestVoteArgs) -> RequestVoteReply;
-    /// §5.3
+    /// Replicates entries, or serves as a heartbeat (§5.3).
     async fn append_entries(args: AppendEntriesArgs) -> AppendEntriesReply;
-    /// §7
+    /// Sends a snapshot (§7).
     async fn install_snapshot(args: InstallSnapshotArgs) -> InstallSnapshotReply;
 }
 
-/// The caller's end of a connection to one peer: a client for [`RaftService`] is made from it.
+/// An endpoint for calling one peer. A client for [`RaftService`] is created from it.
 pub type RaftEnd = ClientEnd<RaftServiceRequest, RaftServiceResponse>;

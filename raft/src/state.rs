@@ -1,4 +1,4 @@
-//! *State*, as in Figure 2.
+//! The *State* box of Figure 2.
 
 use std::time::Duration;
 
@@ -12,19 +12,20 @@ use crate::{
     trace::trace,
 };
 
-/// One Raft server without clock, network and storage. Time, messages and a seed go in; [`Ready`](crate::ready::Ready) comes out.
+/// The state and logic of one Raft server, without any I/O. Its inputs are the time, messages and a
+/// random seed. Its output is a [`Ready`](crate::ready::Ready).
 #[derive(Debug)]
 pub struct Core {
     // --- Persistent state on all servers (Figure 2) ---
     pub(crate) current_term: Term,
     pub(crate) voted_for: Option<ServerId>,
     pub(crate) log: Log,
-    /// The service's state up to `log.last_included_index()` (§7); empty without a snapshot.
+    /// The service's state up to `log.last_included_index()` (§7). Empty if there is no snapshot.
     pub(crate) snapshot: Bytes,
 
     // --- Volatile state on all servers (Figure 2) ---
     pub(crate) commit_index: Index,
-    /// Index of the last entry offered to the service, which may not have taken it yet.
+    /// Index of the last entry that was offered to the service, which may not have received it yet.
     pub(crate) last_applied: Index,
 
     // --- Follower, candidate or leader ---
@@ -32,9 +33,10 @@ pub struct Core {
 
     // --- Identity and timer ---
     pub(crate) me: ServerId,
-    /// Its name in traces, which may show several groups.
+    /// The server's name in traces. `me` is not enough, because a trace can contain several groups.
     pub(crate) name: String,
-    /// Distinguishes this start of the server from earlier ones, whose tasks may still write to the trace.
+    /// Distinguishes this start of the server from earlier ones, whose tasks may still be writing
+    /// to the trace.
     pub(crate) incarnation: u64,
     pub(crate) servers: usize,
     pub(crate) election_deadline: Time,
@@ -42,19 +44,20 @@ pub struct Core {
 
     // --- Work that `node.rs` has not taken yet ---
     pub(crate) unsaved: Unsaved,
-    /// On a disk: the last durable entry, and the term in which it was saved. `None` in the labs, where a save takes no time.
+    /// With a disk: the term in which the latest completed save began, and the last index that it
+    /// included. `None` in the labs, where a save completes immediately.
     pub(crate) durable: Option<(Term, Index)>,
     pub(crate) messages: Vec<Message>,
     pub(crate) next_seq: u64,
-    /// A snapshot from a leader that the service has not seen yet.
+    /// Whether we have a snapshot from a leader that has not been delivered to the service yet.
     pub(crate) snapshot_to_apply: bool,
 }
 
-/// What differs from the state in storage.
+/// The parts of the persistent state that have changed since the last save.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Unsaved {
     pub(crate) term_or_vote: bool,
-    /// The log differs from this index on.
+    /// The first index at which the log differs from the stored log.
     pub(crate) log_from: Option<Index>,
     pub(crate) snapshot: bool,
 }
@@ -63,7 +66,7 @@ pub(crate) struct Unsaved {
 #[derive(Debug)]
 pub(crate) enum Role {
     Follower,
-    /// With the servers that have voted for it.
+    /// `votes[i]` is true if server `i` has voted for this candidate.
     Candidate {
         votes: Vec<bool>,
     },
@@ -73,29 +76,30 @@ pub(crate) enum Role {
 /// Volatile state on leaders, reinitialised after election (Figure 2).
 #[derive(Debug)]
 pub(crate) struct LeaderState {
-    /// What the leader knows of each server, itself included.
+    /// The replication progress of each server, including the leader itself.
     pub(crate) progress: Vec<Progress>,
     /// The latest `commit_index`, and the time at which it was reached.
     pub(crate) last_commit: (Index, Time),
 }
 
-/// What a leader knows of one server.
+/// The leader's record of how far one server's log has been replicated.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
-    /// Index of the next log entry to send to it.
+    /// Index of the next log entry to send to that server.
     pub(crate) next_index: Index,
-    /// Highest log entry known to be replicated on it.
+    /// Index of the highest log entry known to be replicated on that server.
     pub(crate) match_index: Index,
-    /// `seq` of the latest request to it, until that is answered or fails. New entries wait for this, or for a heartbeat.
+    /// The sequence number of the latest request to that server, until it is answered or fails.
+    /// Meanwhile, new entries are sent only with a heartbeat.
     pub(crate) in_flight: Option<u64>,
-    /// When its next heartbeat is due.
+    /// When the next heartbeat to that server is due.
     pub(crate) heartbeat_due: Time,
-    /// Our `commit_index` when the latest request to it was sent.
+    /// The `commit_index` at the time when the latest request to that server was sent.
     pub(crate) commit_sent: Index,
 }
 
 impl LeaderState {
-    /// The state of a new leader: every heartbeat is due now.
+    /// Returns the state of a new leader. Every heartbeat is due immediately.
     pub(crate) fn new(servers: usize, last_log_index: Index, commit_index: Index, now: Time) -> Self {
         let progress = Progress {
             next_index: last_log_index + 1,
@@ -118,10 +122,10 @@ impl Role {
     }
 }
 
-/// What was found in storage at the start.
+/// The persistent state that a server reads from storage when it starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Saved {
-    /// Term, vote, and where the log begins.
+    /// The term, the vote, and the point at which the log starts.
     pub head: Head,
     /// The entries after `head.last_included_index`.
     pub entries: Vec<Entry>,
@@ -130,9 +134,11 @@ pub struct Saved {
 }
 
 impl Core {
-    /// A server as it comes up: a follower with what was saved, or with nothing (term 0, empty log).
+    /// Creates a follower from its saved state. A new server starts with term 0 and an empty log.
     ///
-    /// `me` is its number among `servers`; `seed` feeds its election timeouts; `now` is always the time since the server started.
+    /// `me` is this server's ID, and `servers` is the size of the cluster. `seed` determines the
+    /// random election timeouts. Here and in all other methods, `now` is the time since the server
+    /// started.
     pub fn new(me: ServerId, servers: usize, saved: Saved, seed: u64, now: Time) -> Self {
         let Saved { head, entries, snapshot } = saved;
         let mut core = Core {
@@ -140,7 +146,8 @@ impl Core {
             voted_for: head.voted_for,
             log: Log::restore(head.last_included_index, head.last_included_term, entries),
             snapshot,
-            // What a snapshot covers was committed, and the service restores it by itself.
+            // The entries in the snapshot are committed, and the service restores the snapshot
+            // itself.
             commit_index: head.last_included_index,
             last_applied: head.last_included_index,
             role: Role::Follower,
@@ -160,7 +167,7 @@ impl Core {
         core
     }
 
-    /// Sets its name in traces, and a number that is unique to this start of this server.
+    /// Sets the server's name in traces, and a number that is unique to this start of the server.
     pub fn named(mut self, name: String, incarnation: u64) -> Self {
         self.name = name;
         self.incarnation = incarnation;
@@ -168,12 +175,13 @@ impl Core {
         self
     }
 
-    /// The current term, and whether this server believes it is the leader.
+    /// Returns the current term, and whether this server believes that it is the leader.
     pub fn state(&self) -> (Term, bool) {
         (self.current_term, matches!(self.role, Role::Leader(_)))
     }
 
-    /// Whether this server leads, and all that is uncommitted in its log is of older terms (§5.4.2).
+    /// Returns whether this server is a leader with uncommitted entries, all of which are from
+    /// older terms (§5.4.2).
     pub fn needs_entry_of_own(&self) -> bool {
         let (term, is_leader) = self.state();
         is_leader && self.log.last_index() > self.commit_index && self.log.last_term() < term
@@ -194,12 +202,12 @@ impl Core {
         }
     }
 
-    /// The log, for tests and reports.
+    /// Returns the log, for tests and reports.
     pub fn log(&self) -> &Log {
         &self.log
     }
 
-    /// More than half of the servers.
+    /// Returns the smallest number of servers that is more than half of the cluster.
     pub(crate) fn majority(&self) -> usize {
         self.servers / 2 + 1
     }
@@ -209,7 +217,7 @@ impl Core {
         (0..self.servers).filter(move |&peer| peer != me)
     }
 
-    /// Term and vote, and where the log begins.
+    /// Returns the term, the vote, and the point at which the log starts.
     pub(crate) fn head(&self) -> Head {
         Head {
             current_term: self.current_term,
@@ -219,7 +227,7 @@ impl Core {
         }
     }
 
-    /// Notes that the stored log is out of date from `index` on.
+    /// Records that the stored log is out of date from `index` on.
     pub(crate) fn log_changed_from(&mut self, index: Index) {
         let from = self.unsaved.log_from.map_or(index, |earlier| earlier.min(index));
         self.unsaved.log_from = Some(from);
@@ -227,13 +235,15 @@ impl Core {
 
     // --- Only on a disk, where a save takes time ---
 
-    /// For a disk: `server/on_disk.rs` calls [`Core::saved`] when a save is done.
+    /// Tells the core that saves complete later, as they do on a disk. `server/on_disk.rs` then
+    /// calls [`Core::saved`] each time one completes.
     pub fn saved_later(mut self) -> Self {
         self.durable = Some((0, 0));
         self
     }
 
-    /// A save that began in `term` is on the disk, up to `index`. A leader may raise its own `match_index` to that.
+    /// Records that a save which began in `term` has made the log durable up to `index`. A leader
+    /// may now count its own copy of those entries towards a majority.
     pub fn saved(&mut self, term: Term, index: Index) {
         if self.durable.is_some_and(|durable| durable < (term, index)) {
             self.durable = Some((term, index));
@@ -241,12 +251,13 @@ impl Core {
         }
     }
 
-    /// The leader's own `match_index`: its last index in the labs, its last durable index on a disk.
+    /// Returns the leader's own `match_index`. That is its last index in the labs, and its last
+    /// durable index with a disk.
     pub(crate) fn last_durable_index(&self) -> Index {
         match self.durable {
             None => self.log.last_index(),
             Some((term, index)) if term == self.current_term => index,
-            // What was saved in an older term may have been replaced since.
+            // Entries that were saved in an older term may have been replaced since.
             Some(_) => 0,
         }
     }

@@ -1,4 +1,5 @@
-//! Encodes the core's state with `labgob`, and decodes it. The persister stores a head, and a byte string (record) for each log entry.
+//! Encodes and decodes the core's persistent state with `labgob`. The persister stores the
+//! [`Head`], and one byte string, called a record, for each log entry.
 
 use std::ops::Range;
 
@@ -12,16 +13,16 @@ use crate::{
     state::Saved,
 };
 
-/// Each stored value begins with one of these type tags: changing them makes old data unreadable.
+/// Each stored value starts with one of these type tags. Changing them makes old data unreadable.
 const HEAD: Tag = Tag::new("raft::ready::Head");
 const ENTRY: Tag = Tag::new("raft::log::Entry");
 
 // lab: 2C, until then: persister.save_later(Change::default());
-/// Saves what has changed, as one atomic step: Figure 2's *Persistent state* and the snapshot.
+/// Saves the changes to the *Persistent state* of Figure 2 and to the snapshot, in one atomic step.
 pub(crate) fn save(persister: &Persister, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
-    // In the labs this is saved on return; only a disk finishes later.
+    // In the labs, the change is durable when this call returns. Only a real disk finishes later.
     persister.save_later(Change {
         head: HEAD.encode(&head).expect("a head can be encoded").into(),
         // Stored entries outside this range are dropped.
@@ -31,7 +32,7 @@ pub(crate) fn save(persister: &Persister, persist: Persist) {
     });
 }
 
-/// The entries as bytes, in one allocation for all of them.
+/// Encodes each entry as a record. All records share one allocation.
 fn records(entries: &[Entry]) -> Vec<Bytes> {
     let mut bytes = Vec::with_capacity(entries.iter().map(|entry| entry.command.len() + 16).sum());
     let mut encode = |entry| {
@@ -45,9 +46,10 @@ fn records(entries: &[Entry]) -> Vec<Bytes> {
 }
 
 // lab: 2C
-/// Reads what [`save`] has written: Figure 2's *Persistent state*, and the snapshot.
+/// Reads the *Persistent state* of Figure 2 and the snapshot, as [`save`] has written them.
 ///
-/// Panics if the bytes are not what [`save`] wrote: a server must not go on with half a memory.
+/// Panics if they cannot be decoded, because a server that has lost part of its state must not take
+/// part.
 pub(crate) fn restore(persister: &Persister) -> Saved {
     let state = persister.raft_state();
     let head: Head = HEAD.decode(&state.head).unwrap_or_else(|e| panic!("saved Raft state: {e}"));

@@ -1,26 +1,32 @@
-//! When requests are sent, and how large they are. Exact values matter little, if (§5.6) broadcast time ≪ election timeout ≪ time between failures.
+//! Timeouts and size limits for requests. The exact timeouts matter little, as long as the election
+//! timeout is much longer than a round of RPCs and much shorter than the time between failures
+//! (§5.6).
 
 use std::{ops::Range, time::Duration};
 
 use crate::{Index, ServerId, Time, state::LeaderState};
 
-/// How often a leader sends each peer a heartbeat: the labs allow at most ten per second.
+/// The time between heartbeats to each peer. The labs allow at most ten per second.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A server that hears of no leader for a time drawn from this range starts an election (§5.2). Longer than the
-/// paper's 150–300 ms, because of the slow heartbeat; short enough for several elections in the five seconds that the labs allow.
+/// A server starts an election if it does not hear from a leader for a random time in this range
+/// (§5.2). This is longer than the paper's 150–300 ms because heartbeats are less frequent here,
+/// but short enough for several elections in the five seconds that the labs allow.
 pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(400)..Duration::from_millis(700);
 
-/// After a commit, the leader waits so long for new entries to carry the news. Then it sends an empty AppendEntries.
+/// How long the leader waits after a commit for new entries, whose request would announce the
+/// commit too. If none arrive, it sends an empty AppendEntries request.
 pub const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(10);
 
-/// One AppendEntries carries at most this many bytes of commands (but always one entry).
+/// The maximum total size of the commands in one AppendEntries request. An entry that is larger
+/// than this is sent on its own.
 pub const APPEND_BYTES_MAX: usize = 256 * 1024;
 
-/// One AppendEntries carries at most this many entries.
+/// The maximum number of entries in one AppendEntries request.
 pub const APPEND_ENTRIES_MAX: usize = 4096;
 
-/// The limit until the leader knows where the follower's log matches its own: a refused request wastes its entries.
+/// The maximum number of entries per request until the leader knows where the follower's log
+/// matches its own. It is low because the entries in a rejected request are wasted.
 pub const PROBE_ENTRIES_MAX: usize = 64;
 
 impl LeaderState {
@@ -33,7 +39,8 @@ impl LeaderState {
     }
 
     // lab: 2A, helper
-    /// When `peer` must hear from the leader even without a new entry: at the heartbeat, or soon after a commit that it does not know of.
+    /// Returns when `peer` must be sent a request even if there are no new entries: at its next
+    /// heartbeat, or shortly after a commit that it has not been told about.
     pub(crate) fn due(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
         let needs_commit_notice = progress.in_flight.is_none() && progress.commit_sent < commit_index;
@@ -43,7 +50,8 @@ impl LeaderState {
     }
 
     // lab: 2A, helper
-    /// How many entries one request to `peer` may carry: few until we know where its log agrees with ours.
+    /// Returns how many entries one request to `peer` may carry. The limit is low until we know
+    /// where its log matches ours.
     pub(crate) fn entries_max(&self, peer: ServerId, most: usize) -> usize {
         let progress = &self.progress[peer];
         if progress.match_index + 1 == progress.next_index { most } else { PROBE_ENTRIES_MAX }

@@ -1,7 +1,9 @@
-//! Events for the log viewer and the checks: what happened, where, in which term and role. The test framework adds the time.
+//! Records events for the log viewer and the invariant checks. Each event says what happened, on
+//! which server, and in which term and role. The test framework adds the time.
 //!
-//! After every step, [`Events::trace_changes`] compares the server with what it was before, so the code of the rules needs few events.
-//! `docs/src/trace.md` lists all events and their fields.
+//! After every step, [`Events::trace_changes`] compares the server with its previous state, so the
+//! code that implements the rules needs to record very few events itself. `docs/src/trace.md` lists
+//! all events and their fields.
 
 use crate::{
     Index, Term,
@@ -12,7 +14,8 @@ use crate::{
     state::{Core, Role},
 };
 
-/// Records one event of a [`Core`]. Costs one load while there is no subscriber. `life` is what the core calls `incarnation`.
+/// Records one event of a [`Core`]. While tracing is off, this costs a single memory read. The
+/// field `life` is the core's `incarnation`.
 macro_rules! trace {
     ($core:expr, $topic:literal, $($rest:tt)+) => {
         tracing::trace!(
@@ -32,7 +35,8 @@ macro_rules! trace {
 
 pub(crate) use trace;
 
-/// The last few entries as `index:term`: written some hundred thousand times in a run, and `write!` takes thrice as long.
+/// Formats the last few log entries as `index:term`. This runs hundreds of thousands of times in a
+/// test, so it avoids `write!`, which takes three times as long.
 pub(crate) fn tail(log: &Log) -> impl std::fmt::Display {
     const COUNT: Index = 6;
     let first = (log.last_included_index() + 1).max((log.last_index() + 1).saturating_sub(COUNT));
@@ -48,7 +52,7 @@ pub(crate) fn tail(log: &Log) -> impl std::fmt::Display {
     })
 }
 
-/// A server as events have last shown it.
+/// The state of a server as it was last recorded in the trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Events {
     term: Term,
@@ -67,7 +71,8 @@ impl Events {
         }
     }
 
-    /// Writes events about what has changed since then; `persist` is what is to be saved of it.
+    /// Records an event for each change since the previous call. `persist` is the state that is
+    /// about to be saved.
     pub(crate) fn trace_changes(&mut self, core: &Core, persist: Option<&Persist>) {
         let before = std::mem::replace(self, Events::of(core));
         if (self.term, self.role) != (before.term, before.role) {
@@ -87,7 +92,7 @@ impl Events {
 fn report_role(core: &Core, before: Events) {
     match core.role {
         Role::Follower if core.current_term > before.term => trace!(core, "TERM", "newer term seen"),
-        // Another server won this term.
+        // A candidate has lost to another server in the same term.
         Role::Follower => {}
         Role::Candidate { .. } => trace!(core, "VOTE", "candidate"),
         Role::Leader(_) => trace!(core, "LEADER", last_log_index = core.log.last_index(), "elected"),
@@ -109,7 +114,7 @@ fn report_log(core: &Core, before: Events, persist: Option<&Persist>) {
     let from = match persist {
         Some(Persist { entries, .. }) if entries.is_empty() => return,
         Some(Persist { from, .. }) => *from,
-        // Nothing is saved at all before Lab 2C.
+        // Before Lab 2C is written, nothing is saved, so compare the log's length instead.
         None if last_log_index == before.last_index => return,
         None => last_log_index.min(before.last_index + 1),
     };
@@ -126,7 +131,7 @@ fn report_commit(core: &Core) {
     trace!(core, "COMMIT", index, entry_term, "{how}");
 }
 
-/// The reply to a candidate.
+/// Records our reply to a RequestVote request.
 pub(crate) fn report_vote(core: &Core, args: &RequestVoteArgs, reply: &RequestVoteReply) {
     trace!(
         core,
@@ -143,14 +148,14 @@ pub(crate) fn report_vote(core: &Core, args: &RequestVoteArgs, reply: &RequestVo
     );
 }
 
-/// The reply to a leader whose entries do not follow ours.
+/// Records our reply to an AppendEntries request, if we rejected it because the logs do not match.
 pub(crate) fn report_refusal(core: &Core, prev: Index, reply: &AppendEntriesReply) {
     if let Some(Conflict { conflict_index: at, .. }) = reply.conflict {
         trace!(core, "LOG", prev, at, "append refused");
     }
 }
 
-/// Which step of *RequestVote* (Figure 2) denies the candidate this vote, judged by the voter's state.
+/// Explains which step of *RequestVote* (Figure 2) denies this vote, given the voter's state.
 fn refusal(core: &Core, args: &RequestVoteArgs) -> String {
     if args.term < core.current_term {
         return format!("its term {} is older than {}", args.term, core.current_term);

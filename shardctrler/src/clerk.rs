@@ -1,4 +1,4 @@
-//! The client's side: the four calls.
+//! The client side of the controller: Query, Join, Leave and Move.
 
 use std::collections::BTreeMap;
 
@@ -9,48 +9,53 @@ use crate::{
     controller::{Command, NEWEST, Refusal, ShardCtrler},
 };
 
-/// A client of the controller. It makes one call at a time, and retries for ever.
+/// A client of the controller. It makes one call at a time, and retries forever.
 pub struct Clerk {
     clerk: kvraft::Clerk<ShardCtrler>,
 }
 
 impl Clerk {
-    /// A new client. `servers` holds one end per server of the controller, in any order.
+    /// Creates a client. `servers` holds one endpoint per controller server, in any order.
     pub fn new(servers: &[End]) -> Self {
         Clerk { clerk: kvraft::Clerk::new(servers) }
     }
 
-    /// Configuration `num`, or the newest if there is none of that number. Reflects every change answered before.
+    /// Returns configuration `num`, or the newest one if `num` does not exist. The result reflects
+    /// every change that completed before this call.
     pub async fn query(&mut self, num: ConfigNum) -> Config {
         self.clerk.submit(Command::Query { num }).await.expect("no query is refused")
     }
 
-    /// The newest configuration: the labs' `Query(-1)`.
+    /// Returns the newest configuration, like `Query(-1)` in the course's labs.
     pub async fn newest(&mut self) -> Config {
         self.query(NEWEST).await
     }
 
-    /// Adds groups, given with the names of their servers, and divides the shards again. Returns the new configuration.
+    /// Adds groups, each with the names of its servers, and rebalances the shards. Returns the new
+    /// configuration.
     ///
     /// # Errors
-    /// If a gid is 0 or present, or has no servers, or none is given; nothing has changed then.
+    /// Fails without changing anything if a gid is 0 or already present, if a group has no servers,
+    /// or if `servers` is empty.
     pub async fn join(&mut self, servers: BTreeMap<Gid, Vec<String>>) -> Result<Config, Refusal> {
         self.clerk.submit(Command::Join { servers }).await
     }
 
-    /// Removes groups, and divides their shards among the others. Returns the new configuration.
+    /// Removes groups, and assigns their shards to the remaining groups. Returns the new
+    /// configuration.
     ///
     /// # Errors
-    /// If a gid is 0, absent or named twice, or none is given; nothing has changed then.
+    /// Fails without changing anything if a gid is 0, absent or listed twice, or if `gids` is
+    /// empty.
     pub async fn leave(&mut self, gids: &[Gid]) -> Result<Config, Refusal> {
         self.clerk.submit(Command::Leave { gids: gids.to_vec() }).await
     }
 
-    /// Gives one shard to one group, and leaves the others where they are. Returns the new configuration. The labs'
-    /// `Move`.
+    /// Assigns one shard to one group, and leaves the other shards where they are. Returns the new
+    /// configuration. The course's labs call this `Move`.
     ///
     /// # Errors
-    /// If there is no such shard or group; nothing has changed then.
+    /// Fails without changing anything if the shard or the group does not exist.
     pub async fn move_shard(&mut self, shard: usize, gid: Gid) -> Result<Config, Refusal> {
         self.clerk.submit(Command::Move { shard, gid }).await
     }

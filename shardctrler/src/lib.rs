@@ -1,11 +1,12 @@
-//! Lab 4A: the shard controller, which says what group of servers has which part of the data.
+//! Lab 4A: the shard controller, which decides which group of servers stores which part of the
+//! data.
 //!
-//! # The tour
+//! # Overview
 //!
-//! The data of Lab 4 is cut into ten **shards**, and each shard is kept by one **group** of servers. Somebody must
-//! say which; all servers and clients must believe the same; and it must survive crashes. That is this
-//! service. What it hands out is a [`Config`]: for each shard the gid of its group, and for each group the names of
-//! its servers.
+//! Lab 4 divides the data into ten **shards**, and each shard is stored by one **group** of
+//! servers. All servers and clients must agree on which group that is, even after crashes, so the
+//! controller is itself a replicated service. It provides a [`Config`], which lists the group ID
+//! (gid) of each shard's owner and the names of each group's servers.
 //!
 //! ```text
 //!           Join, Leave, Move, Query                       log, sessions, snapshots
@@ -13,66 +14,73 @@
 //!                                             │ apply, in the same order on every server
 //!                                             ▼
 //!                                        ShardCtrler:  [0] [1] [2] … [newest]
-//!                                             └─ rebalance, when groups come or go
+//!                                             └─ rebalance, when groups join or leave
 //! ```
 //!
-//! Everything to the right of the state machine was built in Lab 3 and is used as it is. What is new fits into two
-//! files:
+//! The server, the log, the sessions and the snapshots all come unchanged from Lab 3. The new code
+//! is in two files:
 //!
-//! * **`controller.rs`: the list of all configurations.** A [`Command`] either makes the next one or is refused with
-//!   a [`Refusal`] and changes nothing. Number 0 exists from the start: no groups, all shards nobody's.
-//! * **`rebalance.rs`: who gets what.** A pure function from the old division and the new groups to the new division.
+//! * **`controller.rs` holds the list of all configurations.** A [`Command`] that asks for a change
+//!   either creates the next configuration, or is rejected with a [`Refusal`] and changes nothing.
+//!   Configuration 0 exists from the start. It has no groups, and no shard has an owner.
+//! * **`rebalance.rs` assigns the shards to groups.** It is a pure function that computes the new
+//!   assignment from the old one and the new list of groups.
 //!
 //! # A configuration never changes
 //!
-//! There is always a next one instead. A group that is about to hand a shard over, and a client that has slept
-//! through an hour, need to speak of the *same* configuration, and its number is the word for it. So a Query may ask
-//! for any number there ever was, and Lab 4B's groups take them one by one, none skipped. In this crate it follows
-//! from ownership: a [`Config`] is a value, the next one begins as a copy (`ShardCtrler::next`), and nobody holds a
-//! reference into the list. The classic mistake in languages with shared maps is to make the new configuration from
-//! the old one's map of groups, and to change history with it.
+//! Each change creates a new configuration instead. A number therefore means the *same*
+//! configuration to everyone, whether that is a group about to transfer a shard or a client that
+//! has been idle for an hour. A Query can ask for any past number, and the groups of Lab 4B process
+//! the configurations one by one, without skipping any.
 //!
-//! # The division
+//! In this crate, Rust's ownership rules enforce this. A [`Config`] is a value, the next one starts
+//! as a copy (`ShardCtrler::next`), and no one keeps a reference into the list. In languages where
+//! maps are shared by reference, a classic bug is to reuse the old configuration's map of groups in
+//! the new one, which modifies the old configuration too.
 //!
-//! Moving a shard costs its clients time, so a division must be even with as few moves as possible. Both at once are
-//! simpler than they sound. With *m* groups, everyone is due ⌊10/m⌋ shards, and 10 mod *m* groups are due one more;
-//! those with most shards now are chosen for it, because they would otherwise have to give one away. Once everyone's
-//! due is fixed, there is nothing left to decide: a shard moves exactly if its group is gone, or has its due without
-//! it. That it is the optimum is tested against all possible choices, in `tests/rebalance.rs`.
+//! # Rebalancing
 //!
-//! It must also be the *same* on every server, for each computes it by itself. So groups are in ordered maps, ties
-//! are broken by gid, and free shards are dealt out in the order of their numbers. With a hash map anywhere in
-//! between, each server would have a division of its own, all of them even, and a test that asks one server would
-//! find nothing wrong.
+//! Moving a shard delays its clients, so the assignment should be even and should move as few
+//! shards as possible. Meeting both goals is easier than it sounds. With *m* groups, each group
+//! gets a quota of ⌊10/m⌋ shards, and 10 mod *m* of the groups get one more. The larger quotas go
+//! to the groups that currently own the most shards, because they would otherwise have to give one
+//! more away. Once the quotas are fixed, a shard moves only if its owner has left or is over its
+//! quota. `tests/rebalance.rs` checks that this is optimal, by comparing it with all possible
+//! choices.
+//!
+//! Each server computes the assignment itself, so the result must be the *same* on every server.
+//! Groups are therefore kept in sorted maps, ties are broken by gid, and free shards are handed out
+//! in numerical order. With a hash map in any of these steps, each server would compute a different
+//! assignment. All of them would be even, so a test that asks only one server would not notice.
 //!
 //! # Why a Query goes through the log
 //!
-//! A leader that answered from what it has might have been deposed without knowing it, and send clients to groups
-//! that have long given their shards away. So [`Clerk::query`] is a command like the others, but one whose answer is
-//! not worth remembering (`ShardCtrler::is_read`).
+//! A leader that answered from its local state might have been replaced without knowing it, and
+//! would send clients to groups that gave their shards away long ago. So [`Clerk::query`] is a
+//! command like the others, except that its reply need not be stored (`ShardCtrler::is_read`).
 //!
 //! # Where each rule is enforced
 //!
 //! | rule | place |
 //! | --- | --- |
-//! | configuration 0 exists, and numbers have no gaps | `ShardCtrler::default`, `ShardCtrler::next` |
-//! | no configuration changes, and all are kept | `ShardCtrler::apply` only ever appends |
-//! | even, and as few moves as possible | [`rebalance()`], from the quotas in `quotas` |
-//! | the same on every server | `Config::groups` is ordered; the sort in `quotas` has no ties |
-//! | without groups, all shards are nobody's | the last line of [`rebalance()`] |
-//! | Move changes one shard and divides nothing | `ShardCtrler::moved`, which does not call `rebalanced` |
-//! | a bad argument changes nothing, not even in part | `joined`, `left` and `moved` work on a copy, and only `apply` keeps it |
-//! | a number too large, or the labs' -1, means the newest | `ShardCtrler::config`, [`NEWEST`] |
-//! | a Query sees every change that was answered before | through the log: `kvraft::Rsm::submit` |
-//! | a repeated Join is made once | `kvraft::session::ExactlyOnce`, around the controller |
-//! | the log stays short although servers and clients ask for ever | [`start_server`] takes snapshots, which the labs do not demand |
+//! | Configuration 0 exists, and the numbers have no gaps. | `ShardCtrler::default`, `ShardCtrler::next` |
+//! | All configurations are kept, and none changes. | `ShardCtrler::apply` only appends. |
+//! | The assignment is even, and moves as few shards as possible. | [`rebalance()`], using `quotas` |
+//! | The assignment is the same on every server. | `Config::groups` is sorted, and the sort in `quotas` has no ties. |
+//! | Without groups, no shard has an owner. | the last line of [`rebalance()`] |
+//! | Move changes one shard and does not rebalance. | `ShardCtrler::moved` does not call `rebalanced`. |
+//! | An invalid request has no effect, not even a partial one. | `joined`, `left` and `moved` work on a copy, which `apply` stores only if they succeed. |
+//! | A number that is too large, or the labs' -1, selects the newest configuration. | `ShardCtrler::config`, [`NEWEST`] |
+//! | A Query sees every change that completed before it. | It goes through the log, in `kvraft::Rsm::submit`. |
+//! | A retried Join is executed once. | `kvraft::session::ExactlyOnce` wraps the controller. |
+//! | The log stays short although servers and clients poll forever. | [`start_server`] enables snapshots, which the course does not require. |
 //!
-//! # What the labs leave open
+//! # What the course leaves open
 //!
-//! The course says nothing about joining a group that is there, or taking away one that is not; its tests never do.
-//! Here they are refused: a caller that asks for that is mistaken about the present configuration, and should learn
-//! it. A clerk whose *retry* meets its own first attempt is no such case: it gets the first answer again, from the
-//! sessions below.
+//! The course does not say what happens when a group that is already present joins, or an absent
+//! group leaves, and its official tests never try. This controller rejects both, because such a
+//! caller has a wrong idea of the current configuration and should find that out. A *retry* of a
+//! successful request is different: the session table recognises it and returns the original reply.
 
 #![warn(clippy::disallowed_methods)]
 

@@ -1,20 +1,20 @@
-//! Which group gets which shard: as even as possible, moving as few shards as possible.
+//! Assigns shards to groups as evenly as possible, while moving as few shards as possible.
 //!
-//! Part of the replicated state machine: every server must come to the same result, so nothing here depends on
-//! anything but the arguments, and everything goes in the order of gids and shards.
+//! This code is part of the replicated state machine, so every server must compute the same result.
+//! It depends only on its arguments, and processes groups and shards in numerical order.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use crate::config::{Gid, N_SHARDS, NO_GROUP};
 
 // lab: 4A
-/// Divides the shards among `groups`. Afterwards no group has two shards more than another, and no division with that
-/// property could have been reached by moving fewer shards. Without groups, all shards are nobody's.
+/// Assigns the shards to `groups` so that the shard counts of any two groups differ by at most one,
+/// and as few shards as possible move. If there are no groups, no shard has an owner.
 ///
-/// # How
-/// With *m* groups, each is due ⌊10/m⌋ shards, and 10 mod m of them one more. The ones with most shards now are the
-/// ones to be given that one more: they would have to move it otherwise. Then a shard moves only if its group is gone
-/// or has more than its due.
+/// # Algorithm
+/// With *m* groups, each gets a quota of ⌊10/m⌋ shards, and 10 mod *m* of them get one more. The
+/// larger quotas go to the groups that currently own the most shards, because they would otherwise
+/// have to give one more away. A shard then moves only if its owner has left or is over its quota.
 pub fn rebalance(shards: &mut [Gid; N_SHARDS], groups: &[Gid]) {
     let mut missing = quotas(shards, groups);
     let mut homeless = Vec::new();
@@ -31,7 +31,7 @@ pub fn rebalance(shards: &mut [Gid; N_SHARDS], groups: &[Gid]) {
 }
 
 // lab: 4A, helper
-/// How many shards each group is due.
+/// Returns the number of shards that each group should own.
 fn quotas(shards: &[Gid; N_SHARDS], groups: &[Gid]) -> BTreeMap<Gid, usize> {
     let mut largest_first: Vec<Gid> = groups.to_vec();
     let count = |gid: Gid| shards.iter().filter(|&&owner| owner == gid).count();

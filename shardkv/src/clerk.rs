@@ -1,4 +1,4 @@
-//! The client's side: find the group, then its leader.
+//! The client side of the service: finds the group that owns a key, and then that group's leader.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -17,22 +17,23 @@ use crate::{
     rpc::Refusal,
 };
 
-/// How long to wait before the controller is asked for a newer configuration: the course's number.
+/// How long to wait before asking the controller for a newer configuration, as in the course.
 const CONFIG_PAUSE: Duration = Duration::from_millis(100);
 
-/// A client. It makes one call at a time, and retries for ever.
+/// A client. It makes one call at a time, and retries forever.
 pub struct Clerk {
     controller: shardctrler::Clerk,
     directory: Arc<Directory>,
-    /// The newest configuration heard of. Asked for again only when a group does not answer as it should.
+    /// The newest configuration that we know. We refresh it only when a group rejects a request or
+    /// does not reply.
     config: Config,
     groups: HashMap<Vec<String>, Group<Server>>,
     identity: Identity,
 }
 
 impl Clerk {
-    /// A new client. `controller` holds one end per server of the controller; `make_end` makes ends to the servers
-    /// that the configurations name.
+    /// Creates a client. `controller` holds one endpoint per controller server. `make_end` creates
+    /// endpoints for the servers that the configurations name.
     pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
         Clerk {
             controller: shardctrler::Clerk::new(controller),
@@ -43,27 +44,29 @@ impl Clerk {
         }
     }
 
-    /// The value of a key, empty if there is none. Retries for ever.
+    /// Returns the value of a key, or an empty string if the key does not exist. Retries forever.
     pub async fn get(&mut self, key: &str) -> String {
         self.submit(Command::Get { key: key.into() }).await
     }
 
-    /// Replaces the value of a key. Retries for ever.
+    /// Sets the value of a key. Retries forever.
     pub async fn put(&mut self, key: &str, value: &str) {
         self.submit(Command::Put { key: key.into(), value: value.into() }).await;
     }
 
-    /// Appends to the value of a key; to a missing one like a Put. Retries for ever.
+    /// Appends to the value of a key. If the key does not exist, acts like a Put. Retries forever.
     pub async fn append(&mut self, key: &str, value: &str) {
         self.submit(Command::Append { key: key.into(), value: value.into() }).await;
     }
 
     // lab: 4B
-    /// Asks the group that has the shard of the command's key; asks the controller for a newer configuration when that group
-    /// does not answer as it should. Every attempt is the same request, or it would not be known as a retry.
+    /// Sends a command to the group that owns its key's shard. If that group rejects it or does not
+    /// reply, asks the controller for a newer configuration and retries. Every attempt must send
+    /// the same request, so that the servers can recognise a retry.
     pub async fn submit(&mut self, command: Command) -> String {
         let shard = key2shard(command.key());
-        // One request for all attempts, at whichever group: its serial number is what makes a retry one.
+        // Use one request for all attempts and all groups. Its serial number identifies the
+        // retries.
         let request = self.identity.request(command);
         loop {
             if let Some(Ok(value)) = self.ask(shard, &request).await {
@@ -75,7 +78,8 @@ impl Clerk {
     }
 
     // lab: 4B, helper
-    /// Asks the group that has the shard, as far as we know. `None` if there is none, or none of its servers answers.
+    /// Sends the request to the shard's owner in our configuration. Returns `None` if the shard has
+    /// no owner, or none of the owner's servers answers.
     async fn ask(&mut self, shard: usize, request: &Request<Command>) -> Option<Result<String, WrongGroup>> {
         let servers = self.config.servers_of(shard)?;
         if !self.groups.contains_key(servers) {
@@ -93,11 +97,11 @@ impl Clerk {
     }
 }
 
-/// The group does not serve the key: no other server of it will.
+/// The group does not serve the key, so there is no point in trying its other servers.
 struct WrongGroup;
 
 // lab: 4B, helper
-/// One attempt at one server.
+/// Sends the request to one server, once.
 async fn attempt(
     server: Server,
     request: Request<Command>,

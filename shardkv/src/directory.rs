@@ -1,4 +1,4 @@
-//! From the names of servers to ends that reach them.
+//! Maps server names to RPC endpoints.
 
 use std::{
     collections::HashMap,
@@ -10,13 +10,13 @@ use labrpc::End;
 
 use crate::rpc::{ServerEnd, ShardKvServiceClient};
 
-/// Makes an end to the server of a name. The labs' `make_end`.
+/// Creates an endpoint for the server with the given name. The course calls this `make_end`.
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
-/// A port to one server, as the one who calls it sees it.
+/// An RPC client for one server.
 pub(crate) type Server = ShardKvServiceClient<ServerEnd>;
 
-/// The ends made so far: one per server, however many calls and configurations there are.
+/// A cache of endpoints, so that each server has only one across all calls and configurations.
 pub(crate) struct Directory {
     make_end: MakeEnd,
     ends: Mutex<HashMap<String, Server>>,
@@ -27,7 +27,7 @@ impl Directory {
         Directory { make_end, ends: Mutex::default() }
     }
 
-    /// The servers of these names, as a group to be asked.
+    /// Returns a [`Group`] for sending requests to the servers with these names.
     pub(crate) fn group(&self, servers: &[String]) -> Group<Server> {
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         let mut end = |name: &String| {

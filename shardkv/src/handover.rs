@@ -1,4 +1,4 @@
-//! One hand-over of one shard: what goes, the name it goes by, and how far it has got at either end.
+//! The types for one shard transfer: the data, the transfer's ID, and its progress in each group.
 
 use std::sync::Arc;
 
@@ -7,38 +7,40 @@ use labgob::Tag;
 use serde::{Deserialize, Serialize};
 use shardctrler::ConfigNum;
 
-/// The contents of a shard: its keys and values, **and the session table of its clients**, so that a retry is known
-/// as one wherever the shard has gone. The two are one value, and no step of a hand-over could separate them.
+/// The data of a shard: its keys and values, **and the session table of its clients**. They are a
+/// single value, so they always move together, and the new owner recognises duplicate requests.
 pub type Shard = ExactlyOnce<Kv>;
 
-/// What the contents of a shard begin with on their way, and in the log of the group that gets them.
+/// The type tag of a shard's data in messages, and in the log of the destination group.
 pub const SHARD: Tag = Tag::new("kvraft::session::ExactlyOnce<kvraft::kv::Kv>");
 
-/// Names one hand-over: configuration `num` gave `shard` to another group than the one that had it. Both groups know
-/// it by this name, however far they have got since, and a message about it cannot be taken for one about another.
+/// Identifies one transfer: configuration `num` moved `shard` to a different group. Both groups use
+/// this ID whichever configuration they have reached since, so a message about one transfer cannot
+/// be mistaken for a message about another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct HandOver {
-    /// The shard. First, so that the hand-overs of one shard are next to each other, in their order.
+    /// The shard. This field comes first so that the transfers of one shard sort next to each
+    /// other, in order.
     pub shard: usize,
-    /// The configuration that asks for it.
+    /// The configuration that caused the transfer.
     pub num: ConfigNum,
 }
 
-/// A hand-over at the group that takes the shard.
+/// The state of a transfer in the destination group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Arrival {
-    /// The servers of the group that gives it.
+    /// The servers of the source group.
     pub from: Vec<String>,
-    /// Whether the contents are here. The source does not know yet, and still has them too.
+    /// Whether the data has been installed here. The source may still have its copy.
     pub installed: bool,
 }
 
-/// A hand-over at the group that gives the shard.
+/// The state of a transfer in the source group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Departure {
-    /// The contents are not here: they have to arrive from a third group first.
+    /// The data is not here yet, because it must first arrive in an earlier transfer.
     Expected,
-    /// The contents, frozen. Kept until the destination says that it has them for good. Shared, so that they can be
-    /// encoded while the group goes on.
+    /// The frozen data, kept until the destination confirms that it has committed it. The `Arc`
+    /// lets a handler encode the data while the group keeps applying entries.
     Ready(Arc<Shard>),
 }

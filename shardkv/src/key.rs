@@ -1,8 +1,8 @@
-//! Which shard a key belongs to.
+//! Maps keys to shards.
 
 use shardctrler::N_SHARDS;
 
-/// The shard of a key. Clients and servers must agree on it, for ever.
+/// Returns the shard of a key. Clients and servers must agree on this, so it can never change.
 pub fn key2shard(key: &str) -> usize {
     usize::from(key.as_bytes().first().copied().unwrap_or(0)) % N_SHARDS
 }

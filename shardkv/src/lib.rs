@@ -1,12 +1,15 @@
-//! Lab 4B: a key/value service divided among groups of servers, with shards that move while they are in use.
+//! Lab 4B: a key/value service that is split across groups of servers, with shards that move while
+//! they are in use.
 //!
-//! # The tour
+//! # Overview
 //!
-//! A key belongs to one of ten **shards** ([`key2shard`]). The [controller](shardctrler) says which **group** has
-//! which shard, and changes its mind: every configuration has a number, and every group takes them one by one. A
-//! group is a few servers that agree by Raft. What a group has, and what is on its way to and from it, is one
-//! ordinary value, [`ShardKv`] (`machine.rs`), fed by the group's log like the map of Lab 3. That one file is the
-//! whole lab, without network and time.
+//! Each key belongs to one of ten **shards** ([`key2shard`]). A **group** is a few servers that
+//! replicate their state with Raft. The [controller](shardctrler) assigns the shards to groups in a
+//! series of numbered configurations, and every group processes them one by one.
+//!
+//! The whole state of a group, including the shards that are moving to or from it, is one ordinary
+//! value, [`ShardKv`] (`machine.rs`). Like the map in Lab 3, it changes only when the group applies
+//! a log entry. That file contains all the logic of this lab, without any network or clock.
 //!
 //! ```text
 //!  clerk.rs ── Get, Put, Append ──► server.rs ──┐
@@ -15,68 +18,75 @@
 //!  other groups ◄── pull, delete ── movers.rs ──┘
 //! ```
 //!
-//! # What a group may do with a shard
+//! # The states of a shard
 //!
-//! [`Status`], one per shard, changed by the log alone:
+//! A group keeps a [`Status`] for each shard, which only log entries can change:
 //!
 //! ```text
-//!                      nobody ever had it
+//!                  ours now, and never had an owner
 //!            ┌───────────────────────────────────────┐
 //!            │                                       ▼
 //!         Absent ──── ours now ────► Arriving ─── install ───► Serving ◄──── ours again ───┐
 //!            ▲                          │                       │   │                      │
-//!            │                          │                       │   └── nobody's now ──► Parked
-//!            └──── another group's now (the contents wait in `departures`) ────────────────┘
+//!            │                          │                       │   └── no owner now ──► Parked
+//!            └──── another group's now (the data waits in `departures`) ───────────────────┘
 //! ```
 //!
-//! # One hand-over
+//! # One shard transfer
 //!
-//! Configuration 7 takes shard 3 from group A and gives it to B. The hand-over is called (7, 3), [`HandOver`], and
-//! both groups know it by that name. B's leader does all the talking; every arrow into a log is a commit:
+//! Suppose that configuration 7 moves shard 3 from group A to group B. Both groups identify this
+//! transfer as (7, 3), which is a [`HandOver`]. B's leader sends all the requests. Each step marked
+//! `log:` is committed before the next one begins.
 //!
 //! ```text
 //!        A                                                   B
 //!   log: Reconfigure(7)                                 log: Reconfigure(7)
 //!        stops serving shard 3, freezes its                  shard 3 is Arriving
-//!        contents: Departure::Ready
-//!                          ◄──────────── pull(7, 3) ──── leader asks until it gets an answer
+//!        data: Departure::Ready
+//!                          ◄──────────── pull(7, 3) ──── the leader retries until it succeeds
 //!                          ──── keys, values, sessions ─►
 //!                                                       log: Install(7, 3): Serving, from here on
 //!                          ◄────────── delete(7, 3) ───── only after that is committed
-//!   log: Delete(7, 3): the contents are gone
+//!   log: Delete(7, 3): the data is gone
 //!                          ──────────── done ──────────►
-//!                                                       log: Settle(7, 3): forgotten
+//!                                                       log: Settle(7, 3): transfer complete
 //! ```
 //!
-//! Wherever it breaks off, it goes on from the last log entry: each message can be repeated, by the same leader or
-//! the next, and a command whose step has been taken changes nothing.
+//! If a transfer is interrupted, it resumes from its last log entry. The same leader or the next
+//! one can safely repeat any message, because a command whose step has already been applied changes
+//! nothing.
 //!
 //! # Where each rule is enforced
 //!
 //! | rule | place |
 //! | --- | --- |
-//! | whose a key is, is decided where the request is applied, not where it arrives | `ShardKv::serve` |
-//! | a group stops serving at a point of its log, all its servers at the same | `ShardKv::reconfigure` |
-//! | configurations are taken in order, none is skipped | `ShardKv::reconfigure`, and `Shared::take_next` asks for the next one |
-//! | a retry is known as one wherever the shard has gone | [`Shard`]: contents and sessions are one value |
-//! | a request at the wrong group is not remembered | `ShardKv::serve`: nothing is applied |
-//! | nothing is served before it has arrived | `ShardKv::install`, the only way to Serving for a shard that a group had |
-//! | nothing is deleted before the destination has committed it (challenge 1) | `Shared::hand_over`: settle comes after install |
-//! | shards that a change does not concern are served during it (challenge 2) | each shard has a status of its own |
-//! | a shard is served as soon as it has arrived itself (challenge 2) | `Shared::move_shards`: a task per hand-over |
-//! | a group that has restarted goes on by itself | `kvraft`'s no-op commits what is in its log; then its leader looks at what is left to do |
+//! | Ownership of a key is checked when a request is applied, not when it arrives. | `ShardKv::serve` |
+//! | All servers of a group stop serving a shard at the same point in the log. | `ShardKv::reconfigure` |
+//! | Configurations are processed in order, and none is skipped. | `ShardKv::reconfigure`; `Shared::take_next` asks only for the next one. |
+//! | A duplicate request is recognised even after its shard has moved. | A [`Shard`] holds the data and the sessions as one value. |
+//! | A request to the wrong group is not recorded in a session. | `ShardKv::serve` applies nothing in that case. |
+//! | A shard is not served before its data has arrived. | Only `ShardKv::install` can make a shard from another group `Serving`. |
+//! | A shard is not deleted before the destination has committed it (challenge 1). | `Shared::hand_over` calls `settle` only after the shard is installed. |
+//! | Unaffected shards are served during a configuration change (challenge 2). | Each shard has its own status. |
+//! | A shard is served as soon as it has arrived, without waiting for others (challenge 2). | `Shared::move_shards` runs one task per transfer. |
+//! | A group that has restarted continues without client requests. | The no-op of `kvraft` commits the existing log, and then the leader resumes the unfinished transfers. |
 //!
 //! # Why groups do not wait for each other
 //!
-//! It is tempting to take the next configuration only when all shards of the last have come and gone. Then a group
-//! that hands over to a dead one is stuck, and with it all who want shards from it. Here a group takes configurations
-//! as fast as the controller makes them; only a shard can wait. One that is given away before it has arrived passes
-//! through: it is [`Departure::Expected`] until it comes, and then goes on under its next name. So two groups can
-//! never wait for each other: every hand-over waits for the one of the same shard before it, and for nothing else.
+//! It is tempting to move to the next configuration only when all transfers of the current one are
+//! complete. But then a group that has to send a shard to a dead group is stuck, and so is every
+//! group that later needs a shard from it.
 //!
-//! # What is left out
+//! Here, a group processes configurations as fast as the controller creates them, and only
+//! individual shards wait. A shard can even be reassigned before it has arrived. It is then
+//! [`Departure::Expected`] until its data comes, and is passed on in the next transfer. Each
+//! transfer waits only for the previous transfer of the same shard, so two groups can never
+//! deadlock.
 //!
-//! A shard travels in one message and one log entry. Real servers send a large one in pieces (`server/pieces.rs`).
+//! # Limitations
+//!
+//! In the lab, a shard is sent in one message and stored in one log entry. The real servers send a
+//! large shard in chunks (see `server/pieces.rs`).
 
 #![warn(clippy::disallowed_methods)]
 

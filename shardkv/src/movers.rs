@@ -1,5 +1,5 @@
-//! How shards move: the destination's leader carries each hand-over through, from the first question to the last
-//! answer.
+//! Moves shards between groups. The leader of the destination group drives each transfer from start
+//! to finish.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -12,14 +12,14 @@ use tokio::task::JoinSet;
 use crate::program::piece_service;
 use crate::{directory::Server, handover::HandOver, machine::Command, shared::Shared};
 
-/// How soon a new leader finds what its predecessor has left undone. While the leader stays the
-/// same, it needs no look.
+/// How often to check for unfinished transfers. Only a new leader needs this polling, to find the
+/// transfers that the previous leader left behind.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Shared {
     // lab: 4B
-    /// Carries out every hand-over to this group while this server leads it. Each has a task of its own,
-    /// so that a dead group holds up its own shards only.
+    /// Runs all incoming transfers while this server is the leader. Each transfer has its own task,
+    /// so that a dead group delays only its own shards.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut under_way = BTreeSet::new();
         let mut tasks = JoinSet::new();
@@ -42,9 +42,9 @@ impl Shared {
     }
 
     // lab: 4B, helper
-    /// One shard from one group to this one. Each step is in a log before the next begins, so a
-    /// crash between two of them loses and repeats nothing; and which step is next is asked of the log each time,
-    /// because another leader may have taken the last.
+    /// Transfers one shard to this group. Each step is committed before the next begins, so a crash
+    /// between steps loses nothing and duplicates nothing. The next step is always derived from the
+    /// replicated state, because another leader may have performed the previous one.
     async fn hand_over(self: Arc<Self>, id: HandOver, mut source: Group<Server>) -> HandOver {
         while self.leads()
             && let Some(installed) = self.rsm.inspect(|group| Some(group.arrivals().get(&id)?.installed))
@@ -62,7 +62,7 @@ impl Shared {
     }
 
     // lab: 4B, helper
-    /// Takes the contents from the source, and puts them into this group's log.
+    /// Pulls the shard's data from the source, and commits it to this group's log.
     async fn fetch(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         #[cfg(feature = "servers")]
         if let Some(number) = self.rsm.inspect(|group| group.next_piece(id)) {
@@ -77,7 +77,8 @@ impl Shared {
     }
 
     // lab: 4B, helper
-    /// The contents are committed here: the source can delete its own, and then both groups forget about it.
+    /// Asks the source to delete its copy, now that we have committed the data, and then records
+    /// that the transfer is complete.
     async fn settle(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         source.ask_all(|server| delete(server, id)).await?;
         self.trace(id, 0, "deleted");
@@ -92,13 +93,13 @@ impl Shared {
 }
 
 // lab: 4B, helper
-/// Asks one server for the contents.
+/// Asks one server of the source group for the shard's data.
 async fn pull(server: Server, id: HandOver) -> Result<Option<Bytes>, RpcError> {
     Ok(server.pull(context::current(), id).await?.ok())
 }
 
 // lab: 4B, helper
-/// Tells one server that the contents can go.
+/// Asks one server of the source group to delete the shard's data.
 async fn delete(server: Server, id: HandOver) -> Result<Option<()>, RpcError> {
     Ok(server.delete(context::current(), id).await?.ok())
 }

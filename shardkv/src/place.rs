@@ -1,4 +1,4 @@
-//! What a server of a group is started with. Given, whatever is built on it.
+//! The arguments for starting a server. The lab provides this file, whatever your design.
 
 use labrpc::End;
 use raft::{Persister, RaftEnd, ServerId};
@@ -6,20 +6,20 @@ use shardctrler::Gid;
 
 use crate::MakeEnd;
 
-/// Where a server of a group is put: the arguments of the labs' `StartServer`.
+/// Everything that a server needs in order to start: the arguments of the course's `StartServer`.
 pub struct Place {
-    /// Ends to the servers of the same group, in their order.
+    /// The endpoints of the servers in this group, in the same order on all of them.
     pub peers: Vec<RaftEnd>,
-    /// Which of them this is.
+    /// This server's position in `peers`.
     pub me: ServerId,
-    /// Its storage.
+    /// This server's storage.
     pub persister: Persister,
-    /// The labs' `maxraftstate`, in bytes; `None` for "never snapshot".
+    /// The course's `maxraftstate`, in bytes. `None` means that no snapshots are taken.
     pub raft_state_bytes_max: Option<usize>,
-    /// Its group.
+    /// The ID of this server's group.
     pub gid: Gid,
-    /// Ends to the servers of the controller.
+    /// The endpoints of the controller's servers.
     pub controller: Vec<End>,
-    /// Makes ends to servers of other groups.
+    /// Creates endpoints for the servers of other groups.
     pub make_end: MakeEnd,
 }

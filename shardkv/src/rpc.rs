@@ -1,4 +1,4 @@
-//! What a server of a group answers: to clerks, and to other groups.
+//! The RPCs that a server offers to clerks and to other groups.
 
 use bytes::Bytes;
 use kvraft::{kv, session::Request};
@@ -7,33 +7,35 @@ use serde::{Deserialize, Serialize};
 
 use crate::handover::HandOver;
 
-/// Why there is no answer. The labs' `Err`.
+/// The reason why a server could not complete a request. The course calls this `Err`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
-    /// The key is not served by this group now: ask the controller. The request has not been carried out.
+    /// This group does not serve the key now, and has not executed this attempt. Ask the controller
+    /// for a newer configuration.
     WrongGroup,
-    /// Ask another server of the group. The request may be carried out all the same.
+    /// Try another server of the group. The request may nevertheless be executed.
     WrongLeader,
-    /// This server has not got so far: it does not know the configuration yet, or has not got the shard itself.
+    /// This server has not reached the configuration yet, or has not received the shard itself.
     NotReady,
 }
 
-/// What a server answers.
+/// The RPC service of a server.
 #[tarpc::service]
 pub trait ShardKvService {
-    /// A clerk's Get, Put or Append.
+    /// Executes a clerk's Get, Put or Append.
     async fn submit(request: Request<kv::Command>) -> Result<String, Refusal>;
-    /// The contents of a departing shard, encoded. Any server of the group that has got so far may answer: the
-    /// contents are frozen.
+    /// Returns the encoded data of a departing shard. The data is frozen, so any server of the
+    /// group that has it may answer, not only the leader.
     async fn pull(id: HandOver) -> Result<Bytes, Refusal>;
-    /// The destination has committed the contents: the source can delete its own. Answered when that is committed too.
+    /// Deletes the source's copy of a shard that the destination has committed. Replies once the
+    /// deletion is committed too.
     async fn delete(id: HandOver) -> Result<(), Refusal>;
 }
 
-/// A port to one server.
+/// An endpoint for calling one server.
 pub type ServerEnd = ClientEnd<ShardKvServiceRequest, ShardKvServiceResponse>;
 
-/// Where calls to a server go, for those of its other services.
+/// Returns the untyped endpoint of a server, for calling its other services.
 #[cfg(feature = "servers")]
 pub(crate) fn end(server: &ShardKvServiceClient<ServerEnd>) -> &labrpc::End {
     server.0.untyped()

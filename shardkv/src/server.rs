@@ -1,4 +1,4 @@
-//! A server of a group: what it answers, and what it does by itself.
+//! A server of a group: its RPC handlers, and the background tasks that it starts.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub struct ShardKvServer {
 }
 
 impl ShardKvServer {
-    /// Starts a server, with the state in its storage if there is any. Returns at once.
+    /// Starts a server from the state in its storage, if any. Returns immediately.
     pub fn start(place: Place) -> ShardKvServer {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
         let name = peers[me].server_name().unwrap_or_default();
@@ -53,18 +53,18 @@ impl ShardKvServer {
         tokio::spawn(async move { killed.run_until_cancelled(forever).await });
     }
 
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         self.shared.rsm.raft()
     }
 
-    /// The replicated state machine.
+    /// Returns the replicated state machine.
     pub fn rsm(&self) -> &Rsm<ShardKv> {
         &self.shared.rsm
     }
 
-    /// What it offers on the network: itself to clerks and other groups, and its Raft server to the others of its
-    /// group.
+    /// Returns this server's RPC services: one for clerks and other groups, and Raft's for the
+    /// other servers of its group.
     pub fn services(&self) -> labrpc::Server {
         let server = self.clone();
         let service =
@@ -75,7 +75,7 @@ impl ShardKvServer {
         services
     }
 
-    /// The server has been given up.
+    /// Stops the server.
     pub fn kill(&self) {
         self.shared.killed.cancel();
         self.shared.rsm.kill();
@@ -84,10 +84,10 @@ impl ShardKvServer {
 
 impl ShardKvService for ShardKvServer {
     // lab: 4B
-    /// Has a clerk's request carried out through the log.
+    /// Executes a clerk's request by sending it through the log.
     async fn submit(self, _: Context, request: Request<kv::Command>) -> Result<String, Refusal> {
-        // Whose the key is, is decided where the request is applied. Here, it could be ours now and another group's
-        // then.
+        // Ownership is checked when the request is applied. A check here would be useless, because
+        // the shard can move between now and then.
         match self.shared.rsm.submit(Command::Client(request)).await {
             Ok(Output::Answer(Some(value))) => Ok(value),
             Ok(Output::WrongGroup) => Err(Refusal::WrongGroup),
@@ -96,10 +96,10 @@ impl ShardKvService for ShardKvServer {
     }
 
     // lab: 4B
-    /// Gives the contents of a departing shard to the group that takes it.
+    /// Returns the data of a departing shard to the destination group.
     async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
         if self.shared.rsm.inspect(|group| group.config().num) < id.num {
-            // It is high time to ask for the configuration of this hand-over.
+            // The caller has a newer configuration than we do, so poll the controller now.
             self.shared.behind.notify_one();
             return Err(Refusal::NotReady);
         }
@@ -116,10 +116,13 @@ impl ShardKvService for ShardKvServer {
     }
 
     // lab: 4B
-    /// Deletes a departed shard through the log, now that the destination has it for good (challenge 1).
+    /// Deletes a departed shard through the log, now that the destination has committed it
+    /// (challenge 1).
     ///
-    /// This entry follows the one by which the shard departed, whichever server leads: the destination has pulled the
-    /// contents from a server that had applied it, so it was committed (Leader Completeness, Figure 3).
+    /// Whichever server is the leader, the deletion comes later in the log than the configuration
+    /// that started the transfer. The destination pulled the data from a server that had applied
+    /// that configuration, so it is committed and every leader has it (Leader Completeness, Figure
+    /// 3).
     async fn delete(self, _: Context, id: HandOver) -> Result<(), Refusal> {
         let done = self.shared.rsm.submit(Command::Delete(id)).await;
         done.map(drop).map_err(|_| Refusal::WrongLeader)

@@ -1,4 +1,4 @@
-//! What a server's parts have in common: its name, its machine, and how they wake each other.
+//! The state that a server's handlers and background tasks share.
 
 use kvraft::Rsm;
 use shardctrler::Gid;
@@ -7,23 +7,23 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{directory::Directory, machine::ShardKv};
 
-/// What the handlers and the loops of one server share.
+/// One server's identity, its replicated state machine, and the signals that wake its tasks.
 pub(crate) struct Shared {
     pub(crate) gid: Gid,
-    /// What events call this server.
+    /// This server's name in traces.
     pub(crate) name: String,
     pub(crate) rsm: Rsm<ShardKv>,
     pub(crate) directory: Directory,
-    /// Somebody knows a configuration that we do not.
+    /// Notified when another group turns out to have a newer configuration than we do.
     pub(crate) behind: Notify,
-    /// A configuration has been taken: there may be shards to move.
+    /// Notified when a configuration has been applied, because there may be shards to move.
     pub(crate) reconfigured: Notify,
     pub(crate) killed: CancellationToken,
 }
 
 impl Shared {
-    /// Whether this server leads its group, as far as it knows. What others do on the word of one that no longer does
-    /// is harmless: nothing counts before it is in the log.
+    /// Returns whether this server believes that it is the leader. It does no harm if that is out
+    /// of date, because nothing takes effect until it has been committed.
     pub(crate) fn leads(&self) -> bool {
         self.rsm.raft().get_state().1
     }

@@ -1,5 +1,6 @@
-//! What a server shows of its shards: to tests that want to know when a change is over, and to the reports of failed
-//! ones. The labs do not ask for it.
+//! Optional methods that expose the state of the shards. The extra tests use them to find out when
+//! a configuration change is complete, and failure reports show them. The course does not require
+//! them.
 
 use shardctrler::ConfigNum;
 
@@ -10,17 +11,18 @@ use crate::{
 };
 
 impl ShardKvServer {
-    /// Whether its group serves this shard now, as far as this server has got.
+    /// Returns whether this group serves the shard, according to the entries that this server has
+    /// applied.
     pub fn serves(&self, shard: usize) -> bool {
         self.rsm().inspect(|group| matches!(group.shards()[shard], Status::Serving(_)))
     }
 
-    /// Whether it waits for shards.
+    /// Returns whether this group has an unfinished incoming transfer.
     pub fn awaits_shards(&self) -> bool {
         self.rsm().inspect(|group| !group.arrivals().is_empty())
     }
 
-    /// Whether it has taken configuration `num`, and no shard is on its way.
+    /// Returns whether this group is at configuration `num` and has no unfinished transfers.
     pub fn has_settled(&self, num: ConfigNum) -> bool {
         let settled = |group: &ShardKv| {
             group.config().num == num && group.arrivals().is_empty() && group.departures().is_empty()
@@ -28,7 +30,7 @@ impl ShardKvServer {
         self.rsm().inspect(settled)
     }
 
-    /// What it has, in one line. Does not block: `None` if it is busy.
+    /// Returns a one-line summary of the state. Returns `None` instead of blocking if it is locked.
     pub fn describe(&self) -> Option<String> {
         self.rsm().try_inspect(describe)
     }

@@ -1,20 +1,20 @@
-//! A value as text, for traces.
+//! Formats a value as text, for traces.
 
 use std::fmt::Write as _;
 
 use super::{Contents, Reader, Value};
 
-/// A value in one line, as `term=3 candidate_id=1 …`: the beginning of long lists and texts, and no name for the
-/// outermost type or variant.
+/// Formats a value on one line, such as `term=3 candidate_id=1 …`. Long lists and strings are
+/// shortened, and the name of the outermost type or variant is omitted.
 pub fn in_words(contents: &dyn Contents) -> String {
     let mut words = Words::default();
     contents.read(&mut words);
     words.text
 }
 
-/// Elements of a list that are written out.
+/// The maximum number of list elements to show.
 const ELEMENTS_MAX: usize = 6;
-/// Characters of a text.
+/// The maximum number of characters of a string to show.
 const CHARACTERS_MAX: usize = 40;
 
 #[derive(Default)]
@@ -27,14 +27,14 @@ struct Words {
 struct Open {
     is_list: bool,
     parts: usize,
-    /// It is left out.
+    /// Whether it is omitted from the output.
     is_hidden: bool,
-    /// Its parts are written without a bracket.
+    /// Whether its parts are written without brackets.
     is_bare: bool,
 }
 
 impl Words {
-    /// Begins the next part. False: it is left out.
+    /// Starts the next part. Returns false if that part is omitted.
     fn next(&mut self, name: &str) -> bool {
         if let Some(open) = self.open.last_mut() {
             open.parts += 1;
@@ -120,7 +120,8 @@ mod tests {
         pair: (bool, char),
     }
 
-    /// Goal: a person reads any message at a glance. Method: one with every kind of part, and lists that are too long.
+    /// Checks that a message is easy to read, using one with every kind of field and with lists
+    /// that are too long to show.
     #[test]
     fn a_message_is_read_by_the_names_of_its_fields() {
         let entry = |term, bytes| Entry { term, command: vec![7; bytes] };

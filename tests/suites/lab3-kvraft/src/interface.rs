@@ -11,26 +11,27 @@ use raft::{Persister, Raft, RaftEnd, ServerId};
 
 /// A server: the course's `KVServer`. Clones are handles to the same one.
 pub trait Server: Clone + Send + Sync + 'static {
-    /// `StartKVServer`: goes on with what is in `persister`, and returns at once. When the Raft state has more bytes than `maxraftstate`, it is
-    /// time for a snapshot; `None` stands for the course's -1, never.
+    /// `StartKVServer`: starts a server from the state in `persister`, and returns immediately. The
+    /// server must take a snapshot when the Raft state exceeds `maxraftstate` bytes. `None` is the
+    /// course's -1, and means that it never takes one.
     fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>) -> Self;
-    /// The Raft server below: the tests ask it whether it leads.
+    /// Returns the underlying Raft server, which the tests ask whether it is the leader.
     fn raft(&self) -> &Raft;
-    /// What it offers on the network: its own service to clerks, and that of its Raft server to the others.
+    /// Returns the server's RPC services: its own for clerks, and Raft's for the other servers.
     fn services(&self) -> labrpc::Server;
-    /// `Kill`: the server has been given up.
+    /// `Kill`: stops the server.
     fn kill(&self);
 }
 
-/// A client: the course's `Clerk`. It makes one call at a time, and tries until there is an answer.
+/// A client: the course's `Clerk`. It makes one call at a time, and retries until it gets a reply.
 pub trait Clerk: Send + 'static {
-    /// `MakeClerk`: one end to each server, in any order.
+    /// `MakeClerk`: takes one endpoint per server, in any order.
     fn new(servers: &[End]) -> Self;
-    /// The value of a key, empty if there is none.
+    /// Returns the value of a key, or an empty string if the key does not exist.
     fn get(&mut self, key: &str) -> impl Future<Output = String> + Send;
-    /// Replaces the value of a key.
+    /// Sets the value of a key.
     fn put(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send;
-    /// Appends to the value of a key; to a missing one like a Put.
+    /// Appends to the value of a key. If the key does not exist, acts like a Put.
     fn append(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send;
 }
 

@@ -10,40 +10,43 @@ use labrpc::End;
 use raft::{Persister, Raft, RaftEnd, ServerId};
 use shardctrler::{Config, ConfigNum, Gid, ShardCtrlerServer};
 
-/// The gid of no group: shards nobody has.
+/// The gid of a shard that has no owner.
 pub const NO_GROUP: Gid = 0;
 
-/// The course's -1 in a Query. As any other number that there is no configuration of, it stands for the newest one.
+/// The course's -1 in a Query. Like any other number for which there is no configuration, it
+/// selects the newest one.
 pub const NEWEST: ConfigNum = ConfigNum::MAX;
 
 /// A server of the controller: the course's `ShardCtrler`. Clones are handles to the same one.
 pub trait Server: Clone + Send + Sync + 'static {
-    /// `StartServer`, here a function `start_server`: goes on with what is in `persister`, and returns at once.
+    /// `StartServer`, which you write as a function `start_server`: starts a server from the state
+    /// in `persister`, and returns immediately.
     fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> Self;
-    /// The Raft server below: the tests ask it whether it leads.
+    /// Returns the underlying Raft server, which the tests ask whether it is the leader.
     fn raft(&self) -> &Raft;
-    /// What it offers on the network: its own service to clerks, and that of its Raft server to the others.
+    /// Returns the server's RPC services: its own for clerks, and Raft's for the other servers.
     fn services(&self) -> labrpc::Server;
-    /// `Kill`: the server has been given up.
+    /// `Kill`: stops the server.
     fn kill(&self);
 }
 
-/// A client: the course's `Clerk`. It makes one call at a time, and tries until there is an answer.
+/// A client: the course's `Clerk`. It makes one call at a time, and retries until it gets a reply.
 pub trait Clerk: Send + 'static {
-    /// `MakeClerk`: one end to each server, in any order.
+    /// `MakeClerk`: takes one endpoint per server, in any order.
     fn new(servers: &[End]) -> Self;
-    /// The configuration of this number, or the newest.
+    /// Returns configuration `num`, or the newest one if `num` does not exist.
     fn query(&mut self, num: ConfigNum) -> impl Future<Output = Config> + Send;
-    /// Groups come, given with the names of their servers.
+    /// Adds groups, each with the names of its servers.
     fn join(&mut self, servers: BTreeMap<Gid, Vec<String>>) -> impl Future<Output = Answer> + Send;
-    /// Groups go.
+    /// Removes groups.
     fn leave(&mut self, gids: &[Gid]) -> impl Future<Output = Answer> + Send;
-    /// `Move`: one shard goes to one group.
+    /// `Move`: assigns one shard to one group.
     fn move_shard(&mut self, shard: usize, gid: Gid) -> impl Future<Output = Answer> + Send;
 }
 
-/// The course's Join, Leave and Move return nothing, and so may yours. If they return `Result<Config, E>`, the tests look at it: the
-/// configuration that the change has made, or why it was refused.
+/// The course's Join, Leave and Move return nothing, and yours may do the same. If they return
+/// `Result<Config, E>`, the tests check the result, which is the new configuration or the reason
+/// why the request was rejected.
 pub type Answer = Result<Option<Config>, String>;
 
 impl Server for ShardCtrlerServer {

@@ -23,25 +23,26 @@ use shardkv::{MakeEnd, Place, ShardKvServer};
 
 /// A server of a group: the course's `ShardKV`. Clones are handles to the same one.
 pub trait Server: Clone + Send + Sync + 'static {
-    /// `StartServer`: goes on with what is in its storage, and returns at once.
+    /// `StartServer`: starts a server from the state in its storage, and returns immediately.
     fn start(place: Place) -> Self;
-    /// The Raft server below: the tests ask it whether it leads.
+    /// Returns the underlying Raft server, which the tests ask whether it is the leader.
     fn raft(&self) -> &Raft;
-    /// What it offers on the network: its own service to clerks and other groups, and that of its Raft server to the others of its group.
+    /// Returns the server's RPC services: its own for clerks and other groups, and Raft's for the
+    /// other servers of its group.
     fn services(&self) -> labrpc::Server;
-    /// `Kill`: the server has been given up.
+    /// `Kill`: stops the server.
     fn kill(&self);
 }
 
-/// A client: the course's `Clerk`. It makes one call at a time, and tries until there is an answer.
+/// A client: the course's `Clerk`. It makes one call at a time, and retries until it gets a reply.
 pub trait Clerk: Send + 'static {
-    /// `MakeClerk`: one end to each server of the controller.
+    /// `MakeClerk`: takes one endpoint per server of the controller.
     fn new(controller: &[End], make_end: MakeEnd) -> Self;
-    /// The value of a key, empty if there is none.
+    /// Returns the value of a key, or an empty string if the key does not exist.
     fn get(&mut self, key: &str) -> impl Future<Output = String> + Send;
-    /// Replaces the value of a key.
+    /// Sets the value of a key.
     fn put(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send;
-    /// Appends to the value of a key; to a missing one like a Put.
+    /// Appends to the value of a key. If the key does not exist, acts like a Put.
     fn append(&mut self, key: &str, value: &str) -> impl Future<Output = ()> + Send;
 }
 
