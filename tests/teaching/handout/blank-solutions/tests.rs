@@ -1,4 +1,5 @@
-//! The tests of this lab run on a simulated network and clock: `make test-PART`, in the folder above. `cargo test` is for unit tests of your own.
+//! This lab's tests need a simulated network and clock, so run them with `make test-PART` in the
+//! parent folder. `cargo test` runs only your own unit tests.
 
 #[test]
 fn the_tests_of_this_lab_are_run_by_make_test_PART() {

@@ -1,26 +1,30 @@
-//! Lab 3: a fault-tolerant key/value service on Raft. What stands here compiles and does nothing; all the rest is yours.
+//! Lab 3: a fault-tolerant key/value service on Raft. This skeleton compiles but does nothing. The
+//! design and the code are up to you.
 //!
-//! Everything may be thrown away, moved and renamed, as long as this crate offers what the lab page lists.
+//! You may delete, move or rename anything, as long as the crate provides the interface on the lab
+//! page.
 
 #![warn(clippy::disallowed_methods)]
-// Who designs while writing need not document every public item.
+// Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
 
 use labrpc::{ClientEnd, End, Service};
 use raft::{Persister, Raft, RaftEnd, ServerId, apply_channel};
 use tarpc::{context::Context, server::Serve};
 
-/// What clients ask of a server. This RPC is an example of how they are written: choose your own arguments and results.
+/// The RPCs that clients send to a server. This one is only an example of the syntax, so choose
+/// your own arguments and results.
 #[tarpc::service]
 pub trait KvService {
-    /// The value of a key.
+    /// Returns the value of a key.
     async fn get(key: String) -> String;
 }
 
-/// A port to one server: `KvServiceClient::from(end.client())` makes a client of an end, whose methods are the RPCs.
+/// An endpoint for calling one server. `KvServiceClient::from(end.client())` turns an `End` into a
+/// client whose methods are the RPCs.
 pub type Port = ClientEnd<KvServiceRequest, KvServiceResponse>;
 
-/// A server. Clones must be handles to the same one.
+/// A server. Clones must be handles to the same server.
 #[derive(Clone)]
 pub struct KvServer {
     raft: Raft,
@@ -28,8 +32,8 @@ pub struct KvServer {
 }
 
 impl KvServer {
-    /// Starts a server from what `persister` holds, and returns at once. When `persister.raft_state_size()` comes near `maxraftstate`, it is time
-    /// for a snapshot (3B); `None` means never.
+    /// Starts a server from the state in `persister`, and returns immediately. Take a snapshot when
+    /// `persister.raft_state_size()` approaches `maxraftstate` (3B), or never if that is `None`.
     pub fn start(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -37,17 +41,17 @@ impl KvServer {
         maxraftstate: Option<usize>,
     ) -> KvServer {
         let _ = maxraftstate;
-        // What is committed comes out of `committed`. Somebody must read it, always.
+        // Committed commands arrive on `_committed`. One of your tasks must keep reading from it.
         let (apply, _committed) = apply_channel();
         KvServer { raft: Raft::make(peers, me, persister, apply) }
     }
 
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// What this server answers: its RPCs, under the name of their trait, and those of its Raft server.
+    /// Returns this server's RPC services: its own, named after its trait, and Raft's.
     pub fn services(&self) -> labrpc::Server {
         let answering = self.clone();
         let service =
@@ -55,7 +59,7 @@ impl KvServer {
         labrpc::Server::new().with(service).with(self.raft.service())
     }
 
-    /// The server has been given up: its tasks should end.
+    /// Stops the server. Its tasks should end.
     pub fn kill(&self) {
         self.raft.kill();
     }
@@ -67,30 +71,30 @@ impl KvService for KvServer {
     }
 }
 
-/// A client. It makes one call at a time, and each goes on until there is an answer.
+/// A client. It makes one call at a time, and retries until it gets a reply.
 pub struct KvClerk {
     // Your fields here.
 }
 
 impl KvClerk {
-    /// A new client, with an end to each server, in any order.
+    /// Creates a client. `servers` holds one endpoint per server, in any order.
     pub fn new(servers: &[End]) -> KvClerk {
         let _ = servers;
         KvClerk {}
     }
 
-    /// The value of a key, empty if there is none.
+    /// Returns the value of a key, or an empty string if the key does not exist.
     pub async fn get(&mut self, key: &str) -> String {
         let _ = key;
         String::new()
     }
 
-    /// Replaces the value of a key.
+    /// Sets the value of a key.
     pub async fn put(&mut self, key: &str, value: &str) {
         let _ = (key, value);
     }
 
-    /// Appends to the value of a key; to a missing one like a Put.
+    /// Appends to the value of a key. If the key does not exist, acts like a Put.
     pub async fn append(&mut self, key: &str, value: &str) {
         let _ = (key, value);
     }

@@ -1,10 +1,12 @@
-//! Lab 1: MapReduce. What stands here compiles and does nothing; all the rest is yours.
+//! Lab 1: MapReduce. This skeleton compiles but does nothing. The design and the code are up to
+//! you.
 //!
-//! The folder `given` has the applications, what they are made of, and a journal for reports, which you may use or not. Given are also the sequential program to compare with
-//! (`bin/mrsequential.rs`), and calls between processes (`rpc.rs`). Everything else may be thrown away, moved and renamed, as long as there are the programs that the lab page
-//! lists.
+//! The folder `given` provides the applications, the types that they use, and an optional journal
+//! for failure reports. The lab also provides a sequential program to compare with
+//! (`bin/mrsequential.rs`), and RPCs between processes (`rpc.rs`). You may delete, move or rename
+//! everything else, as long as the crate builds the programs that the lab page lists.
 
-// Who designs while writing need not document every public item.
+// Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
 
 pub mod rpc;
@@ -29,29 +31,30 @@ pub use app::{Application, Border, Combiner, Emit, Functions};
 pub use values::Values;
 pub use words::for_each_word;
 
-/// Where the coordinator listens: a file in the working directory, which the tests know too.
+/// The socket on which the coordinator listens, in the working directory. The tests use this name.
 pub const SOCKET: &str = "mr-socket";
 
-/// What the journal calls a task.
+/// Identifies a task in the journal.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Task {
-    /// The map task of the file with this number.
+    /// The map task for the input file with this number.
     Map(u32),
     /// The reduce task with this number.
     Reduce(u32),
 }
 
-/// What coordinator and workers say to each other. Your messages here.
+/// The requests that workers send to the coordinator. Add your messages here.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Question {
     /// An example.
     IsAnybodyThere,
 }
 
-/// The program `mrcoordinator`: shares out a map task for each file and so many reduce tasks, and returns when all are done.
+/// The program `mrcoordinator`. Hands out one map task per file and `reduces` reduce tasks, and
+/// returns when all of them are done.
 ///
 /// # Errors
-/// If there can be no result.
+/// Returns an error if the job cannot be completed.
 pub fn coordinate(files: &[String], reduces: u32) -> Result<()> {
     let _ = (files, reduces);
     rpc::serve(SOCKET, |question: Question| match question {
@@ -60,17 +63,17 @@ pub fn coordinate(files: &[String], reduces: u32) -> Result<()> {
     Ok(())
 }
 
-/// The program `mrworker`: asks for tasks, and does them, until the job is done.
+/// The program `mrworker`. Asks for tasks and runs them until the job is done.
 ///
 /// # Errors
-/// If a task cannot be done.
+/// Returns an error if a task cannot be completed.
 pub fn work(app: &dyn Application) -> Result<()> {
     let _ = app;
     let _there: bool = rpc::call(SOCKET, &Question::IsAnybodyThere)?;
     Ok(())
 }
 
-/// Pairs of a key belong to reduce task `ihash(key) % reduces`.
+/// Hashes a key. All pairs with this key belong to reduce task `ihash(key) % reduces`.
 pub fn ihash(key: &str) -> u32 {
     // The course's function, FNV-1a.
     let mut hash = 2_166_136_261_u32;

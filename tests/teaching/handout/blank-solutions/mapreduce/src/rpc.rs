@@ -1,4 +1,5 @@
-//! Calls between processes of one machine, by a socket: the course's `call`, and who answers it.
+//! RPCs between processes on one machine, over a Unix socket. `call` corresponds to the course's
+//! function of that name, and `serve` is the server side.
 
 use std::{
     fs,
@@ -10,16 +11,17 @@ use std::{
 
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Answers calls, each on a thread of its own, until this process ends. Returns as soon as others can call.
+/// Starts serving calls in the background, each on its own thread, until this process exits.
+/// Returns as soon as the socket accepts calls.
 ///
 /// # Errors
-/// If there can be no socket of this name.
+/// Returns an error if the socket cannot be created.
 pub fn serve<Q, A>(socket: &str, answer: impl Fn(Q) -> A + Clone + Send + 'static) -> io::Result<()>
 where
     Q: DeserializeOwned,
     A: Serialize,
 {
-    // One that was killed has left its own.
+    // A process that was killed may have left its socket behind.
     if let Err(error) = fs::remove_file(socket)
         && error.kind() != io::ErrorKind::NotFound
     {
@@ -29,7 +31,7 @@ where
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
             let answer = answer.clone();
-            // A caller that has gone needs no answer.
+            // Ignore errors, because a caller that has disconnected needs no reply.
             thread::spawn(move || {
                 receive(&stream).and_then(|question| send(&stream, &answer(question))).ok()
             });
@@ -38,10 +40,10 @@ where
     Ok(())
 }
 
-/// Asks the program that serves this socket, and waits for the answer.
+/// Sends a request to the process that serves this socket, and waits for the reply.
 ///
 /// # Errors
-/// If nobody is there, or goes away without an answer.
+/// Returns an error if no process is listening, or if it exits without replying.
 pub fn call<Q: Serialize, A: DeserializeOwned>(socket: &str, question: &Q) -> io::Result<A> {
     let stream = UnixStream::connect(socket)?;
     send(&stream, question)?;

@@ -1,10 +1,11 @@
-//! Lab 4A: the shard controller. What stands here compiles and does nothing; all the rest is yours.
+//! Lab 4A: the shard controller. This skeleton compiles but does nothing. The design and the code
+//! are up to you.
 //!
-//! `Config` and its neighbours are the course's. Everything else may be thrown away, moved and renamed, as long as this crate offers what the lab
-//! page lists.
+//! `Config` and the types next to it come from the course. You may delete, move or rename
+//! everything else, as long as the crate provides the interface on the lab page.
 
 #![warn(clippy::disallowed_methods)]
-// Who designs while writing need not document every public item.
+// Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
 
 use std::collections::BTreeMap;
@@ -14,63 +15,66 @@ use raft::{Persister, Raft, RaftEnd, ServerId, apply_channel};
 use serde::{Deserialize, Serialize};
 use tarpc::{context::Context, server::Serve};
 
-/// How many shards there are. Numbers begin at 0.
+/// The number of shards. They are numbered from 0.
 pub const N_SHARDS: usize = 10;
 
-/// Names a group of servers.
+/// The ID of a group of servers.
 pub type Gid = u64;
 
-/// The gid of no group: shards nobody has.
+/// The gid of a shard that has no owner.
 pub const NO_GROUP: Gid = 0;
 
-/// Numbers configurations, from 0 upwards.
+/// The number of a configuration, starting at 0.
 pub type ConfigNum = u64;
 
-/// The course's -1 in a Query. As any other number that there is no configuration of, it stands for the newest one.
+/// The course's -1 in a Query. Like any other number for which there is no configuration, it
+/// selects the newest one.
 pub const NEWEST: ConfigNum = ConfigNum::MAX;
 
-/// Who has which shard.
+/// An assignment of shards to groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Config {
-    /// Its number. Number 0 has no groups, and all shards are nobody's.
+    /// The configuration's number. Number 0 has no groups, so none of its shards has an owner.
     pub num: ConfigNum,
-    /// The group of each shard.
+    /// The owner of each shard.
     pub shards: [Gid; N_SHARDS],
     /// The names of each group's servers.
     pub groups: BTreeMap<Gid, Vec<String>>,
 }
 
-/// What clients ask of a server. This RPC is an example of how they are written: choose your own arguments and results.
+/// The RPCs that clients send to a server. This one is only an example of the syntax, so choose
+/// your own arguments and results.
 #[tarpc::service]
 pub trait CtrlerService {
-    /// A configuration.
+    /// Returns a configuration.
     async fn query(num: ConfigNum) -> Config;
 }
 
-/// A port to one server: `CtrlerServiceClient::from(end.client())` makes a client of an end, whose methods are the RPCs.
+/// An endpoint for calling one server. `CtrlerServiceClient::from(end.client())` turns an `End`
+/// into a client whose methods are the RPCs.
 pub type Port = ClientEnd<CtrlerServiceRequest, CtrlerServiceResponse>;
 
-/// A server of the controller. Clones must be handles to the same one.
+/// A server of the controller. Clones must be handles to the same server.
 #[derive(Clone)]
 pub struct ShardCtrlerServer {
     raft: Raft,
     // Your fields here.
 }
 
-/// Starts a server from what `persister` holds, and returns at once.
+/// Starts a server from the state in `persister`, and returns immediately.
 pub fn start_server(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> ShardCtrlerServer {
-    // What is committed comes out of `committed`. Somebody must read it, always.
+    // Committed commands arrive on `_committed`. One of your tasks must keep reading from it.
     let (apply, _committed) = apply_channel();
     ShardCtrlerServer { raft: Raft::make(peers, me, persister, apply) }
 }
 
 impl ShardCtrlerServer {
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// What this server answers: its RPCs, under the name of their trait, and those of its Raft server.
+    /// Returns this server's RPC services: its own, named after its trait, and Raft's.
     pub fn services(&self) -> labrpc::Server {
         let answering = self.clone();
         let service = Service::new("CtrlerService", move |context, call| {
@@ -79,7 +83,7 @@ impl ShardCtrlerServer {
         labrpc::Server::new().with(service).with(self.raft.service())
     }
 
-    /// The server has been given up: its tasks should end.
+    /// Stops the server. Its tasks should end.
     pub fn kill(&self) {
         self.raft.kill();
     }
@@ -91,35 +95,35 @@ impl CtrlerService for ShardCtrlerServer {
     }
 }
 
-/// A client. It makes one call at a time, and each goes on until there is an answer.
+/// A client. It makes one call at a time, and retries until it gets a reply.
 pub struct Clerk {
     // Your fields here.
 }
 
 impl Clerk {
-    /// A new client, with an end to each server, in any order.
+    /// Creates a client. `servers` holds one endpoint per server, in any order.
     pub fn new(servers: &[End]) -> Clerk {
         let _ = servers;
         Clerk {}
     }
 
-    /// The configuration of this number, or the newest if there is none of it.
+    /// Returns configuration `num`, or the newest one if `num` does not exist.
     pub async fn query(&mut self, num: ConfigNum) -> Config {
         let _ = num;
         Config::default()
     }
 
-    /// Groups come: their gids, and the names of their servers.
+    /// Adds groups. `servers` maps each new gid to the names of its servers.
     pub async fn join(&mut self, servers: BTreeMap<Gid, Vec<String>>) {
         let _ = servers;
     }
 
-    /// Groups go.
+    /// Removes groups.
     pub async fn leave(&mut self, gids: &[Gid]) {
         let _ = gids;
     }
 
-    /// One shard goes to one group.
+    /// Assigns one shard to one group.
     pub async fn move_shard(&mut self, shard: usize, gid: Gid) {
         let _ = (shard, gid);
     }

@@ -1,10 +1,11 @@
-//! Lab 4B: a sharded key/value service. What stands here compiles and does nothing; all the rest is yours.
+//! Lab 4B: a sharded key/value service. This skeleton compiles but does nothing. The design and the
+//! code are up to you.
 //!
-//! `Place` (`place.rs`), `MakeEnd` and `key2shard` are the course's. Everything else may be thrown away, moved and renamed, as long as this crate offers what the
-//! lab page lists.
+//! `Place` (`place.rs`), `MakeEnd` and `key2shard` come from the course. You may delete, move or
+//! rename everything else, as long as the crate provides the interface on the lab page.
 
 #![warn(clippy::disallowed_methods)]
-// Who designs while writing need not document every public item.
+// Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
 
 mod place;
@@ -19,25 +20,27 @@ use tarpc::{context::Context, server::Serve};
 
 pub use place::Place;
 
-/// Makes an end to the server of this name, as it stands in a configuration.
+/// Creates an endpoint for a server, given its name from a configuration.
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
-/// The shard of a key. Clients and servers must agree on it, for ever.
+/// Returns the shard of a key. Clients and servers must agree on this, so do not change it.
 pub fn key2shard(key: &str) -> usize {
     key.bytes().next().map_or(0, usize::from) % N_SHARDS
 }
 
-/// What clients, and perhaps other groups, ask of a server. This RPC is an example of how they are written: choose your own.
+/// The RPCs that clients, and perhaps other groups, send to a server. This one is only an example
+/// of the syntax, so choose your own.
 #[tarpc::service]
 pub trait GroupService {
-    /// The value of a key.
+    /// Returns the value of a key.
     async fn get(key: String) -> String;
 }
 
-/// A port to one server: `GroupServiceClient::from(end.client())` makes a client of an end, whose methods are the RPCs.
+/// An endpoint for calling one server. `GroupServiceClient::from(end.client())` turns an `End` into
+/// a client whose methods are the RPCs.
 pub type Port = ClientEnd<GroupServiceRequest, GroupServiceResponse>;
 
-/// A server of a group. Clones must be handles to the same one.
+/// A server of a group. Clones must be handles to the same server.
 #[derive(Clone)]
 pub struct ShardKvServer {
     raft: Raft,
@@ -45,19 +48,19 @@ pub struct ShardKvServer {
 }
 
 impl ShardKvServer {
-    /// Starts a server from what is in its storage, and returns at once.
+    /// Starts a server from the state in its storage, and returns immediately.
     pub fn start(place: Place) -> ShardKvServer {
-        // What is committed comes out of `committed`. Somebody must read it, always.
+        // Committed commands arrive on `_committed`. One of your tasks must keep reading from it.
         let (apply, _committed) = apply_channel();
         ShardKvServer { raft: Raft::make(place.peers, place.me, place.persister, apply) }
     }
 
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// What this server answers: its RPCs, under the name of their trait, and those of its Raft server.
+    /// Returns this server's RPC services: its own, named after its trait, and Raft's.
     pub fn services(&self) -> labrpc::Server {
         let answering = self.clone();
         let service =
@@ -65,12 +68,13 @@ impl ShardKvServer {
         labrpc::Server::new().with(service).with(self.raft.service())
     }
 
-    /// The server has been given up: its tasks should end.
+    /// Stops the server. Its tasks should end.
     pub fn kill(&self) {
         self.raft.kill();
     }
 
-    /// What this server has, for the report of a failure: its configuration and its shards, say. It must not wait for a lock.
+    /// Describes this server's state for failure reports, for example its configuration and its
+    /// shards. It must not wait for a lock.
     pub fn describe(&self) -> Option<String> {
         None
     }
@@ -82,30 +86,30 @@ impl GroupService for ShardKvServer {
     }
 }
 
-/// A client. It makes one call at a time, and each goes on until there is an answer.
+/// A client. It makes one call at a time, and retries until it gets a reply.
 pub struct Clerk {
     // Your fields here.
 }
 
 impl Clerk {
-    /// A new client, with an end to each server of the controller.
+    /// Creates a client. `controller` holds one endpoint per server of the controller.
     pub fn new(controller: &[End], make_end: MakeEnd) -> Clerk {
         let _ = (controller, make_end);
         Clerk {}
     }
 
-    /// The value of a key, empty if there is none.
+    /// Returns the value of a key, or an empty string if the key does not exist.
     pub async fn get(&mut self, key: &str) -> String {
         let _ = key;
         String::new()
     }
 
-    /// Replaces the value of a key.
+    /// Sets the value of a key.
     pub async fn put(&mut self, key: &str, value: &str) {
         let _ = (key, value);
     }
 
-    /// Appends to the value of a key; to a missing one like a Put.
+    /// Appends to the value of a key. If the key does not exist, acts like a Put.
     pub async fn append(&mut self, key: &str, value: &str) {
         let _ = (key, value);
     }

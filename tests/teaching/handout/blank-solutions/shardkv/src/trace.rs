@@ -1,8 +1,10 @@
-//! What this solution tells of itself. `make logs FILE=… ARGS='--shard 3'` shows it among what the tests see from outside; nobody else needs it.
+//! Optional trace events from your solution. `make logs FILE=… ARGS='--shard 3'` shows them
+//! together with the events that the tests observe.
 
 use shardctrler::{ConfigNum, Gid};
 
-/// A step of a shard at a server, in your own words: `step(&me, gid, num, shard, "frozen")`. `num` is the configuration that it is about.
+/// Records a step in the life of a shard, in your own words, for example
+/// `step(&me, gid, num, shard, "frozen")`. `num` is the configuration that the step belongs to.
 pub fn step(server: &str, gid: Gid, num: ConfigNum, shard: usize, what: &str) {
     tracing::trace!(target: "shardkv", topic = "SHARD", server, gid, num, shard, "{what}");
 }

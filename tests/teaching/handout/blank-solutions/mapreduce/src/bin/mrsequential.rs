@@ -1,4 +1,5 @@
-//! `mrsequential APP FILE...`: the whole job in one process. Given, as in the course: the tests compare your results with what it leaves in `mr-out-0`.
+//! `mrsequential APP FILE...` runs the whole job in one process. As in the course, this program is
+//! provided. The tests compare your results with its output in `mr-out-0`.
 
 use std::{
     env,
@@ -19,7 +20,7 @@ fn main() -> Result<()> {
         let contents = fs::read(&file).with_context(|| format!("cannot read {file}"))?;
         app.map(&file, &contents, &mut |key, value| pairs.push((key.to_owned(), value.to_owned())));
     }
-    // All pairs of a key stand together then.
+    // Sorting puts all pairs with the same key next to each other.
     pairs.sort_unstable();
     let mut out = BufWriter::new(File::create("mr-out-0")?);
     for group in pairs.chunk_by(|one, next| one.0 == next.0) {
