@@ -187,6 +187,7 @@ mod tests {
     fn columns_that_are_missing_come_last() {
         for (list, expected) in [
             ("name,room\nAda,3\nBob\n", "name,room,points,reason\nAda,3,,\nBob,,1.5,ill\n"),
+            ("Lab 2\nname\nBob\n", "Lab 2\nname,points,reason\nBob,1.5,ill\n"),
             ("points,name,\n,Bob,\n,Ada,", "points,name,,reason\n1.5,Bob,,ill\n,Ada,,"),
         ] {
             let (printed, changed) = accepted(list.as_bytes(), "bob", 1.5, "ill");

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
-use super::Student;
+use super::{Student, number};
 use crate::submission::archive;
 
 /// For each student the places of the submissions; and places of submissions without a student, with the reason.
@@ -14,6 +14,8 @@ struct Marks {
     submission: Vec<String>,
     name: Vec<String>,
     number: Vec<String>,
+    /// The number without its thousands separators, if it has any.
+    ungrouped: Vec<String>,
     email: Vec<String>,
     /// What is before the `@`.
     account: Vec<String>,
@@ -26,6 +28,7 @@ impl Marks {
             submission: words(submission),
             name: words(&student.name),
             number: words(&student.number),
+            ungrouped: words(&number::ungrouped(&student.number).unwrap_or_default()),
             email: words(&student.email),
             account: words(student.email.split('@').next().unwrap_or_default()),
         }
@@ -54,17 +57,20 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
 
 /// All students that staff could mean by this: a whole name, in any order, a number, an address, or the part before its `@`.
 pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
-    let (marks, by): (Vec<Marks>, _) = (students.iter().map(Marks::new).collect(), words(by));
+    let (marks, by): (Vec<Marks>, _) = (students.iter().map(Marks::new).collect(), words(&number::plain(by)));
     let is_name = |name: &[String]| name.len() == by.len() && has_name(&by, name);
-    let is_meant = |one: &Marks| [&one.number, &one.email, &one.account].contains(&&by) || is_name(&one.name);
+    let is_meant = |one: &Marks| {
+        [&one.number, &one.ungrouped, &one.email, &one.account].contains(&&by) || is_name(&one.name)
+    };
     if by.is_empty() { Vec::new() } else { places(&marks, is_meant) }
 }
 
 /// All whose work a submission of this name could be. A student for whom the list names another one is left out.
 fn owners(marks: &[Marks], submission: &[String]) -> Vec<usize> {
     let free = |one: &Marks| one.submission.is_empty();
-    let by_mark =
-        places(marks, |one| free(one) && (is_in(&one.number, submission) || is_in(&one.email, submission)));
+    let has_mark =
+        |one: &Marks| [&one.number, &one.ungrouped, &one.email].iter().any(|mark| is_in(mark, submission));
+    let by_mark = places(marks, |one| free(one) && has_mark(one));
     let mut by_name = places(marks, |one| free(one) && has_name(submission, &one.name));
     // Ada Byron is not Ada Byron King.
     let longest = by_name.iter().map(|&place| marks[place].name.len()).max();
@@ -165,6 +171,14 @@ mod tests {
             assert!(strangers.len() == 1 && strangers[0].1.contains(part), "{submission}: {strangers:?}");
             assert!(of.iter().all(Vec::is_empty), "{submission}");
         }
+    }
+
+    #[test]
+    fn a_number_matches_with_and_without_thousands_separators() {
+        let class = [student("", "1,002", ""), student("", "12.345.678", ""), student("", "7", "")];
+        let (of, _) = join(&class, &["lab2_1002", "12.345.678", "12345678_raft"]);
+        assert_eq!(of, [vec![0], vec![1, 2], vec![]]);
+        assert_eq!([called(&class, "1002"), called(&class, "7.0")], [[0], [2]]);
     }
 
     #[test]

@@ -5,9 +5,13 @@ use std::{ops::Range, path::Path};
 use itertools::Itertools;
 use runner::output::note;
 
+use super::number;
+
 /// A university's list is a thousandth of it.
 pub(super) const BYTES_MAX: u64 = 10_000_000;
 const SEPARATORS: [u8; 3] = [b'\t', b';', b','];
+/// The headings must be in one of this many rows at the top, not counting blank rows.
+const HEADING_ROWS_MAX: usize = 20;
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
 
 /// A row of the list.
@@ -49,6 +53,12 @@ pub(super) enum Column {
     Reason,
 }
 
+impl Column {
+    fn identifies(self) -> bool {
+        matches!(self, Column::Name | Column::Last | Column::Number | Column::Email)
+    }
+}
+
 /// Headings by their letters and digits. The first one that the list has counts.
 const HEADINGS: [(Column, &[&str]); 10] = [
     (Column::Name, &["name", "fullname", "studentname", "student"]),
@@ -70,6 +80,8 @@ pub(super) struct List {
     /// The headings, and then a row for each student.
     pub(super) rows: Vec<Row>,
     columns: Vec<(Column, usize)>,
+    /// Whether there are rows above the headings, such as a title.
+    has_title: bool,
 }
 
 /// A row that is not blank.
@@ -96,6 +108,21 @@ impl Row {
     fn values(&self) -> impl Iterator<Item = &str> {
         self.cells.iter().map(value)
     }
+
+    /// Counts the cells that are not empty.
+    fn width(&self) -> usize {
+        self.values().filter(|cell| !cell.is_empty()).count()
+    }
+
+    fn known_headings(&self) -> usize {
+        self.values().filter(|head| is_heading(head)).count()
+    }
+
+    /// Returns whether the row has the heading of a column that identifies students.
+    fn can_be_headings(&self) -> bool {
+        let names = HEADINGS.iter().filter(|(column, _)| column.identifies()).flat_map(|(_, names)| *names);
+        self.values().map(letters).any(|head| names.clone().any(|name| *name == head))
+    }
 }
 
 /// What a cell means: some programs write text that could be a number or a formula as `="0042"` or `'=Eve`.
@@ -109,7 +136,19 @@ fn value(cell: &str) -> &str {
 /// Reads the students of a list. An error says what is wrong with it, and in which line.
 pub(super) fn read(file: &Path) -> Result<Vec<Student>, String> {
     let text = plain_text::read(file, BYTES_MAX).map_err(|error| about(file, &error))?;
-    let List { students, rows, .. } = parse(&text).map_err(|why| about(file, &why))?;
+    let List { students, rows, has_title, .. } = parse(&text).map_err(|why| about(file, &why))?;
+    if has_title {
+        let line = rows[0].line(&text);
+        note(&about(file, &format!("the headings are in line {line}; the rows above them are not used")));
+    }
+    if let Some(index) = students.iter().position(|student| number::is_rounded(&student.number)) {
+        let (line, number) = (rows[index + 1].line(&text), &students[index].number);
+        let advice = "so it matches no submission; format the column as text, and export the list again";
+        note(&about(
+            file,
+            &format!("line {line}: the spreadsheet has rounded the number to {number}, {advice}"),
+        ));
+    }
     let unused = rows[0].values().filter(|head| !head.is_empty() && !is_heading(head)).join(", ");
     if !unused.is_empty() {
         note(&about(file, &format!("these columns are not used: {unused}")));
@@ -124,17 +163,34 @@ pub(super) fn about(file: &Path, what: &dyn std::fmt::Display) -> String {
 
 /// Reads the text of a list, with the separator that gives the most known headings.
 pub(super) fn parse(text: &str) -> Result<List, String> {
-    let known = |row: &Row| row.values().filter(|head| is_heading(head)).count();
-    let readings = SEPARATORS.into_iter().map(|separator| (separator, rows(text, separator)));
-    let (separator, rows) =
-        readings.max_by_key(|(_, rows)| rows.first().map_or(0, known)).unwrap_or_default();
+    let readings = SEPARATORS.into_iter().map(|separator| {
+        let rows = rows(text, separator);
+        (separator, count_title_rows(&rows), rows)
+    });
+    let (separator, title_rows, mut rows) = readings
+        .max_by_key(|(_, title_rows, rows)| rows.get(*title_rows).map_or(0, Row::known_headings))
+        .unwrap_or_default();
+    rows.drain(..title_rows);
     let at = |row: &Row, why: String| format!("line {}: {why}", row.line(text));
     let first = rows.first().ok_or("the list is empty")?;
     let columns = columns(&first.values().collect_vec()).map_err(|why| at(first, why))?;
-    let mut list = List { students: Vec::new(), separator, rows, columns };
+    let mut list = List { students: Vec::new(), separator, rows, columns, has_title: title_rows > 0 };
     list.students =
         list.rows[1..].iter().map(|row| student(&list, row).map_err(|why| at(row, why))).try_collect()?;
     if list.students.is_empty() { Err("there is nobody below the headings".to_owned()) } else { Ok(list) }
+}
+
+/// Counts the rows above the headings.
+fn count_title_rows(rows: &[Row]) -> usize {
+    let mut candidates =
+        rows.iter().take(HEADING_ROWS_MAX).enumerate().filter(|(_, row)| row.can_be_headings());
+    let Some((index, first)) = candidates.next() else { return 0 };
+    // A title may contain a label that is also a heading, as in `Name:,Distributed Systems`.
+    let is_label = first.values().any(|cell| cell.ends_with(':'));
+    let is_better = |row: &Row| {
+        row.known_headings() > first.known_headings() && (is_label || row.width() > first.width())
+    };
+    candidates.find(|(_, row)| is_better(row)).map_or(index, |(index, _)| index)
 }
 
 fn rows(text: &str, separator: u8) -> Vec<Row> {
@@ -178,10 +234,7 @@ fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>, String> {
             _ => {}
         }
     }
-    if columns
-        .iter()
-        .any(|(one, _)| matches!(one, Column::Name | Column::Last | Column::Number | Column::Email))
-    {
+    if columns.iter().any(|(column, _)| column.identifies()) {
         return Ok(columns);
     }
     let heads = heads.iter().filter(|head| !head.is_empty()).join(", ");
@@ -194,7 +247,7 @@ fn student(list: &List, row: &Row) -> Result<Student, String> {
         "" => format!("{} {}", cell(Column::First), cell(Column::Last)).trim().to_owned(),
         name => name.to_owned(),
     };
-    let (number, email) = (cell(Column::Number).to_owned(), cell(Column::Email).to_owned());
+    let (number, email) = (number::plain(cell(Column::Number)), cell(Column::Email).to_owned());
     if name.is_empty() && number.is_empty() && email.is_empty() {
         return Err("nobody is named here".to_owned());
     }
@@ -263,6 +316,25 @@ mod tests {
     }
 
     #[test]
+    fn titles_and_formatted_numbers_give_the_same_list() {
+        let list = "name;number;email\nZoë, the second;0042.0;zoe@x.edu\n=Eve;7,00;eve@x.edu\n";
+        for title in [
+            "Class list, autumn term\n",
+            "sep=;\n\"6.824; Lab 2\";;\n;;\nExported;2022-03-01;\n\n",
+            "Student\n",
+            "Name:;Distributed Systems;Room 3\n",
+        ] {
+            assert_eq!(read_bytes(format!("{title}{list}").as_bytes()), Ok(expected()), "{title}");
+        }
+    }
+
+    #[test]
+    fn a_student_is_not_mistaken_for_the_headings() {
+        let students = read_bytes(b"name,status,role\nAda,late,student\nBob,,\n").expect("a list");
+        assert_eq!(students.iter().map(Student::called).collect_vec(), ["Ada", "Bob"]);
+    }
+
+    #[test]
     fn names_in_two_columns_are_one() {
         let students = read_bytes(b"Surname,First name,Group\nLovelace,Ada,3\n").expect("a list");
         assert_eq!(students[0].name, "Ada Lovelace");
@@ -283,6 +355,7 @@ mod tests {
             ("name,late\r\"a\r\nb\",1\r\n,\rada,x", "line 5: late days: x is no number"),
             ("name,points\nada,30\n", "line 2: points that are corrected by hand need a reason"),
             ("name,points,reason\nada,many,why\n", "line 2: points: many is no number"),
+            ("Title\nname,late\nada,x\n", "line 3: late days: x is no number"),
             ("name,late\n,3\n", "line 2: nobody is named here"),
         ] {
             let why = read_bytes(list.as_bytes()).expect_err(list);

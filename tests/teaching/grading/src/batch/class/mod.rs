@@ -3,6 +3,7 @@
 //! | file | job |
 //! | --- | --- |
 //! | `list` | reads the list of the class |
+//! | `number` | undoes a spreadsheet's formatting of student numbers |
 //! | `accept` | writes points into it that staff give (`lab grade-accept`) |
 //! | `join` | matches submissions with students |
 //! | `standing` | final points, with late days and corrections |
@@ -14,6 +15,7 @@ mod accept;
 mod join;
 mod list;
 mod notices;
+mod number;
 mod standing;
 
 use std::path::Path;
