@@ -61,6 +61,12 @@ pub trait Application: Send + Sync {
     fn needs_text(&self) -> bool {
         false
     }
+
+    /// Returns whether `map` splits its input with [`for_each_word`](crate::for_each_word). If so,
+    /// a note names each input file in which a combining mark is split from its letter.
+    fn splits_words(&self) -> bool {
+        false
+    }
 }
 
 /// An application made of any two `Fn`s.

@@ -16,24 +16,33 @@ const fn repeated(byte: u8) -> u64 {
     u64::from_ne_bytes([byte; LANE])
 }
 
-/// All letters, as ranges in ascending order.
+/// All letters.
 ///
 /// The course means Unicode's general category L. `char::is_alphabetic` is wider: it has letter-like numbers and some
 /// marks.
-static LETTERS: LazyLock<Vec<(char, char)>> = LazyLock::new(|| {
-    let letters = regex_syntax::parse(r"\p{L}").expect("a class that Unicode has");
-    let regex_syntax::hir::HirKind::Class(regex_syntax::hir::Class::Unicode(class)) = letters.kind() else {
-        unreachable!("a class is parsed to a class");
-    };
-    class.ranges().iter().map(|range| (range.start(), range.end())).collect()
-});
+static LETTERS: LazyLock<Category> = LazyLock::new(|| Category::new("L"));
 
-fn is_letter(letter: char) -> bool {
-    if letter.is_ascii() {
-        return letter.is_ascii_alphabetic();
+/// A general category of Unicode, as ranges in ascending order.
+pub(crate) struct Category(Vec<(char, char)>);
+
+impl Category {
+    pub(crate) fn new(name: &str) -> Self {
+        let parsed = regex_syntax::parse(&format!(r"\p{{{name}}}")).expect("a class that Unicode has");
+        let regex_syntax::hir::HirKind::Class(regex_syntax::hir::Class::Unicode(class)) = parsed.kind()
+        else {
+            unreachable!("a class is parsed to a class");
+        };
+        Self(class.ranges().iter().map(|range| (range.start(), range.end())).collect())
     }
-    let index = LETTERS.partition_point(|(_, last)| *last < letter);
-    LETTERS.get(index).is_some_and(|(first, _)| *first <= letter)
+
+    pub(crate) fn contains(&self, character: char) -> bool {
+        let index = self.0.partition_point(|(_, last)| *last < character);
+        self.0.get(index).is_some_and(|(first, _)| *first <= character)
+    }
+}
+
+pub(crate) fn is_letter(letter: char) -> bool {
+    if letter.is_ascii() { letter.is_ascii_alphabetic() } else { LETTERS.contains(letter) }
 }
 
 /// Calls `each` for every word of `contents`, in order. Bytes that are not UTF-8 separate words.

@@ -7,12 +7,17 @@ use std::{
     fs::File,
     io::{Read, Seek, SeekFrom},
     path::Path,
+    sync::LazyLock,
 };
 
 use anyhow::{Context, Result, bail};
 use plain_text::{Encoding, NotText};
 
-use crate::{Application, Border, Split, input::shown};
+use crate::{
+    Application, Border, Split,
+    input::shown,
+    words::{Category, is_letter},
+};
 
 /// How much is read at once when looking for a border: whole characters, in any encoding.
 const LOOK_BYTES: u64 = 4 << 10;
@@ -42,11 +47,39 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
     let text = Text { file, mark: mark as u64, encoding, border: app.border() };
     let (text, error) = decoded(encoding, text.read(split.range).with_context(cannot)?);
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
-    let note = error.map(|NotText { line, why }| {
-        let line = if is_beginning { format!(", line {line}") } else { String::new() };
-        format!("{name}{line}: {why}; until then such bytes count as spaces")
-    });
-    Ok(Contents { text, note: kind.or(note) })
+    let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
+    let invalid = error
+        .map(|NotText { line, why }| format!("{}: {why}; until then such bytes count as spaces", at(line)));
+    let split_mark = || {
+        let (line, mark) = app.splits_words().then(|| first_mark_after_letter(&text))??;
+        Some(format!(
+            "{}: the combining mark U+{:04X} splits a word, because the course's words consist of letters \
+             only; this affects decomposed accents and scripts such as Devanagari",
+            at(line),
+            u32::from(mark)
+        ))
+    };
+    let note = kind.or(invalid).or_else(split_mark);
+    Ok(Contents { text, note })
+}
+
+/// Returns the first combining mark that follows a letter, and its line.
+fn first_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
+    /// ASCII is skipped in blocks of this size.
+    const BLOCK: usize = 128;
+    static MARKS: LazyLock<Category> = LazyLock::new(|| Category::new("M"));
+    if text.is_ascii() {
+        return None;
+    }
+    let text = str::from_utf8(text).ok()?;
+    let blocks = text.as_bytes().chunks(BLOCK).enumerate().filter(|(_, block)| !block.is_ascii());
+    let (offset, mark) = blocks
+        .flat_map(|(number, block)| (number * BLOCK..).zip(block))
+        // In UTF-8, every character from the first mark (U+0300) on starts with such a byte.
+        .filter(|(_, byte)| **byte >= 0xCC)
+        .filter_map(|(offset, _)| Some((offset, text[offset..].chars().next()?)))
+        .find(|(offset, character)| MARKS.contains(*character) && text[..*offset].ends_with(is_letter))?;
+    Some((text[..offset].matches('\n').count() + 1, mark))
 }
 
 fn decoded(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
@@ -201,6 +234,17 @@ mod tests {
             let sizes: Vec<usize> =
                 pieces.iter().map(|piece| piece.text.len()).filter(|size| *size > 0).collect();
             assert_eq!(sizes, [9001, 5001], "{} bytes", bytes.len());
+        }
+    }
+
+    #[test]
+    fn only_a_mark_that_follows_a_letter_is_found() {
+        for text in ["plain", "résumé 日本語 Ωmega", "\u{301}a 1\u{20E3} ❤\u{FE0F}"] {
+            assert_eq!(first_mark_after_letter(text.as_bytes()), None, "{text}");
+        }
+        for length in 1..300 {
+            let text = format!("é\n{}\u{300}", "a".repeat(length));
+            assert_eq!(first_mark_after_letter(text.as_bytes()), Some((2, '\u{300}')), "{length}");
         }
     }
 

@@ -1,13 +1,13 @@
 //! Input files: which there are, and how they are cut into map tasks.
 
 use std::{
-    fs::File,
+    fs::{self, File},
     num::NonZeroU64,
-    os::unix::ffi::OsStrExt,
+    os::unix::{ffi::OsStrExt, fs::FileExt},
     path::{Path, PathBuf},
 };
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 /// A file of more bytes than this is large enough to be worth cutting, and a piece of it has no more.
@@ -78,13 +78,38 @@ impl Input {
     pub fn look(file: &Path) -> Result<Self> {
         let name = shown(file);
         let cannot = || format!("cannot read {name}");
-        let metadata = File::open(file).and_then(|file| file.metadata()).with_context(cannot)?;
+        // The type is checked first, because opening a named pipe blocks.
+        let metadata = fs::metadata(file).with_context(cannot)?;
         ensure!(!metadata.is_dir(), "cannot read {name}: it is a directory");
         ensure!(metadata.is_file(), "cannot read {name}: it is not a regular file");
+        File::open(file).with_context(cannot)?;
         let changed =
             metadata.modified().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
         let changed = changed.map_or(0, |since| since.as_nanos());
         Ok(Self { file: file.to_owned(), bytes: metadata.len(), changed })
+    }
+
+    /// Checks that other processes can read the same contents under this name.
+    ///
+    /// # Errors
+    /// If the name depends on the process, or the contents are generated on each read.
+    pub(crate) fn check_shareable(&self) -> Result<()> {
+        let name = shown(&self.file);
+        if depends_on_process(&self.file) {
+            bail!(
+                "{name} names a different file in each process, so workers cannot read it; pass the path of \
+                 the file itself"
+            );
+        }
+        // Files in /proc and /sys report a size that is unrelated to their contents.
+        let at_end =
+            File::open(&self.file).and_then(|file| file.read_at(&mut [0; 2], self.bytes.saturating_sub(1)));
+        ensure!(
+            at_end.with_context(|| format!("cannot read {name}"))? as u64 == self.bytes.min(1),
+            "{name} does not have the size that it reports, so it is being written or is generated on each \
+             read; pass a copy of it"
+        );
+        Ok(())
     }
 
     /// How many map tasks this file is.
@@ -115,6 +140,21 @@ impl Input {
         let range = |number| Some((border(number), border(number + 1)));
         (0..count).map(|number| Split { file: file.clone(), range: range(number) }).collect()
     }
+}
+
+/// Returns whether `path` leads through a directory that each process has for itself, as
+/// `/dev/stdin` does. The path must exist, so that its links do not form a cycle.
+fn depends_on_process(path: &Path) -> bool {
+    const PER_PROCESS: [&str; 3] = ["/dev/fd", "/proc/self", "/proc/thread-self"];
+    let is_per_process = |path: &Path| PER_PROCESS.iter().any(|directory| path.starts_with(directory));
+    let link_depends = |link: &Path| {
+        let target = fs::read_link(link).ok()?;
+        let directory = crate::files::parent_of(link).canonicalize().ok()?;
+        Some(
+            is_per_process(&directory.join(link.file_name()?)) || depends_on_process(&directory.join(target)),
+        )
+    };
+    is_per_process(path) || path.ancestors().any(|link| link_depends(link) == Some(true))
 }
 
 /// What `--split-bytes` would bring, if much: if one of `inputs` is large, and no more than a few tasks of its size

@@ -34,6 +34,7 @@ impl Job {
         let split_bytes = options.split_bytes.map(NonZeroU64::get);
         let plan = Plan { inputs, reduces: options.reduces.get(), split_bytes };
         check_size(&plan, options.split_bytes)?;
+        plan.inputs.iter().try_for_each(Input::check_shareable)?;
         let of_input = |input: &Input| {
             let bytes = |split: &Split| split.range.map_or(input.bytes, |(start, end)| end - start);
             let splits = input.splits(options.split_bytes).into_iter();
@@ -60,6 +61,7 @@ impl Job {
             // The job's number must be known to a successor before any file bears it.
             self.save(Vec::new, place)?;
         }
+        place.record_inputs(&self.plan.inputs)?;
         let done = self.saved.as_ref().map_or(&[][..], |saved| &saved.done);
         // Also what our own coordinator may have begun to remove when it was killed.
         workplace::remove_dead(place)?;

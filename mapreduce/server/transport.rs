@@ -52,9 +52,19 @@ impl FromStr for Address {
             Some(("unix", path)) => Ok(Self::Unix(path.into())),
             Some((scheme, _)) => Err(format!("`{scheme}` is unknown; say tcp://HOST:PORT or a path")),
             None if text.is_empty() => Err("an empty path".into()),
-            None => Ok(Self::Unix(text.into())),
+            None => match text.rsplit_once(':').filter(|(host, port)| is_host_and_port(host, port)) {
+                None => Ok(Self::Unix(text.into())),
+                Some(("", port)) => Err(format!("`{text}` has no host; use 127.0.0.1:{port}")),
+                Some((_, port)) if port.parse::<u16>().is_err() => Err(format!("port {port} is above 65535")),
+                Some(_) => Ok(Self::Tcp(text.into())),
+            },
         }
     }
+}
+
+/// Returns whether `host:port` is a TCP address. A socket with such a name is written `./host:port`.
+fn is_host_and_port(host: &str, port: &str) -> bool {
+    !host.contains('/') && !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 impl fmt::Display for Address {
@@ -213,6 +223,14 @@ mod tests {
         assert!("tcp://localhost".parse::<Address>().unwrap_err().contains("no port"));
         assert!("http://x:1".parse::<Address>().unwrap_err().contains("unknown"));
         assert!("".parse::<Address>().is_err());
+        for text in ["127.0.0.1:7000", "localhost:0", "[::1]:7000"] {
+            assert_eq!(text.parse(), Ok(Address::Tcp(text.into())));
+        }
+        for text in ["./job:1", "job:one", "job:", "7000"] {
+            assert_eq!(text.parse(), Ok(Address::Unix(text.into())));
+        }
+        assert!(":7000".parse::<Address>().unwrap_err().contains("no host"));
+        assert!("localhost:70000".parse::<Address>().unwrap_err().contains("above 65535"));
     }
 
     /// Goal: a worker that waits for the next coordinator never finds the socket missing, which would mean the end of

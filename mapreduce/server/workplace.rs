@@ -5,15 +5,21 @@
 //! worker that is late cannot publish files of a job that is over: what it would rename has gone.
 
 use std::{
+    collections::HashMap,
     fs::{self, File, OpenOptions, TryLockError},
     io::{ErrorKind, Write},
-    os::unix::fs::MetadataExt,
+    os::unix::fs::{MetadataExt, PermissionsExt},
     path::{Path, PathBuf},
 };
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
+use labgob::Tag;
 
-use crate::files::{Pending, intermediate_name, output_name, parent_of};
+use crate::{
+    Input,
+    files::{Pending, intermediate_name, output_name, parent_of},
+    input::shown,
+};
 
 /// Then comes the job's number.
 const PREFIX: &str = "mr-job-";
@@ -25,6 +31,11 @@ const PURPOSE: &str =
     "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
 /// A folder in it.
 const INTERMEDIATE: &str = "intermediate";
+/// A file in it with the size and modification time of each input, as the coordinator saw them.
+const INPUTS: &str = "inputs";
+const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
+/// A file in it with the name and argument of the job's application.
+const APPLICATION: &str = "application";
 
 /// Where the files of a job are.
 #[derive(Clone, Debug)]
@@ -55,6 +66,16 @@ impl Workplace {
         self.folder.join(file)
     }
 
+    /// Records the state of the inputs, so that workers can check that they read the same files.
+    pub(crate) fn record_inputs(&self, inputs: &[Input]) -> Result<()> {
+        let mut pending = self.begin(self.own.join(INPUTS))?;
+        pending
+            .file()
+            .write_all(&INPUTS_TAG.encode(inputs)?)
+            .context("cannot write files in this directory")?;
+        pending.publish()
+    }
+
     /// What map task `map` hands to reduce task `reduce`.
     pub(crate) fn intermediate(&self, map: u32, reduce: u32) -> PathBuf {
         self.intermediate.join(intermediate_name(map, reduce))
@@ -81,6 +102,57 @@ impl Workplace {
         let parent = parent_of(target);
         let device = |folder: &Path| fs::metadata(folder).map(|found| found.dev()).ok();
         if device(parent) == device(&self.own) { &self.own } else { parent }
+    }
+}
+
+/// The inputs of a job as its coordinator saw them.
+pub(crate) struct RecordedInputs(HashMap<PathBuf, Input>);
+
+/// The checks of a worker.
+#[allow(dead_code, reason = "the `src` of an earlier handout is built with this file, and has no checks")]
+impl Workplace {
+    /// Returns the job's application. The first worker to call this makes `proposed` the
+    /// application. The choice outlasts a restart of the coordinator, as the finished tasks do.
+    pub(crate) fn choose_application(&self, proposed: &str) -> std::io::Result<String> {
+        let path = self.own.join(APPLICATION);
+        if !path.exists() {
+            let readable = fs::Permissions::from_mode(0o666);
+            let mut file = tempfile::Builder::new().permissions(readable).tempfile_in(&self.own)?;
+            file.write_all(proposed.as_bytes())?;
+            match file.persist_noclobber(&path) {
+                Err(failed) if failed.error.kind() != ErrorKind::AlreadyExists => return Err(failed.error),
+                _ => {}
+            }
+        }
+        fs::read_to_string(path)
+    }
+
+    /// Reads the record of the inputs. It is empty if the coordinator is of an earlier release.
+    pub(crate) fn recorded_inputs(&self) -> Result<RecordedInputs> {
+        let path = self.own.join(INPUTS);
+        let cannot = || format!("cannot read {}", path.display());
+        let inputs: Vec<Input> = match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+            bytes => INPUTS_TAG.decode(&bytes.with_context(cannot)?).with_context(cannot)?,
+        };
+        Ok(RecordedInputs(inputs.into_iter().map(|input| (input.file.clone(), input)).collect()))
+    }
+
+    /// Checks that this process finds `file` as the coordinator found it.
+    pub(crate) fn check_input(&self, file: &Path, recorded: &RecordedInputs) -> Result<()> {
+        let Some(then) = recorded.0.get(file) else { return Ok(()) };
+        let now = Input::look(&self.input(file))?;
+        let difference = if now.bytes == then.bytes {
+            "its modification time differs".to_owned()
+        } else {
+            format!("it has {} bytes instead of {}", now.bytes, then.bytes)
+        };
+        ensure!(
+            (now.bytes, now.changed) == (then.bytes, then.changed),
+            "{} has changed since the job began, or is a different file for this worker: {difference}",
+            shown(file)
+        );
+        Ok(())
     }
 }
 

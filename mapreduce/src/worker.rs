@@ -55,6 +55,19 @@ pub struct Options {
 /// # Errors
 /// If there is no coordinator, or the job has failed.
 pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
+    run_as(None, app, options).await
+}
+
+/// Works like [`run`], but only for a job whose application has this name, including its argument.
+/// The first named worker of a job chooses the application.
+///
+/// # Errors
+/// As [`run`], and if the job runs another application. The job then goes on without this worker.
+pub async fn run_named(name: &str, app: Box<dyn Application>, options: Options) -> Result<()> {
+    run_as(Some(name.to_owned()), app, options).await
+}
+
+async fn run_as(app_name: Option<String>, app: Box<dyn Application>, options: Options) -> Result<()> {
     let Budget { tasks, read_max } = descriptors::budget(options.threads);
     if tasks < options.threads {
         eprintln!(
@@ -64,10 +77,12 @@ pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
     }
     let workshop = Workshop {
         app,
+        app_name,
         combine: options.combine,
         open_max: read_max,
         fuse: Fuse::new(options.die_before_rename),
         noted: Mutex::default(),
+        inputs: Mutex::default(),
     };
     let worker = Worker { workshop, options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
     let worker = Arc::new(worker);
@@ -206,6 +221,13 @@ impl Worker {
         let place = folders.map(|folder| Workplace::of(folder, job)).find(Workplace::exists);
         let is_strange = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
         ensure!(!is_strange, "this job is at work in another directory: start the worker there");
+        // A worker with another application leaves, so that its task goes to another worker. An I/O
+        // error recurs in the task, and is reported from there.
+        if let Some(Ok(Some(mismatch))) =
+            place.as_ref().map(|place| self.workshop.application_mismatch(place))
+        {
+            bail!(mismatch);
+        }
         Ok(place)
     }
 }

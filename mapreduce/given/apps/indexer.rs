@@ -23,4 +23,8 @@ impl Application for Indexer {
     fn needs_text(&self) -> bool {
         true
     }
+
+    fn splits_words(&self) -> bool {
+        true
+    }
 }

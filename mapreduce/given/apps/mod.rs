@@ -6,6 +6,7 @@ mod grep;
 mod indexer;
 mod jobcount;
 mod parallel;
+mod stop;
 mod timing;
 mod wc;
 
@@ -25,6 +26,7 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
     ("rtiming", "test: do reduces run in parallel?", |argument| plain(argument, timing::ReduceTiming)),
     ("jobcount", "test: how often do maps run?", |argument| plain(argument, jobcount::JobCount::default())),
     ("early_exit", "test: does a worker leave too early?", |argument| plain(argument, early_exit::EarlyExit)),
+    ("stop", "test: counts words, and stops a worker on request", |argument| plain(argument, stop::Stop)),
     ("crash", "test: dies or delays at random", |argument| plain(argument, crash::Crash { may_crash: true })),
     ("nocrash", "test: as crash, without harm", |argument| {
         plain(argument, crash::Crash { may_crash: false })

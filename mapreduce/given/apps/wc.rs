@@ -24,6 +24,10 @@ impl Application for WordCount {
     fn needs_text(&self) -> bool {
         true
     }
+
+    fn splits_words(&self) -> bool {
+        true
+    }
 }
 
 fn number(count: &str) -> u64 {

@@ -24,7 +24,7 @@ struct Arguments {
     /// Reduce tasks, and output files
     #[arg(long, value_name = "N", default_value = "10")]
     reducers: NonZeroU32,
-    /// Where to listen: a path for a Unix socket, or tcp://127.0.0.1:PORT (anyone who can connect can take tasks)
+    /// Where to listen: a path for a Unix socket, or HOST:PORT for TCP (anyone who can connect can take tasks)
     #[arg(long, value_name = "ADDRESS", default_value = SOCKET_DEFAULT, value_parser = command::address())]
     listen: Address,
     /// Cut larger files into map tasks of the same size, of about so many bytes at most, at the borders of words or
@@ -35,7 +35,7 @@ struct Arguments {
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
     /// Give a task to another worker if it has not been reported after so long
-    #[arg(long, value_name = "SECS", default_value = "10", value_parser = command::seconds)]
+    #[arg(long, value_name = "SECS", default_value = "10", value_parser = command::seconds, env = "MR_TIMEOUT", hide_env = true)]
     timeout: Duration,
     /// At the end wait until so many workers have come, if only for a second; those that have come learn of the end
     /// in any case

@@ -14,7 +14,7 @@ use mapreduce::{Address, SOCKET_DEFAULT, apps, command, worker};
 struct Arguments {
     /// The application, see below
     app: OsString,
-    /// Where the coordinator is: the path of its socket, or tcp://HOST:PORT
+    /// Where the coordinator is: the path of its socket, or HOST:PORT for TCP
     #[arg(long, value_name = "ADDRESS", default_value = SOCKET_DEFAULT, value_parser = command::address())]
     coordinator: Address,
     /// Tasks at the same time [default: one per core]
@@ -41,6 +41,6 @@ fn main() -> ExitCode {
             combine: !arguments.no_combine,
             die_before_rename: arguments.die_before_rename,
         };
-        command::runtime()?.block_on(worker::run(app, options))
+        command::runtime()?.block_on(worker::run_named(&arguments.app.to_string_lossy(), app, options))
     })
 }

@@ -1,0 +1,29 @@
+use std::fs;
+
+use nix::sys::signal::{Signal, raise};
+
+use crate::{Application, Emit, Values, words::for_each_word};
+
+/// Counts words, and lets a test stop a worker in the middle of a task.
+///
+/// The test creates the file `mr-worker-stop-map` or `mr-worker-stop-reduce`. The next call of that
+/// function removes the file, and stops its process until the process receives `SIGCONT`.
+pub(super) struct Stop;
+
+fn stop_if_requested(request: &str) {
+    if fs::remove_file(request).is_ok() {
+        raise(Signal::SIGSTOP).expect("a process can signal itself");
+    }
+}
+
+impl Application for Stop {
+    fn map(&self, _file: &str, contents: &[u8], emit: &mut Emit<'_>) {
+        stop_if_requested("mr-worker-stop-map");
+        for_each_word(contents, |word| emit(word, "1"));
+    }
+
+    fn reduce(&self, _word: &str, ones: &Values) -> String {
+        stop_if_requested("mr-worker-stop-reduce");
+        ones.len().to_string()
+    }
+}

@@ -1,0 +1,227 @@
+//! A job of the real programs gives the result of `mrsequential`, or fails with the cause, even if a
+//! worker sees other files or runs another application than the rest of the job.
+
+use std::{
+    fs::{self, File},
+    io::{BufRead, BufReader, Read},
+    os::unix::fs::symlink,
+    path::PathBuf,
+    process::{Child, Command, Stdio},
+    thread,
+    time::Duration,
+};
+
+use nix::{
+    sys::{
+        signal::{Signal, kill},
+        stat::Mode,
+        wait::{WaitPidFlag, WaitStatus, waitpid},
+    },
+    unistd::{Pid, mkfifo},
+};
+use tempfile::TempDir;
+
+const COORDINATOR: &str = env!("CARGO_BIN_EXE_mrcoordinator");
+const WORKER: &str = env!("CARGO_BIN_EXE_mrworker");
+const SEQUENTIAL: &str = env!("CARGO_BIN_EXE_mrsequential");
+
+/// A working directory with the inputs `a` and `b`.
+struct Directory(TempDir);
+
+impl Directory {
+    fn new() -> Self {
+        let directory = Self(tempfile::tempdir().unwrap());
+        directory.write("a", "pear plum plum\n");
+        directory.write("b", "fig\n");
+        directory
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn write(&self, name: &str, contents: impl AsRef<[u8]>) {
+        fs::write(self.path(name), contents).unwrap();
+    }
+
+    fn start(&self, program: &str, arguments: &[&str]) -> Process {
+        self.start_with_input(program, arguments, Stdio::null())
+    }
+
+    fn start_with_input(&self, program: &str, arguments: &[&str], input: Stdio) -> Process {
+        let mut command = Command::new(program);
+        command.args(arguments).current_dir(&self.0).stdin(input).stderr(Stdio::piped());
+        Process(command.spawn().unwrap())
+    }
+
+    fn worker(&self, app: &str) -> Process {
+        self.start(WORKER, &[app, "--threads=1", "--retry=20"])
+    }
+
+    /// Starts a worker, and waits until it has stopped in its first map task.
+    fn stopped_worker(&self) -> Process {
+        self.write("mr-worker-stop-map", "");
+        let worker = self.worker("stop");
+        let status = waitpid(worker.pid(), Some(WaitPidFlag::WUNTRACED)).unwrap();
+        assert!(matches!(status, WaitStatus::Stopped(..)), "{status:?}");
+        worker
+    }
+
+    /// Returns the sorted lines of all output files.
+    fn results(&self) -> Vec<String> {
+        let texts =
+            (0..10).filter_map(|reduce| fs::read_to_string(self.path(&format!("mr-out-{reduce}"))).ok());
+        let mut lines: Vec<String> = texts.collect::<String>().lines().map(str::to_owned).collect();
+        lines.sort_unstable();
+        lines
+    }
+}
+
+/// A process that is killed when it is dropped.
+struct Process(Child);
+
+impl Process {
+    fn pid(&self) -> Pid {
+        Pid::from_raw(self.0.id().try_into().unwrap())
+    }
+
+    /// Waits for the exit status `code`, and returns the standard error output.
+    #[track_caller]
+    fn exits_with(mut self, code: i32) -> String {
+        // The limit only keeps a failing test from hanging.
+        for _ in 0..6000 {
+            if let Some(status) = self.0.try_wait().unwrap() {
+                let mut errors = String::new();
+                self.0.stderr.take().unwrap().read_to_string(&mut errors).unwrap();
+                assert_eq!(status.code(), Some(code), "{errors}");
+                return errors;
+            }
+            thread::sleep(Duration::from_millis(10));
+        }
+        panic!("the process did not exit");
+    }
+
+    #[track_caller]
+    fn fails_with(self, message: &str) {
+        let errors = self.exits_with(1);
+        assert!(errors.contains(message), "{message:?} is missing in: {errors}");
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.0.kill().ok();
+        self.0.wait().ok();
+    }
+}
+
+const COUNTS: [&str; 3] = ["fig 1", "pear 1", "plum 2"];
+
+#[test]
+fn a_path_that_depends_on_the_process_is_refused() {
+    let directory = Directory::new();
+    symlink("/dev/stdin", directory.path("link")).unwrap();
+    let on_linux = ["/proc/self/fd/0", "/proc/self/cwd/a"].into_iter().filter(|_| cfg!(target_os = "linux"));
+    for path in ["/dev/stdin", "/dev/fd/0", "link"].into_iter().chain(on_linux) {
+        let input = File::open(directory.path("a")).unwrap().into();
+        let coordinator = directory.start_with_input(COORDINATOR, &[path], input);
+        coordinator.fails_with(&format!("{path} names a different file in each process"));
+    }
+}
+
+#[test]
+fn ordinary_links_are_followed() {
+    let directory = Directory::new();
+    symlink(".", directory.path("here")).unwrap();
+    symlink("here/a", directory.path("link")).unwrap();
+    let coordinator = directory.start(COORDINATOR, &["link", "here/here/b"]);
+    directory.worker("wc").exits_with(0);
+    coordinator.exits_with(0);
+    assert_eq!(directory.results(), COUNTS);
+}
+
+#[test]
+fn a_file_without_fixed_contents_is_refused() {
+    let directory = Directory::new();
+    mkfifo(&directory.path("pipe"), Mode::S_IRWXU).unwrap();
+    directory.start(COORDINATOR, &["pipe"]).fails_with("not a regular file");
+    if cfg!(target_os = "linux") {
+        directory.start(COORDINATOR, &["/proc/version"]).fails_with("does not have the size that it reports");
+    }
+}
+
+#[test]
+fn an_input_that_changes_fails_the_job() {
+    // The second text has the size of the original.
+    for text in ["fig date\n", "nut\n"] {
+        let directory = Directory::new();
+        let file = File::options().write(true).open(directory.path("b")).unwrap();
+        file.set_modified(std::time::UNIX_EPOCH).unwrap();
+        let coordinator = directory.start(COORDINATOR, &["a", "b"]);
+        let worker = directory.stopped_worker();
+        directory.write("b", text);
+        kill(worker.pid(), Signal::SIGCONT).unwrap();
+        coordinator.fails_with("b has changed since the job began");
+        assert_eq!(directory.results(), [""; 0]);
+    }
+}
+
+#[test]
+fn a_worker_with_another_application_is_refused() {
+    let directory = Directory::new();
+    let coordinator = directory.start(COORDINATOR, &["a", "b"]);
+    let first = directory.stopped_worker();
+    directory.worker("indexer").fails_with("this job runs `stop`, but this worker runs `indexer`");
+    kill(first.pid(), Signal::SIGCONT).unwrap();
+    coordinator.exits_with(0);
+    assert_eq!(directory.results(), COUNTS);
+}
+
+#[test]
+fn the_application_and_its_argument_survive_a_restart() {
+    let directory = Directory::new();
+    let start = || directory.start(COORDINATOR, &["--checkpoint=save", "--reducers=1", "a", "b"]);
+    let coordinator = start();
+    // This worker completes one map task, and is killed in the second.
+    let mut first =
+        directory.start(WORKER, &["grep:plum", "--threads=1", "--retry=20", "--die-before-rename=2"]);
+    first.0.wait().unwrap();
+    drop(coordinator);
+    let coordinator = start();
+    directory.worker("grep:fig").fails_with("this job runs `grep:plum`, but this worker runs `grep:fig`");
+    directory.worker("grep:plum").exits_with(0);
+    coordinator.exits_with(0);
+    assert_eq!(directory.results(), ["a: pear plum plum (1x)"]);
+}
+
+#[test]
+fn host_and_port_mean_tcp() {
+    let directory = Directory::new();
+    let mut coordinator = directory.start(COORDINATOR, &["--listen=127.0.0.1:0", "a", "b"]);
+    let mut line = String::new();
+    BufReader::new(coordinator.0.stderr.as_mut().unwrap()).read_line(&mut line).unwrap();
+    let address = line.trim().strip_prefix("listening on tcp://").expect(&line);
+    directory.start(WORKER, &["wc", "--threads=1", "--coordinator", address]).exits_with(0);
+    coordinator.exits_with(0);
+    assert_eq!(directory.results(), COUNTS);
+}
+
+#[test]
+fn words_that_are_split_at_marks_get_a_note() {
+    const NOTE: &str = "note: marks, line 2: the combining mark U+093F";
+    let text = "plain\r\nकिताब re\u{301}sume\u{301}\r\n";
+    let utf16: Vec<u8> = format!("\u{FEFF}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for bytes in [text.as_bytes(), &utf16] {
+        let directory = Directory::new();
+        directory.write("marks", bytes);
+        let coordinator = directory.start(COORDINATOR, &["marks"]);
+        let errors = directory.worker("wc").exits_with(0);
+        assert!(errors.contains(NOTE), "{errors}");
+        coordinator.exits_with(0);
+        assert_eq!(directory.results(), ["plain 1", "re 1", "sume 1", "क 1", "त 1", "ब 1"]);
+        for (app, has_note) in [("wc", true), ("indexer", true), ("grep:a", false)] {
+            let errors = directory.start(SEQUENTIAL, &[app, "marks"]).exits_with(0);
+            assert_eq!(errors.contains(NOTE), has_note, "{app}: {errors}");
+        }
+    }
+}
