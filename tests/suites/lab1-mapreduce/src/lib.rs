@@ -8,6 +8,7 @@
 
 #[cfg(feature = "inside")]
 mod bad_input;
+mod edge_cases;
 mod elsewhere;
 #[cfg(feature = "inside")]
 mod faults;
@@ -56,9 +57,10 @@ const INSIDE: [&[Case]; 0] = [];
 pub fn cases() -> Vec<Case> {
     let official = [official::CASES, official_crash::CASES].concat();
     let real = official.into_iter().chain(INSIDE.concat()).map(Case::on_real_clock);
-    // A second at most, which is nothing after the others.
+    // These apply to any design, and are quick enough to follow every run of the official tests.
     let after_green = elsewhere::CASES
         .iter()
+        .chain(edge_cases::CASES)
         .map(|case| Case { about: TestCase { real_clock: true, ..case.about }, ..*case });
     real.chain(after_green).collect()
 }

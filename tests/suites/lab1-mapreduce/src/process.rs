@@ -50,7 +50,7 @@ impl Process {
         let mut command = Command::new(program);
         // By the environment: programs of somebody else's design need not know such options, and pass by what they do not know.
         set(&mut command, "MR_JOURNAL", journal.as_deref().map(Path::as_os_str));
-        for name in ["MR_WORKERS", "MR_THREADS"] {
+        for name in ["MR_WORKERS", "MR_THREADS", "MR_TIMEOUT"] {
             let number = numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
             set(&mut command, name, number.as_deref().map(OsStr::new));
         }

@@ -137,6 +137,18 @@ impl Rig {
         self.start(COORDINATOR, &arguments)
     }
 
+    /// Starts a coordinator that may reassign a task after one second. A coordinator that ignores
+    /// the variable `MR_TIMEOUT` waits the usual ten seconds.
+    pub(super) fn impatient_coordinator(&self, files: &[String]) -> Process {
+        self.start_as(&programs().join(COORDINATOR), &self.folder(), true, Some(("MR_TIMEOUT", 1)), files)
+    }
+
+    /// Empties the working directory.
+    pub(super) fn start_afresh(&self) {
+        fs::remove_dir_all(self.folder()).expect("the working directory can be removed");
+        fs::create_dir(self.folder()).expect("it has just been removed");
+    }
+
     /// A worker as the course's are: one task at a time. Ours hears of that from its environment; the argument is the course's.
     pub fn worker(&self, app: &str) -> Process {
         self.start_as(&programs().join(WORKER), &self.folder(), false, Some(("MR_THREADS", 1)), &[app])

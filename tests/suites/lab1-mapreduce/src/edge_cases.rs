@@ -1,0 +1,137 @@
+//! Directed tests of cases that the official tests reach only by chance. They apply to any design.
+
+use std::{fs, time::Duration};
+
+use nix::sys::signal::Signal;
+use simulator::{Case, Sim, cases};
+use tokio::time::timeout;
+
+use super::{
+    interface::{SEQUENTIAL, SOCKET},
+    process::Process,
+    rig::Rig,
+};
+
+pub(super) const CASES: &[Case] = cases! {
+    "1" Extra "tiny inputs" tiny_inputs "*** Starting tiny inputs test.";
+    "1" Extra "late map report" late_map_report "*** Starting late map report test.";
+};
+
+/// The time for a job of a few words, in which one task may have to time out after ten seconds.
+const JOB_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// A job completes if files, map outputs or partitions are empty. In the books, none of them is.
+async fn tiny_inputs(sim: Sim) {
+    let rig = Rig::new(&sim, "tiny inputs");
+    let files = [("empty", ""), ("one-word", "word"), ("no-letters", "1 2 3\n")];
+    let files = files.map(|(name, text)| rig.write_input(name, text));
+    let mut coordinator = rig.coordinator_of(&files, &[]);
+    rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
+    let _worker = rig.worker("wc");
+    let status = coordinator.exit_within(JOB_TIME_MAX).await;
+    let job = "the three input files contain one word in all, so two map tasks emit no pairs and all but one \
+               of the reduce tasks get no keys";
+    let seconds = JOB_TIME_MAX.as_secs();
+    rig.check(status.is_some(), &format!("--- the job did not end within {seconds} s; {job}"));
+    let output = rig.merged();
+    rig.check(output == ["word 1"], &format!("--- the output is {output:?} instead of [\"word 1\"]; {job}"));
+    rig.passed();
+}
+
+/// The application that stops a worker on request, and the files that request it.
+const APP: &str = "stop";
+const STOP_IN_MAP: &str = "mr-worker-stop-map";
+const STOP_IN_REDUCE: &str = "mr-worker-stop-reduce";
+/// The course's hash function sends at least one of these words to each of the ten partitions.
+const WORDS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
+/// How long to wait for the late worker to reach a reduce task. It need not get one.
+const LATE_WORKER_TIME_MAX: Duration = Duration::from_secs(3);
+
+const SCENARIO: &str = "\
+--- A worker was stopped in the only map task. A second worker repeated that task and began a reduce task.
+--- The first worker then resumed and finished its map task. Both were killed, and a third was started.
+--- For comparison, the job was run again, and the first worker was killed without resuming.";
+
+/// What happens to the worker that was stopped in the map task, once the reduce phase has begun.
+#[derive(Clone, Copy, PartialEq)]
+enum SlowWorker {
+    ReportsLate,
+    Dies,
+}
+
+/// A report of a map task that arrives in the reduce phase completes no reduce task.
+async fn late_map_report(sim: Sim) {
+    let rig = Rig::new(&sim, "late map report");
+    let files = [rig.write_input("letters", WORDS)];
+    if !rig.start(SEQUENTIAL, &[APP, &files[0]]).exit().await.success() {
+        sim.skip("these programs do not have the application `stop`, which is in `given/apps`");
+    }
+    let correct = rig.sequential_of(APP, &files).await;
+    if let Err(problem) = run_with_slow_worker(&rig, &files, &correct, SlowWorker::ReportsLate).await {
+        let control = run_with_slow_worker(&rig, &files, &correct, SlowWorker::Dies).await;
+        // A summary shows only the first line.
+        let summary = match control {
+            Ok(()) => format!(
+                "after a map task was reported late, in the reduce phase, {problem}; without that report the \
+                 job succeeds. Does it count for a reduce task?"
+            ),
+            Err(problem) => format!("after a worker was killed in a reduce task, {problem}"),
+        };
+        sim.fail(format!("--- {summary}\n{SCENARIO}\n--- late map report test: FAIL"));
+    }
+    rig.passed();
+}
+
+/// Runs a job in which one worker is too slow for the map task and another dies in a reduce task.
+/// Returns what is wrong with the end of the job.
+async fn run_with_slow_worker(
+    rig: &Rig,
+    files: &[String],
+    correct: &[String],
+    slow_worker: SlowWorker,
+) -> Result<(), String> {
+    rig.start_afresh();
+    let mut coordinator = rig.impatient_coordinator(files);
+    rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
+    let slow = start_and_stop(rig, STOP_IN_MAP, "the first worker did not call `map`").await;
+    let problem =
+        "a worker was stopped in the only map task, and a second worker did not reach a reduce task";
+    let second = start_and_stop(rig, STOP_IN_REDUCE, problem).await;
+    if slow_worker == SlowWorker::ReportsLate {
+        // A worker that has begun its next task has reported the previous one.
+        request_stop(rig, STOP_IN_REDUCE);
+        slow.signal(Signal::SIGCONT);
+        let next_task = rig.until("the late worker has a reduce task", || !rig.exists(STOP_IN_REDUCE));
+        timeout(LATE_WORKER_TIME_MAX, next_task).await.ok();
+    }
+    slow.kill().await;
+    second.kill().await;
+    fs::remove_file(rig.folder().join(STOP_IN_REDUCE)).ok();
+    let third = rig.worker(APP);
+    let status = coordinator.exit_within(JOB_TIME_MAX).await;
+    third.kill().await;
+    let Some(status) = status else {
+        coordinator.kill().await;
+        return Err(format!("the job did not end within {} s", JOB_TIME_MAX.as_secs()));
+    };
+    let output = rig.merged();
+    let missing: Vec<&String> = correct.iter().filter(|line| !output.contains(line)).collect();
+    match missing[..] {
+        _ if output == correct => Ok(()),
+        [] => Err(format!("the coordinator ended ({status}), but the output has extra lines: {output:?}")),
+        _ => Err(format!("the coordinator ended ({status}), but the output lacks {missing:?}")),
+    }
+}
+
+fn request_stop(rig: &Rig, request: &str) {
+    fs::write(rig.folder().join(request), "").expect("the working directory can be written");
+}
+
+/// Starts a worker, and waits until it stops in the function that `request` names.
+async fn start_and_stop(rig: &Rig, request: &str, problem: &str) -> Process {
+    request_stop(rig, request);
+    let worker = rig.worker(APP);
+    let stopped = timeout(JOB_TIME_MAX, rig.until("a worker begins its task", || !rig.exists(request))).await;
+    rig.check(stopped.is_ok(), &format!("--- {problem} within {} s", JOB_TIME_MAX.as_secs()));
+    worker
+}
