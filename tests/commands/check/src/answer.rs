@@ -9,21 +9,22 @@ use runner::{
 };
 
 use super::{
+    Checked,
     cli::Question,
-    lines::{self, Line},
+    lines::Line,
     models::{In, Out, Words},
 };
 
 /// The operations, and of each the number of its line and what else that says.
 type History<W> = (Vec<Operation<In<W>, Out<W>>>, (Vec<usize>, Vec<String>));
 
-/// Checks what the lines say, and prints what was found. An error is a line that says something else; the inner one is about output
-/// that cannot be written.
-pub(crate) fn of<W: Words>(words: &mut W, question: &Question, text: &str) -> Result<io::Result<u8>, String> {
-    if text.trim().is_empty() {
-        return Err("there is no operation in it".to_owned());
-    }
-    let (history, (lines, notes)) = history(words, lines::read(text), question.out.is_some())?;
+/// Checks the operations, and prints the verdict.
+pub(crate) fn of<W: Words>(
+    words: &mut W,
+    question: &Question,
+    lines: impl Iterator<Item = Result<Line, String>>,
+) -> Checked {
+    let (history, (lines, notes)) = history(words, lines, question.out.is_some())?;
     let model = words.model();
     let budget = Budget {
         wall: Duration::from_secs(question.seconds),
@@ -31,7 +32,7 @@ pub(crate) fn of<W: Words>(words: &mut W, question: &Question, text: &str) -> Re
         ..Budget::default()
     };
     let report = check(&model, &history, &budget);
-    Ok(print(&model, question, &history, (&lines, notes), &report))
+    Ok(print::<W>(&model, question, &history, (&lines, notes), &report))
 }
 
 /// Notes are for the page only: without one they are left out, since they take as much memory as the rest.
@@ -55,10 +56,10 @@ fn history<W: Words>(
 }
 
 /// Prints the verdict, writes the page. Returns the exit code.
-fn print<M: Model>(
-    model: &M,
+fn print<W: Words>(
+    model: &W::Model,
     question: &Question,
-    history: &[Operation<M::Input, M::Output>],
+    history: &[Operation<In<W>, Out<W>>],
     (lines, notes): (&[usize], Vec<String>),
     report: &Report,
 ) -> io::Result<u8> {
@@ -70,7 +71,7 @@ fn print<M: Model>(
         }
         Verdict::Illegal => {
             line(&format!("not linearizable: {size}"))?;
-            for text in reason(model, history, lines, report) {
+            for text in reason::<W>(model, history, lines, report) {
                 line(&text)?;
             }
             FAILED
@@ -91,9 +92,9 @@ fn print<M: Model>(
 }
 
 /// Why a history is not linearizable: the operation that fits into no order, and how far there is one.
-fn reason<M: Model>(
-    model: &M,
-    history: &[Operation<M::Input, M::Output>],
+fn reason<W: Words>(
+    model: &W::Model,
+    history: &[Operation<In<W>, Out<W>>],
     lines: &[usize],
     report: &Report,
 ) -> Vec<String> {
@@ -103,11 +104,15 @@ fn reason<M: Model>(
     let Operation { client, input, output, call, ret } = &history[bad];
     let what = model.describe_operation(input, output);
     let seen = part.operations.iter().filter(|&&index| history[index].ret < *ret).count();
-    vec![
+    let mut reason = vec![
         format!("  line {}, client {client}, from {call} to {ret}: {what}", lines[bad]),
         "  no order of the operations explains this answer".to_owned(),
         format!("  the {seen} operations on this key that returned before it can be explained"),
-    ]
+    ];
+    let mut others = part.operations.iter().map(|&index| &history[index]);
+    let follows_write = others.any(|other| other.call <= *ret && model.forgets(&other.input, &other.output));
+    reason.extend(W::hint(output, follows_write).map(|hint| format!("  {hint}")));
+    reason
 }
 
 /// The model, whose operations have notes: what else a line said.

@@ -10,6 +10,8 @@ use super::{
     models::{Parsed, Words, operation, unknown_op},
 };
 
+const BALANCES: &str = "{\"account\":balance, …}, in whole numbers of 64 bits";
+
 /// Accounts are numbered as they come.
 #[derive(Default)]
 pub(crate) struct Bank {
@@ -17,6 +19,8 @@ pub(crate) struct Bank {
     /// The read that returned first: when, and what it saw.
     first_read: Option<(u64, Vec<i64>)>,
     first_transfer: Option<u64>,
+    /// The opening balances from the command line.
+    initial: Option<Vec<i64>>,
 }
 
 impl Words for Bank {
@@ -28,6 +32,7 @@ impl Words for Bank {
         let (read, transfer) = (self.first_read.as_ref(), self.first_transfer.unwrap_or(u64::MAX));
         // A read that saw no transfer shows what there was in the beginning.
         let opening = read.filter(|(returned, _)| *returned < transfer).map(|(_, seen)| seen.clone());
+        let opening = self.initial.clone().or(opening);
         BankModel { names: names.into_iter().map(|(_, name)| name).collect(), opening }
     }
 
@@ -48,21 +53,36 @@ impl Words for Bank {
 }
 
 impl Bank {
+    /// Creates a bank with the given opening balances, or with those that the history implies.
+    pub(crate) fn new(initial: Option<&Json>) -> Result<Self, String> {
+        let mut bank = Self::default();
+        if let Some(initial) = initial {
+            let balances = bank.balances(initial);
+            bank.initial = Some(balances.ok_or_else(|| format!("--initial of a bank is {BALANCES}"))?);
+        }
+        Ok(bank)
+    }
+
+    /// Returns the balances by account number, or `None` if `value` is not a map of balances.
+    fn balances(&mut self, value: &Json) -> Option<Vec<i64>> {
+        let Json::Object(accounts) = value else { return None };
+        let mut balances = Vec::new();
+        for (name, balance) in accounts {
+            let number = self.number(name) as usize;
+            balances.resize(balances.len().max(number + 1), 0);
+            balances[number] = balance.whole()?;
+        }
+        Some(balances)
+    }
+
     fn number(&mut self, name: &str) -> u32 {
         let next = self.numbers.len() as u32;
         *self.numbers.entry(name.to_owned()).or_insert(next)
     }
 
     fn read(&mut self, line: &Line) -> Result<(BankInput, BankOutput), String> {
-        let wrong =
-            || "the `value` of a read is {\"account\":balance, …}, in whole numbers of 64 bits".to_owned();
-        let Some(Json::Object(accounts)) = &line.value else { return Err(wrong()) };
-        let mut seen = Vec::new();
-        for (name, balance) in accounts {
-            let number = self.number(name) as usize;
-            seen.resize(seen.len().max(number + 1), 0);
-            seen[number] = balance.whole().ok_or_else(wrong)?;
-        }
+        let seen = line.value.as_ref().and_then(|value| self.balances(value));
+        let seen = seen.ok_or_else(|| format!("the `value` of a read is {BALANCES}"))?;
         let returned = line.ret.unwrap_or(u64::MAX);
         if self.first_read.as_ref().is_none_or(|(first, _)| returned < *first) {
             self.first_read = Some((returned, seen.clone()));

@@ -1,9 +1,11 @@
 //! The command line.
 
-use std::path::PathBuf;
+use std::{fmt, path::PathBuf};
 
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use runner::usage;
+
+use super::json::Json;
 
 #[derive(Parser)]
 #[command(name = "lab", bin_name = "lab", version, about = "Was a recorded history linearizable?")]
@@ -22,11 +24,17 @@ enum Command {
 /// `lab check`.
 #[derive(Args)]
 pub(crate) struct Question {
-    /// The history: one operation per line, as JSON, in any order; `-` reads standard input
+    /// The history, in one of the formats below; `-` reads standard input
     pub(crate) history: PathBuf,
-    /// What the store should be
-    #[arg(long, value_enum, ignore_case = true, default_value = "kv")]
-    pub(crate) model: Kind,
+    /// How the store should behave [default: chosen from the operations]
+    #[arg(long, value_enum, ignore_case = true)]
+    pub(crate) model: Option<Kind>,
+    /// The value that every register starts with, or a bank's opening balances [default: null]
+    #[arg(long, value_name = "JSON", value_parser = parse_json, allow_negative_numbers = true)]
+    pub(crate) initial: Option<Json>,
+    /// Whether the values of a Jepsen history are pairs [key value] [default: detected]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) independent: Option<bool>,
     /// Write a page that shows the history, and what fits into no order
     #[arg(long, value_name = "PAGE.html")]
     pub(crate) out: Option<PathBuf>,
@@ -51,6 +59,16 @@ pub(crate) enum Kind {
     Bank,
 }
 
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.to_possible_value().expect("no model is hidden").get_name())
+    }
+}
+
+fn parse_json(text: &str) -> Result<Json, String> {
+    Json::read(serde_json::from_str(text).map_err(|_| r#"expected JSON, such as 0, null or '"text"'"#)?)
+}
+
 /// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
 pub(crate) fn parse() -> Question {
     let command = Cli::command().mut_subcommand("check", usage::without_empty_variables);
@@ -58,33 +76,43 @@ pub(crate) fn parse() -> Question {
     question
 }
 
-const FORMAT: &str = r#"A line is an operation:
+const FORMAT: &str = r#"The format of the history is detected. In our own format, each line is one operation,
+and the lines may be in any order:
 
   {"client":3,"op":"put","key":"k","value":"v","call":17,"return":25}
 
-  client   a number; a client may have several operations at a time
+  client   a number; a client may have several operations in progress
   op       kv: get, put, append; register: read, write; cas: read, write, cas;
-           bank: read, transfer (get is read, and put is write)
-  key      a text; without it, there is one key. A bank has none
-  value    what was written, or what a read saw. null is read where nothing was
-           written yet. Of a cas: [old, new]. Of a bank, a transfer says
-           {"from":"a","to":"b","amount":5}, and a read {"a":95,"b":5}:
-           an account that is missing there holds 0
-  ok       false: it was certainly not done, and is left out. Of a cas: another
-           value was there. Without it, what has returned was done
-  call     a whole number, taken before the request was sent
-  return   the same, taken after the answer came; null if none came, or if the
-           answer does not say whether it was done: then it may take effect at
-           any time after its call, or never, whatever `ok` says.
-           Operations that share a moment count as concurrent
+           bank: read, transfer (get means read, and put means write)
+  key      a string; without it, there is one key. A bank has no keys
+  value    the value written or read. A read returns null if nothing was written
+           yet. For a cas: [old, new]. For a transfer:
+           {"from":"a","to":"b","amount":5}. For a read of a bank:
+           {"a":95,"b":5}, where a missing account holds 0
+  ok       false if the operation certainly had no effect; it is then left out.
+           On a cas, false states that the register held another value, and
+           this is checked. The default is true
+  type     "ok", "fail" or "info", as in Jepsen. "fail" leaves any operation out,
+           so use it for a cas that failed for an unknown reason. "info" is the
+           same as "return":null
+  call     a whole number: the time before the request was sent
+  return   the time after the answer came, or null if the outcome is unknown. The
+           operation may then take effect at any time after its call, or never,
+           regardless of `ok`. Operations that share an instant are concurrent
 
-"type":"ok", "fail" or "info", as Jepsen has it, says the same as `ok` true, `ok`
-false, and no answer. Other fields are ignored, and shown on the page.
+A Jepsen or Maelstrom history is a sequence of events in EDN or JSON, optionally
+inside one vector, list or array:
 
-Numbers are compared by their value, however long they are: 1, 1.0 and 10e-1 are
-equal, and 100000000000000000001 and 100000000000000000002 are not. Letter case
-means nothing in `op` and in the names of fields. The file may be UTF-8 or, with a
-byte order mark, UTF-16, and have at most 256 MB.
+  {:type :invoke, :f :cas, :value [1 2], :process 0}
+  {:type :ok, :f :cas, :value [1 2], :process 0}
 
-Exit codes: 0 linearizable, 1 not, 2 wrong usage or a line that cannot be understood,
-5 undecided, 141 nobody reads the output."#;
+The events must be in the order in which they happened. Nemesis events are ignored.
+Keys come from the field `key`, or from values of the form [key value].
+
+Other fields are ignored, and shown on the page. Numbers are compared by value,
+however long they are: 1, 1.0 and 10e-1 are equal. Letter case does not matter in
+`op` or in field names. The file must be UTF-8, or UTF-16 with a byte order mark,
+and at most 256 MB. One EDN event may be at most 4 MB.
+
+Exit codes: 0 linearizable, 1 not, 2 wrong usage or an invalid history,
+5 undecided, 141 standard output was closed."#;

@@ -9,7 +9,7 @@ use serde::{
 use serde_json::value::RawValue;
 
 /// As deep as values may be nested: each level takes some of the stack.
-const DEPTH_MAX: usize = 100;
+pub(crate) const DEPTH_MAX: usize = 100;
 
 /// A value. Two are equal if they say the same: `1`, `1.0` and `10e-1` do, and so do objects whose fields are in another order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,6 +95,20 @@ impl Json {
         })
     }
 
+    /// Returns a string without its quotes, and any other value as JSON.
+    pub(crate) fn into_name(self) -> String {
+        match self {
+            Json::Text(text) => text,
+            other => other.to_string(),
+        }
+    }
+
+    /// Returns the items of an array that has exactly two.
+    pub(crate) fn as_pair(&self) -> Option<&[Json; 2]> {
+        let Json::List(items) = self else { return None };
+        items.as_slice().try_into().ok()
+    }
+
     /// The whole number that this is, if it is one that `T` has room for.
     pub(crate) fn whole<T: TryFrom<i128>>(&self) -> Option<T> {
         let Json::Number(number) = self else { return None };
@@ -103,7 +117,8 @@ impl Json {
 }
 
 impl Number {
-    fn read(text: &str) -> Result<Self, String> {
+    /// Parses a number in the syntax of JSON.
+    pub(crate) fn read(text: &str) -> Result<Self, String> {
         let (is_negative, rest) = text.strip_prefix('-').map_or((false, text), |rest| (true, rest));
         let (mantissa, exponent) = rest.split_once(['e', 'E']).unwrap_or((rest, "0"));
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));

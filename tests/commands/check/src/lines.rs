@@ -1,4 +1,4 @@
-//! The file: one JSON object per line.
+//! Reads our own format: one JSON object per operation and line.
 
 use std::{io, path::Path};
 
@@ -12,7 +12,7 @@ pub(crate) const BYTES_MAX: u64 = 256_000_000;
 /// One operation as the file has it.
 #[derive(Debug)]
 pub(crate) struct Line {
-    /// Its number in the file, from 1.
+    /// The line number, from 1. In a Jepsen history, this is the line of the last event.
     pub(crate) number: usize,
     pub(crate) client: usize,
     /// In small letters.
@@ -64,7 +64,8 @@ fn read_line(number: usize, text: &str) -> Result<Line, String> {
         // There is one line only, as far as the parser knows.
         error.to_string().replace(" at line 1 column ", ", at column ")
     })?;
-    let client = fields.whole("client")?.ok_or("missing field `client`")?;
+    let client =
+        fields.whole("client")?.ok_or("missing field `client`; `lab check --help` describes the formats")?;
     let op = fields.text("op")?.ok_or("missing field `op`")?.trim().to_lowercase();
     let key = fields.text("key")?.unwrap_or_default();
     let value = fields.take("value")?.map(Json::read).transpose()?;
@@ -137,7 +138,7 @@ impl<'a> Fields<'a> {
         let Some((_, value)) = self.0.iter().find(|(name, _)| name.eq_ignore_ascii_case("type")) else {
             return Ok(None);
         };
-        let word = value.get().trim_matches(['"', ':']).to_lowercase();
+        let word = value.get().trim_matches(['"', ':', ' ']).to_lowercase();
         Ok(match word.as_str() {
             "ok" => Some(Outcome::Done),
             "fail" => Some(Outcome::NotDone { said: false }),
@@ -198,6 +199,7 @@ mod tests {
             (r#""return":5,"ok":true"#, Outcome::Done),
             (r#""return":5,"ok":false"#, Outcome::NotDone { said: true }),
             (r#""return":5,"type":"fail""#, Outcome::NotDone { said: false }),
+            (r#""return":5,"type":" Fail ""#, Outcome::NotDone { said: false }),
             (r#""return":5,"type":":ok""#, Outcome::Done),
             (r#""return":5,"type":"info""#, Outcome::Unknown),
             (r#""return":5,"type":"urgent""#, Outcome::Done),

@@ -23,7 +23,21 @@ pub(crate) trait Words {
 
     /// The line as an operation; `None` if it says nothing (a read without an answer).
     fn operation(&mut self, line: &Line) -> Parsed<Self::Model>;
+
+    /// Returns advice for an answer that no order explains, if the file may mean something else.
+    /// `follows_write` is true if a write to the same key was called before the answer came.
+    fn hint(_answer: &Out<Self>, _follows_write: bool) -> Option<&'static str> {
+        None
+    }
 }
+
+/// The hint for a register that holds a value before the first write.
+const INITIAL_HINT: &str =
+    "no write precedes it; if the register starts with a value, pass that as `--initial`";
+
+/// The hint for a refused compare-and-set.
+const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register held another value; for a cas that \
+    failed for any other reason, write `\"type\":\"fail\"`";
 
 /// An operation of a model, or nothing, or a complaint.
 pub(crate) type Parsed<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>, String>;
@@ -136,31 +150,34 @@ impl Words for Register {
         };
         Ok(Some(kv(line, op, text)))
     }
+
+    fn hint(_: &String, follows_write: bool) -> Option<&'static str> {
+        (!follows_write).then_some(INITIAL_HINT)
+    }
 }
 
-/// The same with compare-and-set. Values are numbered as they come.
-#[derive(Default)]
+/// Registers with compare-and-set. Values, including `null`, are numbered in order of appearance.
 pub(crate) struct Cas {
     numbers: HashMap<String, i64>,
 }
 
+/// The number of the value that every register starts with.
+const INITIAL: i64 = 0;
+
 impl Cas {
-    /// The value's number; `None` for `null`.
-    fn number(&mut self, value: &Json) -> Option<i64> {
-        let next = self.numbers.len() as i64;
-        (*value != Json::Null).then(|| *self.numbers.entry(value.to_string()).or_insert(next))
+    /// Creates registers that start with `initial`, or with `null`.
+    pub(crate) fn new(initial: Option<&Json>) -> Self {
+        Self { numbers: HashMap::from([(initial.unwrap_or(&Json::Null).to_string(), INITIAL)]) }
     }
 
-    fn written(&mut self, value: &Json) -> Result<i64, String> {
-        self.number(value).ok_or_else(|| "`null` cannot be written".to_owned())
+    fn number(&mut self, value: &Json) -> i64 {
+        let next = self.numbers.len() as i64;
+        *self.numbers.entry(value.to_string()).or_insert(next)
     }
 
     /// What a compare-and-set asks for, and its answer.
     fn compare_and_set(&mut self, line: &Line) -> Result<(RegisterInput, RegisterOutput), String> {
-        let Json::List(values) = line.written()? else {
-            return Err(format!("the `value` of a cas is [old, new], not {}", line.written()?));
-        };
-        let [old, new] = &values[..] else {
+        let Some([old, new]) = line.written()?.as_pair() else {
             return Err(format!("the `value` of a cas is [old, new], not {}", line.written()?));
         };
         let output = match line.outcome {
@@ -168,7 +185,7 @@ impl Cas {
             Outcome::Done => RegisterOutput::Done(true),
             Outcome::NotDone { .. } => RegisterOutput::Done(false),
         };
-        Ok((RegisterInput::CompareAndSet(self.written(old)?, self.written(new)?), output))
+        Ok((RegisterInput::CompareAndSet(self.number(old), self.number(new)), output))
     }
 }
 
@@ -186,12 +203,19 @@ impl Words for Cas {
         let (what, output) = match line.request() {
             "cas" if is_refused => self.compare_and_set(line)?,
             "read" | "write" | "cas" if line.says_nothing()? => return Ok(None),
-            "read" => (RegisterInput::Read, RegisterOutput::Value(self.number(line.seen()))),
-            "write" => (RegisterInput::Write(self.written(line.written()?)?), RegisterOutput::Done(true)),
+            "read" => (RegisterInput::Read, RegisterOutput::Value(Some(self.number(line.seen())))),
+            "write" => (RegisterInput::Write(self.number(line.written()?)), RegisterOutput::Done(true)),
             "cas" => self.compare_and_set(line)?,
             _ => return Err(unknown_op(line, "read, write, cas")),
         };
         Ok(Some(operation(line, CasInput { key: line.key.clone(), what }, output)))
+    }
+
+    fn hint(answer: &RegisterOutput, follows_write: bool) -> Option<&'static str> {
+        match answer {
+            RegisterOutput::Done(false) => Some(REFUSED_HINT),
+            _ => (!follows_write).then_some(INITIAL_HINT),
+        }
     }
 }
 
@@ -220,7 +244,7 @@ impl Model for CasModel {
     type Output = RegisterOutput;
 
     fn init(&self) -> Option<i64> {
-        RegisterModel.init()
+        Some(INITIAL)
     }
 
     fn step(&self, state: &Option<i64>, input: &CasInput, output: &RegisterOutput) -> Option<Option<i64>> {

@@ -1,0 +1,92 @@
+//! Detects the format of a history file from its first characters.
+
+use std::{io, path::Path};
+
+use serde_json::value::RawValue;
+
+use super::{edn, json::Fields};
+
+/// A format that `lab check` reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Format {
+    /// Our own format: one JSON object per operation and line.
+    Operations,
+    /// Jepsen events as JSON objects, optionally inside one array.
+    JepsenJson,
+    /// Jepsen events as EDN maps, optionally inside one vector or list.
+    JepsenEdn,
+}
+
+/// The end of every message about an unsupported format.
+const SUPPORTED: &str = "`lab check` reads Jepsen and Maelstrom histories in EDN or JSON, and \
+    one JSON object per operation and line; `lab check --help` describes these formats";
+
+/// Returns the format of `text`, or a message that names the unsupported format.
+pub(crate) fn detect(text: &str) -> Result<Format, String> {
+    let start = edn::skip_blanks(text);
+    let element = start.strip_prefix(['[', '(']).map(edn::skip_blanks);
+    let first = element.unwrap_or(start);
+    if start.is_empty() || first.starts_with([']', ')']) {
+        return Err("there is no operation in it".to_owned());
+    }
+    if is_edn_map(first) {
+        return Ok(Format::JepsenEdn);
+    }
+    if !first.starts_with('{') {
+        return Err(format!("{}. {SUPPORTED}", describe_unsupported(text)));
+    }
+    match (is_json_event(first), element) {
+        (Some(true), _) | (None, Some(_)) => Ok(Format::JepsenJson),
+        // If the first line is malformed, the reader reports where.
+        (_, None) => Ok(Format::Operations),
+        (Some(false), Some(_)) => Err(format!(
+            "this is a JSON array, but not of Jepsen events; `jq -c '.[]'` prints one element per line. \
+             {SUPPORTED}"
+        )),
+    }
+}
+
+/// Returns whether `text` starts like `{:type …` or `#jepsen.history.Op{:type …`.
+fn is_edn_map(text: &str) -> bool {
+    let is_tag_character = |character: char| character.is_alphanumeric() || "./-_".contains(character);
+    let untagged = text.strip_prefix('#').map_or(text, |tag| tag.trim_start_matches(is_tag_character));
+    untagged.trim_start().strip_prefix('{').is_some_and(|map| edn::skip_blanks(map).starts_with(':'))
+}
+
+/// Returns whether the JSON object at the start of `text` is a Jepsen event, or `None` if it is
+/// malformed.
+fn is_json_event(text: &str) -> Option<bool> {
+    let object = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>().next()?.ok()?;
+    let Fields(fields) = serde_json::from_str(object.get()).ok()?;
+    let has = |name: &str| fields.iter().any(|(field, _)| field.eq_ignore_ascii_case(name));
+    Some(!has("call") && (has("process") || has("f")))
+}
+
+/// Describes why the file at `path` cannot be read as text.
+pub(crate) fn describe_unreadable(path: &Path, error: &io::Error) -> String {
+    let is_jepsen =
+        path.extension().is_some_and(|extension| extension == "jepsen" || extension == "fressian");
+    if is_jepsen && error.kind() == io::ErrorKind::InvalidData {
+        return format!(
+            "this looks like Jepsen's binary format; use the history.edn of the same run. {SUPPORTED}"
+        );
+    }
+    error.to_string()
+}
+
+fn describe_unsupported(text: &str) -> String {
+    let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
+    if lines.clone().take(1000).any(|(_, line)| line.split_whitespace().any(|word| word == ":invoke")) {
+        return "this looks like Jepsen's log or history.txt; use the history.edn of the same run".to_owned();
+    }
+    let (number, line) = lines.next().unwrap_or_default();
+    let line = line.trim();
+    if line.starts_with('<') {
+        "this looks like HTML or XML".to_owned()
+    } else if !line.starts_with(['[', '(']) && line.matches([',', ';', '\t']).count() >= 2 {
+        "this looks like a table (CSV or TSV)".to_owned()
+    } else {
+        let start: String = line.chars().take(40).collect();
+        format!("line {number}: unknown format, starting with {start:?}")
+    }
+}

@@ -1,0 +1,59 @@
+//! Chooses a model from the operations of a history.
+
+use super::{cli::Kind, json::Json, lines::Line};
+
+/// The kinds of operations and values seen so far.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ModelGuess {
+    transfer: bool,
+    cas: bool,
+    append: bool,
+    write: bool,
+    /// `get` or `put`, as opposed to `read` or `write`.
+    kv_name: bool,
+    /// A value that is neither a string nor null.
+    non_string: bool,
+    /// A read that returned a map, as reads of a bank do.
+    map_read: bool,
+}
+
+impl ModelGuess {
+    /// Takes one more operation into account.
+    pub(crate) fn with(mut self, line: &Line) -> Self {
+        match line.request() {
+            "transfer" => self.transfer = true,
+            "cas" => self.cas = true,
+            "append" => self.append = true,
+            "write" => self.write = true,
+            "read" => self.map_read |= matches!(line.value, Some(Json::Object(_))),
+            _ => return self,
+        }
+        self.kv_name |= line.op == "get" || line.op == "put";
+        self.non_string |= !matches!(line.value, None | Some(Json::Null | Json::Text(_)));
+        self
+    }
+
+    /// Returns the model that fits best.
+    pub(crate) fn model(self) -> Kind {
+        if self.cas {
+            Kind::Cas
+        } else if self.append || (self.kv_name && !self.non_string) {
+            Kind::Kv
+        } else if self.transfer || (self.map_read && !self.write) {
+            Kind::Bank
+        } else {
+            Kind::Register
+        }
+    }
+
+    /// Returns whether `model` supports the operations, or no other model does either.
+    pub(crate) fn allows(self, model: Kind) -> bool {
+        model == self.model()
+            || match model {
+                Kind::Kv => !(self.transfer || self.cas || self.non_string),
+                Kind::Register => !(self.transfer || self.cas || self.append),
+                Kind::Cas => !(self.transfer || self.append),
+                Kind::Bank => !(self.cas || self.append || self.write),
+            }
+    }
+}

@@ -1,0 +1,260 @@
+//! Reads Jepsen and Maelstrom histories, in which an operation is two events: an invocation, and a
+//! later completion by the same process.
+//!
+//! As in Jepsen's own checkers, the order of the events in the file is their order in time. The
+//! position of an event, counted from 0, is its time stamp.
+
+use std::collections::{BTreeMap, HashMap};
+
+use runner::output::note;
+use serde_json::value::RawValue;
+
+use super::{
+    edn,
+    format::Format,
+    json::Json,
+    lines::{Line, Outcome},
+};
+
+/// The operations of all models.
+const OPERATIONS: [&str; 7] = ["read", "write", "cas", "get", "put", "append", "transfer"];
+
+/// How to read the events.
+#[derive(Clone, Copy)]
+pub(crate) struct Options {
+    /// Whether each value is a pair `[key value]`. `None` detects this from the invocations.
+    pub(crate) independent: Option<bool>,
+    /// Whether to keep unknown fields, which only the page shows.
+    pub(crate) keep_extra_fields: bool,
+}
+
+/// Returns the client operations of a history, in the order of their invocations.
+pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<Line>, String> {
+    let mut history = History::new(options);
+    let add = |line, event| history.add(line, event).map_err(|why| format!("line {line}: {why}"));
+    if format == Format::JepsenEdn {
+        edn::for_each_value(text, add)?;
+    } else {
+        for_each_json_value(text, add)?;
+    }
+    history.finish()
+}
+
+/// Calls `each` with the line number and the value of every event in `text`, which is a sequence
+/// of JSON values or one array.
+fn for_each_json_value(
+    text: &str,
+    mut each: impl FnMut(usize, Json) -> Result<(), String>,
+) -> Result<(), String> {
+    let values: serde_json::Result<Vec<&RawValue>> = if text.trim_start().starts_with('[') {
+        serde_json::from_str(text)
+    } else {
+        serde_json::Deserializer::from_str(text).into_iter().collect()
+    };
+    let (mut line, mut counted) = (1, 0);
+    for value in values.map_err(|error| format!("invalid JSON: {error}"))? {
+        // A raw value is a slice of the text.
+        let offset = value.get().as_ptr().addr() - text.as_ptr().addr();
+        line += text[counted..offset].matches('\n').count();
+        counted = offset;
+        each(line, Json::read(value).map_err(|why| format!("line {line}: {why}"))?)?;
+    }
+    Ok(())
+}
+
+/// The fields of an event, by their names in lower case.
+struct Event(BTreeMap<String, Json>);
+
+impl Event {
+    fn new(value: Json) -> Result<Self, String> {
+        let Json::Object(fields) = value else {
+            return Err("an event is a map with the fields `type`, `f`, `process` and `value`".to_owned());
+        };
+        Ok(Self(fields.into_iter().map(|(name, value)| (normalized(&name), value)).collect()))
+    }
+
+    fn take(&mut self, name: &str) -> Option<Json> {
+        self.0.remove(name)
+    }
+
+    fn require(&mut self, name: &str) -> Result<Json, String> {
+        self.take(name).ok_or_else(|| format!("missing field `{name}`"))
+    }
+
+    fn keyword(&mut self, name: &str) -> Result<String, String> {
+        Ok(normalized(&self.require(name)?.into_name()))
+    }
+}
+
+/// Some JSON exports keep the colon of a keyword.
+fn normalized(keyword: &str) -> String {
+    keyword.trim().trim_start_matches(':').to_lowercase()
+}
+
+/// An operation whose values may still contain its key.
+struct Call {
+    /// The operation, with the value of its invocation.
+    line: Line,
+    /// The value of its completion, if that has the type `ok`.
+    result: Option<Json>,
+}
+
+/// Pairs invocations with their completions.
+struct History {
+    options: Options,
+    calls: Vec<Call>,
+    /// For each process that awaits a completion, the index of its call.
+    running: HashMap<usize, usize>,
+    events: u64,
+    last_index: Option<u64>,
+    has_key_field: bool,
+}
+
+impl History {
+    fn new(options: Options) -> Self {
+        let (calls, running) = Default::default();
+        Self { options, calls, running, events: 0, last_index: None, has_key_field: false }
+    }
+
+    fn add(&mut self, number: usize, event: Json) -> Result<(), String> {
+        let position = self.events;
+        self.events += 1;
+        let mut event = Event::new(event)?;
+        let (kind, process) = (event.keyword("type")?, event.require("process")?);
+        let Some(process) = process.whole::<usize>() else {
+            if kind == "info" || normalized(&process.clone().into_name()) == "nemesis" {
+                return Ok(());
+            }
+            return Err(format!("`process` is a whole number or `nemesis`, not {process}"));
+        };
+        self.check_order(event.take("index").and_then(|index| index.whole()))?;
+        let outcome = match kind.as_str() {
+            "invoke" => return self.invoke(number, position, process, event),
+            "ok" => Outcome::Done,
+            "fail" => Outcome::NotDone { said: false },
+            "info" => Outcome::Unknown,
+            _ => return Err(format!("`type` is invoke, ok, fail or info, not `{kind}`")),
+        };
+        let Some(index) = self.running.remove(&process) else {
+            return match outcome {
+                // Clients may log such events at any time.
+                Outcome::Unknown => Ok(()),
+                _ => Err(format!("process {process} completes an operation that it has not invoked")),
+            };
+        };
+        let Call { line, result } = &mut self.calls[index];
+        let op = event.keyword("f")?;
+        if op != line.op {
+            return Err(format!(
+                "process {process} completes `{op}`, but invoked `{}` in line {}",
+                line.op, line.number
+            ));
+        }
+        let value = event.take("value").unwrap_or(Json::Null);
+        *result = (outcome == Outcome::Done).then_some(value);
+        line.number = number;
+        line.outcome = outcome;
+        line.ret = (outcome != Outcome::Unknown).then_some(position);
+        if self.options.keep_extra_fields {
+            event.take("key");
+            line.further = event.0.into_iter().map(|(name, value)| (name, value.to_string())).collect();
+        }
+        Ok(())
+    }
+
+    /// Refuses a file that was reordered, because its verdict would mean nothing.
+    fn check_order(&mut self, index: Option<u64>) -> Result<(), String> {
+        match (std::mem::replace(&mut self.last_index, index), index) {
+            (Some(last), Some(index)) if index < last => Err(format!(
+                "index {index} follows index {last}; the events must be in the order in which they happened"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    fn invoke(&mut self, number: usize, call: u64, process: usize, mut event: Event) -> Result<(), String> {
+        if let Some(earlier) = self.running.insert(process, self.calls.len()) {
+            return Err(format!(
+                "process {process} invokes an operation before it has completed the one in line {}",
+                self.calls[earlier].line.number
+            ));
+        }
+        let op = event.keyword("f")?;
+        if op == "txn" {
+            return Err("no model supports transactions (`txn`); Elle checks such histories".to_owned());
+        }
+        if !OPERATIONS.contains(&op.as_str()) {
+            return Err(format!("no model supports the operation `{op}`, only {}", OPERATIONS.join(", ")));
+        }
+        let key = event.take("key").map(Json::into_name);
+        self.has_key_field |= key.is_some();
+        let line = Line {
+            number,
+            client: process,
+            op,
+            key: key.unwrap_or_default(),
+            value: event.take("value"),
+            outcome: Outcome::Unknown,
+            call,
+            ret: None,
+            further: Vec::new(),
+        };
+        self.calls.push(Call { line, result: None });
+        Ok(())
+    }
+
+    fn finish(self) -> Result<Vec<Line>, String> {
+        if self.calls.is_empty() {
+            note("note: the history contains no client operations");
+        }
+        let independent = self.options.independent.unwrap_or_else(|| {
+            let detected =
+                !self.has_key_field && !self.calls.is_empty() && self.calls.iter().all(Call::has_key);
+            if detected {
+                note("note: reading each value as [key value]; `--independent=false` turns this off");
+            }
+            detected
+        });
+        let finish = |call: Call| {
+            let number = call.line.number;
+            call.into_line(independent).map_err(|why| format!("line {number}: {why}"))
+        };
+        self.calls.into_iter().map(finish).collect()
+    }
+}
+
+impl Call {
+    /// Returns whether the invocation has the shape `[key value]`, or `[key [old new]]` for a cas.
+    fn has_key(&self) -> bool {
+        let pair = self.line.value.as_ref().and_then(Json::as_pair);
+        pair.is_some_and(|[_, value]| self.line.op != "cas" || value.as_pair().is_some())
+    }
+
+    fn into_line(self, independent: bool) -> Result<Line, String> {
+        let Call { mut line, mut result } = self;
+        let is_read = line.request() == "read";
+        if independent {
+            let (key, argument) = split_key(line.value.take().unwrap_or(Json::Null))?;
+            // The completion of a write may have any value, unless the invocation has none.
+            result = match result.filter(|_| is_read || argument == Json::Null).map(split_key).transpose()? {
+                Some((other, _)) if other != key => {
+                    return Err(format!("the invocation has the key {key}, but its completion has {other}"));
+                }
+                result => result.map(|(_, value)| value),
+            };
+            line.key = key.into_name();
+            line.value = Some(argument);
+        }
+        if is_read || (result.is_some() && matches!(line.value, None | Some(Json::Null))) {
+            line.value = result;
+        }
+        Ok(line)
+    }
+}
+
+fn split_key(value: Json) -> Result<(Json, Json), String> {
+    match value.as_pair() {
+        Some([key, value]) => Ok((key.clone(), value.clone())),
+        None => Err(format!("with independent keys, `value` is [key value], not {value}")),
+    }
+}
