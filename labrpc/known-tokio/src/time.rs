@@ -1,0 +1,86 @@
+//! tokio's timers, with one change: a task cannot spin for ever on a timer that is due exactly now.
+//!
+//! The paused clock wakes a task exactly at its deadline. Code such as `sleep_until(deadline).await;
+//! if Instant::now() > deadline { … }` is correct on any real clock, which has moved on by then. On
+//! the paused clock it would set the same timer again and again, and time would never pass. So after
+//! many such timers in a row, the next one lasts a millisecond.
+
+use std::cell::Cell;
+
+#[doc(no_inline)]
+pub use real::time::*;
+
+/// How many timers of zero length may be set at one instant before time has to pass.
+const ZERO_LENGTH_TIMERS_MAX: u32 = 100;
+
+thread_local! {
+    /// The last instant at which a timer of zero length was set, and how many were set then.
+    static ZERO_LENGTH_TIMERS: Cell<Option<(Instant, u32)>> = const { Cell::new(None) };
+}
+
+/// Returns how much longer a timer lasts that is due exactly now.
+fn extension(now: Instant) -> Duration {
+    let earlier =
+        ZERO_LENGTH_TIMERS.get().filter(|(instant, _)| *instant == now).map_or(0, |(_, count)| count);
+    ZERO_LENGTH_TIMERS.set(Some((now, earlier.saturating_add(1))));
+    if earlier < ZERO_LENGTH_TIMERS_MAX { Duration::ZERO } else { Duration::from_millis(1) }
+}
+
+fn adjusted_duration(duration: Duration) -> Duration {
+    if duration.is_zero() { extension(Instant::now()) } else { duration }
+}
+
+fn adjusted_deadline(deadline: Instant) -> Instant {
+    if deadline == Instant::now() { deadline + extension(deadline) } else { deadline }
+}
+
+/// Waits until `duration` has elapsed. See [`real::time::sleep`].
+#[track_caller]
+pub fn sleep(duration: Duration) -> Sleep {
+    real::time::sleep(adjusted_duration(duration))
+}
+
+/// Waits until `deadline` is reached. See [`real::time::sleep_until`].
+#[track_caller]
+pub fn sleep_until(deadline: Instant) -> Sleep {
+    real::time::sleep_until(adjusted_deadline(deadline))
+}
+
+/// Requires `future` to complete before `duration` has elapsed. See [`real::time::timeout`].
+#[track_caller]
+pub fn timeout<F: IntoFuture>(duration: Duration, future: F) -> Timeout<F::IntoFuture> {
+    real::time::timeout(adjusted_duration(duration), future)
+}
+
+/// Requires `future` to complete before `deadline`. See [`real::time::timeout_at`].
+#[track_caller]
+pub fn timeout_at<F: IntoFuture>(deadline: Instant, future: F) -> Timeout<F::IntoFuture> {
+    real::time::timeout_at(adjusted_deadline(deadline), future)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::pending;
+
+    use super::*;
+
+    #[test]
+    fn a_loop_that_waits_until_a_deadline_has_passed_ends() {
+        let runtime = real::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        runtime.expect("a runtime can be built").block_on(async {
+            for way in 0..4 {
+                let deadline = Instant::now() + Duration::from_millis(300);
+                for _ in 0..1000 {
+                    let Some(rest) = deadline.checked_duration_since(Instant::now()) else { break };
+                    match way {
+                        0 => sleep(rest).await,
+                        1 => sleep_until(deadline).await,
+                        2 => drop(timeout(rest, pending::<()>()).await),
+                        _ => drop(timeout_at(deadline, pending::<()>()).await),
+                    }
+                }
+                assert_eq!(Instant::now() - deadline, Duration::from_millis(1), "way {way}");
+            }
+        });
+    }
+}
