@@ -1,8 +1,11 @@
 //! Randomness of the operating system, replaced by a seeded stream for the code under test.
 //!
 //! Code that iterates a `HashMap`, uses an unbiased `tokio::select!` or calls `rand::rng()` asks the system for random
-//! bytes. This file defines the C function they all end at. On a thread that was given a seed, it serves the
-//! run's own stream; on all others (and before that call) it asks the kernel as ever.
+//! bytes. This file defines the C function that they call. On a thread that was given a seed, it
+//! serves the run's own stream; on all other threads it asks the kernel.
+//!
+//! getrandom 0.2, which rand 0.8 uses, calls `syscall(2)` instead. `futex.rs` defines that function
+//! and passes such calls on to [`fill`].
 
 #![allow(unsafe_code, reason = "a C symbol can only be defined and a system call only be made this way")]
 
@@ -37,7 +40,7 @@ pub fn is_seedable() -> bool {
 }
 
 /// Fills the buffer from the thread's stream; `false` if it has none.
-fn fill(buffer: *mut c_void, length: usize) -> bool {
+pub(super) fn fill(buffer: *mut c_void, length: usize) -> bool {
     STREAM
         .try_with(|stream| {
             let mut stream = stream.borrow_mut();
@@ -119,6 +122,26 @@ mod tests {
         let drawn: std::collections::BTreeSet<u64> =
             std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(draw).collect();
         assert_eq!(drawn.len(), 65);
+    }
+
+    /// This is how rand 0.8 gets its seed.
+    #[test]
+    #[cfg(all(target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
+    fn the_raw_system_call_follows_the_seed() {
+        let draw = |seed| {
+            let thread = std::thread::spawn(move || {
+                seed_this_thread(seed);
+                let mut bytes = [0_u8; 16];
+                // SAFETY: the buffer has the length that is passed.
+                let filled =
+                    unsafe { libc::syscall(libc::SYS_getrandom, bytes.as_mut_ptr(), bytes.len(), 0) };
+                assert_eq!(filled, 16);
+                bytes
+            });
+            thread.join().expect("the thread does not panic")
+        };
+        assert_eq!(draw(7), draw(7));
+        assert_ne!(draw(7), draw(8));
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Lets a thread observe its own use of `std::sync::Mutex`.
 //!
 //! A mutex is one word, and calls `futex(2)` only if it is contended: before it sleeps, and after it is unlocked by a thread that had to wait for it.
-//! This file defines the C function through which the standard library makes those calls. Every call still goes to the kernel, unchanged.
+//! This file defines the C function through which the standard library makes those calls. Every call still goes to the kernel, unchanged,
+//! except that a seeded thread's requests for random bytes go to `entropy`.
 
 #![allow(
     unsafe_code,
@@ -97,6 +98,7 @@ mod glibc {
     };
 
     use super::{Call, OBSERVER};
+    use crate::system::entropy;
 
     type Syscall = unsafe extern "C" fn(c_long, ...) -> c_long;
 
@@ -114,6 +116,12 @@ mod glibc {
         e: usize,
         f: usize,
     ) -> c_long {
+        if number == libc::SYS_getrandom
+            && b > 0
+            && entropy::fill(std::ptr::with_exposed_provenance_mut(a), b)
+        {
+            return b as c_long;
+        }
         if number == libc::SYS_futex {
             match b as i32 & libc::FUTEX_CMD_MASK {
                 libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
