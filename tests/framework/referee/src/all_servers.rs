@@ -7,6 +7,7 @@ use crate::{
     group::Group,
     messages::{Command, Reply},
     server::{Before, Moment},
+    stale,
     timers::{self, Reason},
 };
 
@@ -27,8 +28,13 @@ pub(crate) fn answers(
     let Moment { term: known, at: when, .. } = before.term;
     let (name, leader) = (group.name(call.to).to_owned(), group.name(call.from).to_owned());
     if term < asked {
-        let why = || format!("server {name} answers in term {term} to {leader}, which leads term {asked}");
-        group.suspicions.note(call.to, at, Rule::AdoptTerm, why);
+        // The first reply may carry the term from before the request, which does no harm.
+        if std::mem::replace(&mut group.servers[call.to].answered_below, asked) == asked {
+            let why = || {
+                format!("server {name} keeps answering in term {term} to {leader}, which leads term {asked}")
+            };
+            group.suspicions.note(call.to, at, Rule::AdoptTerm, why);
+        }
     } else if term < known {
         let when = when.as_secs_f64();
         let why = || {
@@ -62,6 +68,7 @@ pub(crate) fn hears(group: &mut Group, call: &Call, reply: Reply, at: Duration) 
 pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
     timers::put_off(group, leader, Reason::Itself, at);
     group.elections.clear();
+    group.leaders.entry(term).or_insert(leader);
     let leads = &mut group.servers[leader].leads;
     if leads.is_none_or(|(known, _)| known < term) {
         *leads = Some((term, at));
@@ -83,7 +90,7 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
 pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration) -> Option<Broken> {
     group.is_applying = true;
     let before_first = group.indices.before_first().filter(|_| group.indices.of_commits_agree())?;
-    let entry = before_first + index as i64;
+    let entry = group.log_index(index)?;
     let (majority, servers) = (group.majority(), group.servers.len());
     let server = &mut group.servers[number];
     server.applied.applies(entry, at);
@@ -102,7 +109,7 @@ pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration
         let why = format!(
             "server {name} applies entry {entry} as the leader of term {term}, and {have} of {servers} servers can have accepted it: a majority is {majority}"
         );
-        return Some((Rule::Replicated, why));
+        return Some(Broken::new(Rule::Replicated, why));
     }
     let last = server.commit_max.max(before_first);
     let is_restarted = server.incarnation > 0 && matches!(server.put_off, Some((Reason::Started, _)));
@@ -110,13 +117,13 @@ pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration
     let why = format!(
         "server {name} applies entry {entry}{when}, and no leader has confirmed more than {last} to it as committed"
     );
-    Some((Rule::FollowerCommit, why))
+    Some(stale::mention(group, number, Broken::new(Rule::FollowerCommit, why)))
 }
 
 /// The leader's entry at this index has another command than the one that a server has handed to its service.
 pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, command: &[u8]) -> Option<Broken> {
-    let (term, sent) = *group.commands.get(usize::try_from(index - 1).ok()?)?;
-    let entry = group.indices.before_first()? + index as i64;
+    let (term, sent) = *group.commands.get(usize::try_from(index.checked_sub(1)?).ok()?)?;
+    let entry = group.log_index(index)?;
     let server = &group.servers[number];
     if server.log.term(entry) != Some(term) || !server.log.is_acknowledged(entry) {
         return None;
@@ -131,12 +138,12 @@ pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, comman
         "server {} has accepted the leader's log up to entry {entry} of term {term}, and applies another command there: it has ignored the term of the entry before, or kept a conflicting one",
         server.name
     );
-    Some((Rule::Conflict, why))
+    Some(Broken::new(Rule::Conflict, why).or(Some(Rule::EntryBefore)))
 }
 
 /// A test has failed: what is committed and not applied?
 pub(crate) fn look(group: &mut Group, at: Duration) {
-    if !group.is_applying {
+    if !group.is_applying || group.has_entries_without_commands || !group.indices.of_commits_agree() {
         return;
     }
     for number in 0..group.servers.len() {
@@ -147,7 +154,7 @@ pub(crate) fn look(group: &mut Group, at: Duration) {
         let name = server.name.clone();
         let why = || {
             format!(
-                "server {name} knows that entry {committed} is committed, has applied up to {applied}, and nothing more for a second"
+                "messages show that server {name} has committed entry {committed}, but its service has received only up to {applied}, and nothing more for a second"
             )
         };
         group.suspicions.note(number, at, Rule::Apply, why);

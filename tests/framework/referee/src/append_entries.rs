@@ -8,6 +8,7 @@ use crate::{
     messages::{Entry, Place, Reply},
     request_vote::entry,
     server::{Before, Moment},
+    stale::{self, StaleRequest},
 };
 
 /// What a leader sends.
@@ -33,12 +34,31 @@ impl<'a> Append<'a> {
 }
 
 /// A leader's request has reached a follower. Returns the follower's entry that conflicts with the one before the new ones.
-pub(crate) fn arrived(group: &mut Group, number: u64, call: &Call, append: Append<'_>) -> Option<Place> {
+pub(crate) fn arrived(
+    group: &mut Group,
+    number: u64,
+    call: &Call,
+    append: Append<'_>,
+    at: Duration,
+) -> Option<Place> {
     let before_first = group.indices.before_first();
     let server = &mut group.servers[call.to];
     server.appends += 1;
     if append.term < server.term.term {
-        // It has no effect.
+        // It must have no effect.
+        if let Some((prev, entries)) = append.read() {
+            let last = prev.index + entries.len() as i64;
+            let conflicts = server.log.conflict(prev, entries).is_some_and(|place| place.index > prev.index);
+            if conflicts || !entries.is_empty() && server.end_max.is_some_and(|end| end < last) {
+                server.stale = Some(StaleRequest {
+                    rule: Rule::OldLeader,
+                    leader: call.from,
+                    term: append.term,
+                    last,
+                    at,
+                });
+            }
+        }
         return None;
     }
     server.log.by = server.log.by.max(append.term);
@@ -85,7 +105,9 @@ pub(crate) fn answered(
     all_servers::answers(group, call, term, (before, reply), at);
     let server = &mut group.servers[call.to];
     server.confirmed.answers(number, is_accepted || is_unknown);
+    let is_heartbeat = append.count == Some(0);
     if !is_accepted {
+        group.checks_heartbeats |= is_heartbeat && reply.success == Some(false) && reply.term == Some(term);
         if term < before.term.term {
             group.kept.note(Rule::OldLeader);
         } else if call.conflict.is_some() {
@@ -94,11 +116,16 @@ pub(crate) fn answered(
         return None;
     }
     server.was_in(term, at);
-    if let (Some(last), Some(commit)) = (append.last(), append.commit) {
+    // A heartbeat that was accepted in spite of a mismatch confirms nothing.
+    let is_unchecked = is_heartbeat && call.conflict.is_some();
+    if let (Some(last), Some(commit), false) = (append.last(), append.commit, is_unchecked) {
         server.applied.commits(commit.min(last), at);
     }
-    let broken = old_leader(group, call, term, before)
+    let broken = old_leader(group, call, term, (before, reply))
         .or_else(|| without_entry_before(group, call, append, before, at));
+    // Every log matches the leader's before the first entry.
+    let follows_nothing = append.prev.is_some_and(|prev| prev.term == 0);
+    let shows_log = !is_unchecked && (!is_heartbeat || group.checks_heartbeats || follows_nothing);
     let server = &mut group.servers[call.to];
     // A newer leader may have changed it again.
     if broken.is_none()
@@ -109,13 +136,16 @@ pub(crate) fn answered(
         if server.log.last().is_some_and(|known| known.index > last) {
             group.kept.note(Rule::KeepEntries);
         }
-        server.log.has(prev, entries);
-        server.log.acknowledged(last, server.incarnation);
+        if shows_log {
+            server.log.has(prev, entries);
+            server.log.acknowledged(last, server.incarnation);
+            server.stale = None;
+        }
     }
     broken
 }
 
-fn old_leader(group: &Group, call: &Call, term: u64, before: Before) -> Option<Broken> {
+fn old_leader(group: &Group, call: &Call, term: u64, (before, reply): (Before, Reply)) -> Option<Broken> {
     let Moment { term: known, at, .. } = before.term;
     if term >= known {
         return None;
@@ -124,7 +154,7 @@ fn old_leader(group: &Group, call: &Call, term: u64, before: Before) -> Option<B
     let why = format!(
         "server {follower} accepts entries of {leader} from term {term}, and was in term {known} at {at:.3} s already"
     );
-    Some((Rule::OldLeader, why))
+    Some(Broken::new(Rule::OldLeader, why).or(group.servers[call.to].may_have_lost(before.term, reply.term)))
 }
 
 /// New entries are accepted though the one before them is missing, or another one.
@@ -141,16 +171,17 @@ fn without_entry_before(
         return None;
     }
     let Place { term, index } = call.conflict?;
-    let (follower, prev) = (group.name(call.to), entry(prev));
+    let (follower, prev) = (group.name(call.to).to_owned(), entry(prev));
     let instead = match term {
-        0 => format!("its log cannot be longer than {index}"),
-        _ => format!("has {} there", entry(Place { term, index })),
+        0 => format!("no valid request has given it entries past index {index}"),
+        _ => format!("it was last seen with {} there", entry(Place { term, index })),
     };
     if entries.is_empty() {
         // That may mean no more than to know the leader.
-        let why = format!("server {follower} accepts a heartbeat behind {prev}, and {instead}");
+        let why = format!("server {follower} accepts a heartbeat that follows {prev}, but {instead}");
         group.suspicions.note(call.to, at, Rule::EntryBefore, || why);
         return None;
     }
-    Some((Rule::EntryBefore, format!("server {follower} accepts entries behind {prev}, and {instead}")))
+    let why = format!("server {follower} accepts entries that follow {prev}, but {instead}");
+    Some(stale::mention(group, call.to, Broken::new(Rule::EntryBefore, why)))
 }

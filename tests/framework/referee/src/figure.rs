@@ -39,7 +39,7 @@ macro_rules! rules {
 }
 
 rules! {
-    StoredTerm = 2 "Persistent state", "§5.1", "a server remembers its term when it starts again";
+    StoredTerm = 2 "Persistent state", "§5.1", "a server's term never decreases, and its term and vote survive a restart";
     StoredLog = 2 "Persistent state", "§5.3", "a server still has the entries that it has accepted when it starts again";
     Apply = 2 "All Servers 1", "§5.3", "what is committed is applied";
     AdoptTerm = 2 "All Servers 2", "§5.1", "a higher term is adopted";
@@ -63,6 +63,7 @@ rules! {
     BackUp = 2 "Leaders 3", "§5.3", "after a refusal the leader goes back in its log and tries again";
     Replicated = 2 "Leaders, match_index", "§5.3", "a leader commits what a majority has accepted";
     OwnTerm = 2 "Leaders, last sentence", "§5.4.2", "a leader counts replicas of an entry of its own term only";
+    OldSnapshot = 13 "InstallSnapshot 1", "§5.1", "a snapshot from a leader of an older term is ignored";
     Ahead = 13 "InstallSnapshot 5 and 8", "§7", "a snapshot never sets the service back";
     KeepBehindSnapshot = 13 "InstallSnapshot 6", "§7", "entries behind a snapshot that agrees with the log stay";
 }

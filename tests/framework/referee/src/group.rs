@@ -1,5 +1,7 @@
 //! What is known of a group of servers.
 
+use rustc_hash::FxHashMap;
+
 use crate::{figure::Kept, messages::Place, server::Server, suspicions::Suspicions, timers::Candidacy};
 
 /// All servers, and how their solution counts.
@@ -16,6 +18,15 @@ pub(crate) struct Group {
     pub(crate) kept: Kept,
     /// Services say what they have got.
     pub(crate) is_applying: bool,
+    /// The first server that was seen to lead each term.
+    pub(crate) leaders: FxHashMap<u64, usize>,
+    /// A reply to RequestVote has been readable. Until then, votes may travel in some other way.
+    pub(crate) has_readable_votes: bool,
+    /// A follower has rejected a heartbeat of its own term. Until then, accepting a heartbeat may
+    /// mean no more than recognising the leader, and says nothing about the log.
+    pub(crate) checks_heartbeats: bool,
+    /// A leader has sent an entry whose command is empty.
+    pub(crate) has_entries_without_commands: bool,
 }
 
 /// Which index means that nothing is there yet: some say 0, and some -1, and not everywhere the same.
@@ -77,6 +88,10 @@ impl Group {
             suspicions: Suspicions::default(),
             kept: Kept::default(),
             is_applying: false,
+            leaders: FxHashMap::default(),
+            has_readable_votes: false,
+            checks_heartbeats: false,
+            has_entries_without_commands: false,
         }
     }
 
@@ -86,6 +101,15 @@ impl Group {
         if !is_stored {
             self.commands.clear();
         }
+    }
+
+    /// Converts an index that a service has seen (the first is 1) to the index that messages use.
+    /// Returns `None` if the relation between the two is unknown.
+    pub(crate) fn log_index(&self, index: u64) -> Option<i64> {
+        self.indices
+            .before_first()
+            .filter(|_| !self.has_entries_without_commands)?
+            .checked_add_unsigned(index)
     }
 
     /// More than half of the servers.

@@ -2,13 +2,27 @@
 
 use std::time::Duration;
 
-use crate::{Broken, Call, Rule, group::Group, messages::Place, request_vote::entry};
+use crate::{Broken, Call, Rule, group::Group, messages::Place, request_vote::entry, stale::StaleRequest};
 
 /// A leader's snapshot, up to `last`, has reached a follower.
-pub(crate) fn arrived(group: &mut Group, number: u64, call: &Call, term: u64, last: Option<Place>) {
+pub(crate) fn arrived(
+    group: &mut Group,
+    number: u64,
+    call: &Call,
+    (term, last): (u64, Option<Place>),
+    at: Duration,
+) {
     let server = &mut group.servers[call.to];
     server.appends += 1;
     if term < server.term.term {
+        let stale = |last: Place| StaleRequest {
+            rule: Rule::OldSnapshot,
+            leader: call.from,
+            term,
+            last: last.index,
+            at,
+        };
+        server.stale = last.map(stale).or(server.stale);
         return;
     }
     server.log.by = server.log.by.max(term);
@@ -62,16 +76,35 @@ pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: Place, at
 
 /// A server has given its service a snapshot up to there; the first entry ever is 1.
 pub(crate) fn applied(group: &mut Group, number: usize, index: u64, at: Duration) -> Option<Broken> {
-    let last = group.indices.before_first()? + index as i64;
+    let last = group.log_index(index)?;
     let server = &mut group.servers[number];
     let before = server.applied.last();
     server.applied.applies(last, at);
-    if before < last {
-        group.kept.note(Rule::Ahead);
+    // A snapshot at exactly the applied index changes nothing.
+    if last < before {
+        let name = &server.name;
+        let why = format!(
+            "server {name} has applied up to {before}, and then delivers an older snapshot up to {last}"
+        );
+        return Some(Broken::new(Rule::Ahead, why));
+    }
+    group.kept.note(Rule::Ahead);
+    from_old_leader(group, number, last).filter(|_| last > before)
+}
+
+/// Checks whether a snapshot that a server has delivered can only have come from a deposed leader.
+fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Broken> {
+    let server = &group.servers[number];
+    let request = server.stale.filter(|request| request.rule == Rule::OldSnapshot && request.last == last)?;
+    // Otherwise it may be a valid leader's snapshot, or one that this server has taken itself.
+    if last <= server.commit_max || server.campaign.leads || !group.indices.of_commits_agree() {
         return None;
     }
-    let name = &server.name;
-    let why =
-        format!("server {name} has applied up to {before}, and hands over an old snapshot up to {last}");
-    Some((Rule::Ahead, why))
+    let why = format!(
+        "server {} installs {}, although it was in term {} already",
+        server.name,
+        request.describe(group),
+        server.term.term
+    );
+    Some(Broken::new(Rule::OldSnapshot, why).or(server.may_have_lost(server.term, None)))
 }

@@ -8,6 +8,7 @@ use crate::{
     group::Group,
     messages::{Entry, Place, Request},
     request_vote::entry,
+    stale,
 };
 
 /// So long after a refusal, the leader has gone back.
@@ -25,7 +26,7 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
     if campaign.leads && term > campaign.term && server.other_request.is_zero() {
         let (name, led) = (&server.name, campaign.term);
         let why = format!("server {name} has led term {led}, and leads term {term} without an election");
-        return Some((Rule::StepDown, why));
+        return Some(Broken::new(Rule::StepDown, why));
     }
     if campaign.term != term || campaign.leads {
         return None;
@@ -39,7 +40,8 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
         }
     }
     // It may have votes that cannot be seen: its own by a request to itself, or an answer that cannot be read.
-    campaign.leads = votes >= majority || campaign.is_unread || server.asks_itself;
+    campaign.leads =
+        votes >= majority || campaign.is_unread || !group.has_readable_votes || server.asks_itself;
     if campaign.leads {
         return None;
     }
@@ -47,13 +49,14 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
         "server {} leads term {term} when {votes} of {servers} votes of this term have reached it: a majority is {majority}",
         server.name
     );
-    Some((Rule::Majority, why))
+    Some(Broken::new(Rule::Majority, why))
 }
 
 /// A leader sends entries.
 pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Duration) -> Option<Broken> {
     group.indices.follow(append.prev, append.commit);
     let Append { term, prev, entries, commit, .. } = append;
+    group.has_entries_without_commands |= entries.is_some_and(|all| all.iter().any(|entry| entry.is_empty));
     let broken = leads(group, call.from, term);
     all_servers::leads(group, call.from, term, at);
     let refused = group.servers[call.from].campaign.refused[call.to];
@@ -145,11 +148,20 @@ fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepte
         let why = format!(
             "server {name} had {had}, and now gives its term as 0: an entry keeps its term when it is in a snapshot"
         );
-        return (Rule::EntryBefore, why);
+        return Broken::new(Rule::EntryBefore, why);
+    }
+    if prev.index == known.index {
+        let why = format!(
+            "server {name} had {had}, and now sends prev_log_index {} with prev_log_term {}",
+            prev.index, prev.term
+        );
+        let changed = if was_accepted { Rule::Conflict } else { Rule::AppendOnly };
+        return stale::mention(group, leader, Broken::new(changed, why).or(Some(Rule::EntryBefore)));
     }
     let is_own = group.servers[leader].leads.is_some_and(|(term, _)| term == known.term);
     let rule = if was_accepted && !is_own { Rule::Conflict } else { Rule::AppendOnly };
-    (rule, format!("server {name} had {had}, and now sends another one as the leader"))
+    let why = format!("server {name} had {had}, and now sends another one as the leader");
+    stale::mention(group, leader, Broken::new(rule, why))
 }
 
 /// Index and term distinguish an entry from all others.
@@ -169,7 +181,7 @@ fn other_command(group: &mut Group, leader: usize, prev: Place, entries: &[Entry
     }
     let (name, found) = (group.name(leader), entry(found?));
     let why = format!("server {name} sends {found} with another command than it has elsewhere");
-    Some((Rule::AppendOnly, why))
+    Some(Broken::new(Rule::AppendOnly, why))
 }
 
 /// A leader says what is committed.
@@ -195,7 +207,7 @@ fn commits(group: &mut Group, leader: usize, term: u64, commit: i64, at: Duratio
         let why = format!(
             "server {name} commits entry {commit}, which {have} of {servers} servers can have accepted: a majority is {majority}"
         );
-        return Some((Rule::Replicated, why));
+        return Some(Broken::new(Rule::Replicated, why));
     }
     group.kept.note(Rule::Replicated);
     let Some(of) = server.log.term(last).filter(|of| *of < term) else {
@@ -207,7 +219,7 @@ fn commits(group: &mut Group, leader: usize, term: u64, commit: i64, at: Duratio
     let why = format!(
         "server {name} commits entry {commit} as the leader of term {term}, and no entry of that term is on a majority yet: the last one there is of term {of}"
     );
-    Some((Rule::OwnTerm, why))
+    Some(Broken::new(Rule::OwnTerm, why))
 }
 
 /// A server has got an answer.

@@ -3,7 +3,10 @@
 //! Messages are read by the names of their fields (`names.rs`), so nothing needs to be known of how a solution is built, and it need not report anything. Of each
 //! server the referee keeps what it has certainly shown so far. A finding names the sentence and what contradicts it.
 //!
-//! **No correct design is accused.** Each answer is held against what was known *before its request arrived*: whatever threads or queues a server has, that was known to it.
+//! **A finding is an inference**, so it fails only a strict run; an official test lists it as a warning. Where two rules would
+//! explain the evidence, the finding names both.
+//!
+//! Each answer is held against what was known *before its request arrived*: whatever threads or queues a server has, that was known to it.
 //! What a message lacks is unknown, and a rule that needs it says nothing.
 //!
 //! Events go in, findings come out: this crate knows no clock, no network and no test. A file for each box of the figure has its rules; start with [`Referee::observe`],
@@ -22,6 +25,7 @@ mod request_vote;
 mod said;
 mod server;
 mod spread;
+mod stale;
 mod standing;
 mod suspicions;
 mod timers;
@@ -129,6 +133,8 @@ pub enum Seen<'a> {
 pub struct Finding {
     /// Which.
     pub rule: Rule,
+    /// A second rule, if the evidence cannot tell which of the two is broken.
+    pub alternative: Option<Rule>,
     /// The server that has broken it, and what shows that.
     pub why: String,
     /// The time of the run.
@@ -137,8 +143,9 @@ pub struct Finding {
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Finding { rule, why, at } = self;
-        write!(f, "{why} ({rule}), at {:.3} s", at.as_secs_f64())
+        let Finding { rule, alternative, why, at } = self;
+        let alternative = alternative.map(|other| format!(", or {other}")).unwrap_or_default();
+        write!(f, "{why} ({rule}{alternative}), at {:.3} s", at.as_secs_f64())
     }
 }
 
@@ -207,7 +214,14 @@ impl Referee {
 
     /// A sentence for the student if requests or fields are not recognised. Then some rules are not checked, or none.
     pub fn not_understood(&self) -> Option<String> {
-        self.understood.advice()
+        let hidden = || self.has_entries_without_commands().then(understood::entries_without_commands);
+        self.understood.advice().or_else(hidden)
+    }
+
+    /// Returns whether a leader has sent a log entry without a command, such as the no-op of §8. The
+    /// service may never see such an entry, so its indexes and those of the log may differ.
+    pub fn has_entries_without_commands(&self) -> bool {
+        self.group.has_entries_without_commands
     }
 
     /// Whether Figure 2's two requests and their replies are read in full. There may be further requests.
@@ -222,7 +236,7 @@ impl Referee {
 
     /// Takes in what has happened at this time of the run. `Some`: it breaks a rule.
     pub fn observe(&mut self, at: Duration, seen: Seen<'_>) -> Option<Finding> {
-        let (rule, why) = match seen {
+        let Broken { rule, alternative, why } = match seen {
             // What a crashed server still says, nobody hears.
             Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
             Seen::Asks { call, from, to, request, .. } => self.sent(call, (from, to), request, at),
@@ -256,7 +270,7 @@ impl Referee {
             }
             Seen::Leads { server, term } => leaders::leads(&mut self.group, server, term),
             Seen::Restores { server, index } => {
-                let last = self.group.indices.before_first()? + index as i64;
+                let last = self.group.log_index(index)?;
                 self.group.servers[server].applied.applies(last, at);
                 None
             }
@@ -268,7 +282,7 @@ impl Referee {
         }
         .filter(|_| !self.understood.is_lacking())?;
         self.broken.get_or_insert(rule);
-        Some(Finding { rule, why, at })
+        Some(Finding { rule, alternative, why, at })
     }
 
     /// A test has failed at this time of the run. What has looked wrong, though it proves nothing?
@@ -278,7 +292,7 @@ impl Referee {
         all_servers::look(&mut self.group, at);
         let found = self.group.suspicions.best(at).filter(|_| self.understood.is_complete())?;
         self.broken.get_or_insert(found.rule);
-        Some(Finding { rule: found.rule, why: found.why.clone(), at: found.first })
+        Some(Finding { rule: found.rule, alternative: None, why: found.why.clone(), at: found.first })
     }
 
     /// Reads a request, judges it, and remembers it in place of the oldest one.
@@ -337,9 +351,9 @@ impl Referee {
         let conflict = match &call.request {
             Some(Request::Append { .. }) => call
                 .append()
-                .and_then(|append| append_entries::arrived(&mut self.group, number, call, append)),
+                .and_then(|append| append_entries::arrived(&mut self.group, number, call, append, at)),
             Some(Request::Install { term, last }) => {
-                install_snapshot::arrived(&mut self.group, number, call, *term, *last);
+                install_snapshot::arrived(&mut self.group, number, call, (*term, *last), at);
                 None
             }
             Some(Request::Vote { term, .. }) => {
@@ -379,6 +393,9 @@ impl Referee {
             }
             Some(Request::Install { term, .. }) => {
                 all_servers::answers(group, call, *term, known, at);
+                if *term < known.0.term.term {
+                    group.kept.note(Rule::OldSnapshot);
+                }
                 group.servers[call.to].confirmed.answers(number, true);
                 None
             }
@@ -393,8 +410,23 @@ impl Referee {
     }
 }
 
-/// A rule, and what shows that it is broken.
-type Broken = (Rule, String);
+/// The evidence against a server, and the rule or rules that would explain it.
+struct Broken {
+    rule: Rule,
+    alternative: Option<Rule>,
+    why: String,
+}
+
+impl Broken {
+    fn new(rule: Rule, why: String) -> Self {
+        Broken { rule, alternative: None, why }
+    }
+
+    /// Adds a second rule that explains the evidence equally well.
+    fn or(self, alternative: Option<Rule>) -> Self {
+        Broken { alternative: self.alternative.or(alternative).filter(|other| *other != self.rule), ..self }
+    }
+}
 
 #[cfg(test)]
 mod tests;

@@ -17,6 +17,8 @@ pub(crate) struct Entry {
     pub(crate) term: u64,
     /// A hash of its command, if that can be distinguished from the rest.
     pub(crate) command: Option<u64>,
+    /// It has a field for a command, and that field is empty.
+    pub(crate) is_empty: bool,
 }
 
 /// A request, as far as it is known from the paper.
@@ -53,7 +55,7 @@ pub(crate) struct Reply {
 /// Reads a request. `None`: the paper knows none like it.
 pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Request> {
     let read = Reading::of(contents, names);
-    let term = read.number(Field::Term)?;
+    let term = read.number(Field::Term).filter(|_| !read.is_reply())?;
     let place = |index, term| Some(Place { index: read.index(index)?, term: read.number(term)? });
     let last = place(Field::LastLogIndex, Field::LastLogTerm);
     let prev = place(Field::PrevLogIndex, Field::PrevLogTerm);
@@ -86,12 +88,16 @@ pub(crate) struct Rest {
     pub(crate) lacks_entry_terms: bool,
     /// It has a field for a conflict, which may take the place of `success`.
     pub(crate) has_conflict: bool,
+    /// It looks like a reply.
+    pub(crate) is_reply: bool,
 }
 
 /// Reads a message once more, for what could not be read.
 pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Rest {
-    let Reading { method, unknown, has_conflict, count, entries, .. } = Reading::of(contents, names);
-    Rest { method, unknown, lacks_entry_terms: count.is_some() && entries.is_none(), has_conflict }
+    let read = Reading::of(contents, names);
+    let is_reply = read.is_reply();
+    let Reading { method, unknown, has_conflict, count, entries, .. } = read;
+    Rest { method, unknown, lacks_entry_terms: count.is_some() && entries.is_none(), has_conflict, is_reply }
 }
 
 /// Reads a reply.
@@ -147,6 +153,7 @@ struct EntryReading {
     /// The depth at which its command stands, while that is read.
     inside: Option<usize>,
     has_command: bool,
+    has_command_field: bool,
 }
 
 impl<'n> Reading<'n> {
@@ -168,6 +175,18 @@ impl<'n> Reading<'n> {
         };
         contents.read(&mut reading);
         reading
+    }
+
+    /// Returns whether the message looks like a reply, by its fields or by the name of its method.
+    fn is_reply(&self) -> bool {
+        let ends_with = |ending: &&str| {
+            let start = self.method.len().checked_sub(ending.len());
+            start
+                .and_then(|start| self.method.get(start..))
+                .is_some_and(|end| end.eq_ignore_ascii_case(ending))
+        };
+        let has_verdict = self.flag(Field::VoteGranted).or(self.flag(Field::Success)).is_some();
+        has_verdict || ["reply", "response", "resp", "result", "ack"].iter().any(ends_with)
     }
 
     fn known(&self, field: Field) -> Option<Known> {
@@ -211,6 +230,7 @@ impl<'n> Reading<'n> {
                 entry.term.get_or_insert(term);
             }
             _ if entry.inside.is_some() || field == Some(Field::Command) => {
+                entry.has_command_field = true;
                 entry.has_command |= !matches!(value, Value::Nothing | Value::Bytes([]) | Value::Text(""));
                 entry.command.take(value);
             }
@@ -219,11 +239,13 @@ impl<'n> Reading<'n> {
     }
 
     fn end_entry(&mut self) {
-        let EntryReading { term, command, has_command, .. } = std::mem::take(&mut self.entry);
+        let EntryReading { term, command, has_command, has_command_field, .. } =
+            std::mem::take(&mut self.entry);
         self.count = self.count.map(|count| count + 1);
         match (&mut self.entries, term) {
             (Some(entries), Some(term)) => {
-                entries.push(Entry { term, command: has_command.then_some(command.0) });
+                let is_empty = has_command_field && !has_command;
+                entries.push(Entry { term, command: has_command.then_some(command.0), is_empty });
             }
             // Entries without terms say nothing.
             _ => self.entries = None,
@@ -332,7 +354,7 @@ impl Reader for Reading<'_> {
             && field == Some(Field::Command)
             && self.entry.inside.is_none()
         {
-            self.entry.inside = Some(self.depth);
+            (self.entry.inside, self.entry.has_command_field) = (Some(self.depth), true);
         }
         self.depth += 1;
     }

@@ -8,6 +8,7 @@ use crate::{
     install_snapshot,
     messages::{Place, Reply, Request},
     server::{Before, Campaign, Moment, Server},
+    stale,
     timers::{self, Reason},
 };
 
@@ -42,7 +43,7 @@ pub(crate) fn asked(
         && let Some(last) = last
     {
         candidate.log.ends(last);
-        candidate.end_max = Some(last.index);
+        (candidate.end_max, candidate.stale) = (Some(last.index), None);
     }
     timers::asks(group, call.from, call.to, term, at);
     let votes_for_itself = !group.servers[call.from].asks_itself;
@@ -70,7 +71,7 @@ fn forgotten_term(group: &Group, candidate: usize, term: u64) -> Option<Broken> 
     let why = format!(
         "server {name} asks for votes in term {term}, and was in term {before} at {at:.3} s, before it crashed"
     );
-    Some((Rule::StoredTerm, why))
+    Some(Broken::new(Rule::StoredTerm, why))
 }
 
 /// What it has accepted, no later leader has taken away. So its log cannot end before that.
@@ -85,13 +86,13 @@ fn forgotten_entries(group: &Group, candidate: usize, term: u64, last: Place) ->
             "server {} asks for votes with last index {} and last term 0: an entry keeps its term when it is in a snapshot",
             server.name, last.index
         );
-        return Some((Rule::UpToDate, why));
+        return Some(Broken::new(Rule::UpToDate, why));
     }
     let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
     let (rule, since) = lost(server).unwrap_or((late, ""));
     let (name, last, known) = (&server.name, end(last), entry(known));
     let why = format!("server {name} asks for votes with a log that {last}, and had {known}{since}");
-    Some((rule, why))
+    Some(stale::mention(group, candidate, Broken::new(rule, why)))
 }
 
 /// What has happened to a log since entries were acknowledged that it does not seem to have any more.
@@ -113,6 +114,7 @@ pub(crate) fn answered(
     (before, reply): (Before, Reply),
     at: Duration,
 ) -> Option<Broken> {
+    group.has_readable_votes |= reply.vote.is_some();
     if reply.vote != Some(true) {
         refused(group, call, (term, last?), (before, reply), at);
         return None;
@@ -120,7 +122,7 @@ pub(crate) fn answered(
     group.servers[call.to].was_in(term, at);
     timers::put_off(group, call.to, Reason::Voted, at);
     let broken = vote(group, call.to, call.from, term, at)
-        .or_else(|| old_candidate(group, call, term, before))
+        .or_else(|| old_candidate(group, call, term, (before, reply)))
         .or_else(|| behind(group, call, last?, before));
     if broken.is_none() {
         group.kept.note(Rule::FreeVote);
@@ -226,21 +228,23 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
 
 fn vote(group: &mut Group, voter: usize, candidate: usize, term: u64, at: Duration) -> Option<Broken> {
     let (first, when) = *group.servers[voter].votes.entry(term).or_insert((candidate, at));
-    if first == candidate {
+    // A vote for the server that has already won this term cannot elect anybody else.
+    if first == candidate || group.leaders.get(&term) == Some(&candidate) && candidate != voter {
         return None;
     }
     let called = |candidate: usize| if candidate == voter { "itself" } else { group.name(candidate) };
     let crash = group.servers[voter].crashed_at.filter(|crash| *crash >= when);
+    let alternative = crash.map(|_| Rule::StoredTerm);
     let crash = crash.map_or_else(String::new, |at| format!(", after a crash at {:.3} s", at.as_secs_f64()));
     let (name, first, second, when) =
         (group.name(voter), called(first), called(candidate), when.as_secs_f64());
     let why = format!(
         "server {name} gave its vote to {first} in term {term} at {when:.3} s, and to {second} in the same term{crash}"
     );
-    Some((Rule::VoteOnce, why))
+    Some(Broken::new(Rule::VoteOnce, why).or(alternative))
 }
 
-fn old_candidate(group: &Group, call: &Call, term: u64, before: Before) -> Option<Broken> {
+fn old_candidate(group: &Group, call: &Call, term: u64, (before, reply): (Before, Reply)) -> Option<Broken> {
     let Moment { term: known, at, .. } = before.term;
     if term >= known {
         return None;
@@ -249,7 +253,10 @@ fn old_candidate(group: &Group, call: &Call, term: u64, before: Before) -> Optio
     let why = format!(
         "server {voter} gives its vote to {candidate} in term {term}, and was in term {known} at {at:.3} s already"
     );
-    Some((Rule::OldCandidate, why))
+    Some(
+        Broken::new(Rule::OldCandidate, why)
+            .or(group.servers[call.to].may_have_lost(before.term, reply.term)),
+    )
 }
 
 /// The candidate's log ends before an entry that the voter had all the time.
@@ -261,13 +268,18 @@ fn behind(group: &Group, call: &Call, last: Place, before: Before) -> Option<Bro
     }
     let (voter, candidate, last, known) =
         (group.name(call.to), group.name(call.from), end(last), entry(known));
-    let (rule, since) = lost(&group.servers[call.to]).unwrap_or((
-        Rule::UpToDate,
-        " itself: it compares logs wrongly, or a short request has cut that entry off",
-    ));
+    // Either it has lost the entry, or it still has it and compares logs wrongly.
+    let (rule, alternative, since) = match lost(&group.servers[call.to]) {
+        Some((rule, since)) => (rule, Rule::UpToDate, since),
+        None => (
+            Rule::UpToDate,
+            Rule::KeepEntries,
+            " itself: it compares logs wrongly, or a short request has cut that entry off",
+        ),
+    };
     let why =
         format!("server {voter} gives its vote to {candidate}, whose log {last}, and had {known}{since}");
-    Some((rule, why))
+    Some(stale::mention(group, call.to, Broken::new(rule, why).or(Some(alternative))))
 }
 
 fn end(last: Place) -> String {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 
-use crate::{log::Log, messages::Place, timers::Reason};
+use crate::{Rule, log::Log, messages::Place, stale::StaleRequest, timers::Reason};
 
 /// More requests than this under way to a server are not followed one by one.
 const PENDING_MAX: usize = 64;
@@ -31,6 +31,8 @@ pub(crate) struct Server {
     pub(crate) log: Log,
     /// The last entry of a snapshot that has come in this incarnation, and is not known to agree with its log.
     pub(crate) conflicting_snapshot: Option<Place>,
+    /// The last request of an older term that would have changed its log, until the log is seen again.
+    pub(crate) stale: Option<StaleRequest>,
     /// No entry behind this one can be in its log. `None`: that is unknown.
     pub(crate) end_max: Option<i64>,
     /// How often somebody has sent it entries or a snapshot.
@@ -52,6 +54,8 @@ pub(crate) struct Server {
     pub(crate) sent: Option<i64>,
     /// The highest term that it has answered in.
     pub(crate) answered_term: u64,
+    /// The highest term of a leader that it has answered with a lower term.
+    pub(crate) answered_below: u64,
 }
 
 /// A term at a time, in one of a server's incarnations.
@@ -216,6 +220,7 @@ impl Server {
             asks_itself: false,
             log: Log::default(),
             conflicting_snapshot: None,
+            stale: None,
             end_max: None,
             appends: 0,
             campaign: Campaign::new(0, servers),
@@ -228,6 +233,7 @@ impl Server {
             leads: None,
             sent: None,
             answered_term: 0,
+            answered_below: 0,
         }
     }
 
@@ -245,6 +251,13 @@ impl Server {
         if may_be_leaders {
             self.is_unreadable();
         }
+    }
+
+    /// Returns the rule about persistent state if the server may have lost the term `known` rather than
+    /// ignored it: it has crashed since, or its reply has a lower term.
+    pub(crate) fn may_have_lost(&self, known: Moment, replied: Option<u64>) -> Option<Rule> {
+        let has_crashed = known.incarnation != self.incarnation;
+        (has_crashed || replied.is_some_and(|term| term < known.term)).then_some(Rule::StoredTerm)
     }
 
     /// It is or was in this term.

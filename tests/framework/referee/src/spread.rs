@@ -47,20 +47,20 @@ impl Referee {
     /// Whether messages show which entries are committed: leaders count both alike, or none has sent anything yet.
     pub fn shows_commits(&self) -> bool {
         let indices = &self.group.indices;
-        indices.of_commits_agree() || self.group.servers.iter().all(|server| server.leads.is_none())
+        let is_comparable = indices.of_commits_agree() && !self.group.has_entries_without_commands;
+        is_comparable || self.group.servers.iter().all(|server| server.leads.is_none())
     }
 
     /// The last entry that a server has certainly committed since it has started, as services count: the first one ever is 1.
     pub fn committed(&self, server: usize) -> Option<u64> {
-        let before_first =
-            self.group.indices.before_first().filter(|_| self.group.indices.of_commits_agree())?;
+        let before_first = self.group.log_index(0).filter(|_| self.group.indices.of_commits_agree())?;
         let committed = self.group.servers[server].applied.committed()?;
         u64::try_from(committed - before_first).ok()
     }
 
     /// How far the entry at `index`, as services count, has come from this leader. `None`: no message shows how entries are counted.
     pub fn spread(&self, leader: usize, index: u64) -> Option<Spread> {
-        let entry = self.group.indices.before_first()?.checked_add_unsigned(index)?;
+        let entry = self.group.log_index(index)?;
         let server = &self.group.servers[leader];
         let has = |(other, last): (usize, &i64)| other == leader || *last >= entry;
         Some(Spread {

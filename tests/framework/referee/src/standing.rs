@@ -86,6 +86,22 @@ impl Referee {
         }
     }
 
+    /// Returns the role and the term that a server's messages show, or `None` if they show neither.
+    /// The role is `unknown` for a leader that has seen a higher term: no message shows its reaction.
+    pub fn role(&self, server: usize) -> Option<(&'static str, u64)> {
+        let known = &self.group.servers[server];
+        let term = known.term.term.max(known.answered_term);
+        match self.standing(server) {
+            _ if self.understood.is_lacking() => None,
+            Standing::Down | Standing::Started { .. } => None,
+            Standing::Leads { term, .. } => Some(("leader", term)),
+            Standing::Deposed { .. } => Some(("unknown", term)),
+            Standing::Follows { .. } | Standing::Voted { .. } => Some(("follower", term)),
+            Standing::Stands if term > known.campaign.term => Some(("unknown", term)),
+            Standing::Stands => Some(("candidate", term)),
+        }
+    }
+
     /// The request of this number, if it asks for a vote.
     pub fn ballot(&self, call: u64) -> Option<Ballot> {
         let call = self.calls.get(&call)?;

@@ -1,4 +1,5 @@
-//! What looks wrong without being proof: times, refusals, silence. Nobody is accused of it, but when a test fails, it is the reason to begin with.
+//! Heuristics about times, refusals and silence. They never fail a test, but the report of a failure
+//! mentions the most likely one.
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -17,10 +18,10 @@ const RANKS: [(Rule, usize); 12] = [
     (Rule::StepDown, 1),
     (Rule::AskAll, 1),
     (Rule::BackUp, 2),
-    (Rule::PutOff, 1),
     (Rule::Apply, 1),
-    (Rule::Random, 3),
     (Rule::Timeout, 1),
+    (Rule::PutOff, 1),
+    (Rule::Random, 3),
 ];
 
 /// Everything of the kind that has been seen in a run.

@@ -1,5 +1,6 @@
 //! Each rule is found broken where it is, and not where a correct design looks like it.
 
+mod designs;
 mod other_names;
 mod reading;
 mod runs;
@@ -87,7 +88,7 @@ fn a_server_votes_once_a_term() {
     let message = watched.found[0].to_string();
     assert_eq!(
         message,
-        "server 2 gave its vote to 1 in term 4 at 0.004 s, and to 0 in the same term, after a crash at 0.004 s (Figure 2, RequestVote 2; §5.2), at 0.005 s"
+        "server 2 gave its vote to 1 in term 4 at 0.004 s, and to 0 in the same term, after a crash at 0.004 s (Figure 2, RequestVote 2; §5.2, or Figure 2, Persistent state; §5.1), at 0.005 s"
     );
     let mut watched = Watched::new();
     watched.vote(0, 1, 3, false);

@@ -14,6 +14,27 @@ pub const NOT_CHECKED: &str = "of Figure 2 were not checked";
 
 const RENAME: &str = "Name the fields of requests, replies and entries as the figure does, if only by #[serde(rename = \"prev_log_index\")]";
 
+const ONE_WAY: &str =
+    "The checks need each answer to be the return value of its RPC, with the fields of the figure";
+
+/// Returns the note for a solution whose log has entries without a command.
+pub(crate) fn entries_without_commands() -> String {
+    format!(
+        "the rules {NOT_CHECKED} where they concern applied entries, because a leader has sent an entry without a command. \
+         In this lab a leader appends no entry of its own"
+    )
+}
+
+/// Whether the replies to one kind of request can be read.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Replies {
+    #[default]
+    NoneYet,
+    /// None has had a field of the figure. The real answers probably travel as separate requests.
+    Blank,
+    Readable,
+}
+
 /// Which requests a group has sent.
 #[derive(Default)]
 pub(crate) struct Understood {
@@ -23,6 +44,10 @@ pub(crate) struct Understood {
     unknown: BTreeSet<&'static str>,
     /// One of those may have been a leader's, so logs and commits are not followed any more.
     has_lost_logs: bool,
+    /// One of those looks like a reply, so the referee misses votes or acknowledgements.
+    has_one_way_replies: bool,
+    vote_replies: Replies,
+    append_replies: Replies,
     /// Fields that seem to be there under another name, and where.
     unread: BTreeSet<(&'static str, &'static str)>,
 }
@@ -40,7 +65,9 @@ impl Understood {
         let absent = match read {
             None => {
                 self.has_lost_logs |= may_lead;
-                self.unknown.insert(messages::rest(contents, names).method);
+                let rest = messages::rest(contents, names);
+                self.has_one_way_replies |= rest.is_reply;
+                self.unknown.insert(rest.method);
                 return;
             }
             Some(Request::Vote { last: None, .. }) => Some("last_log_index, last_log_term"),
@@ -64,7 +91,16 @@ impl Understood {
         contents: &dyn Contents,
         names: &mut Names,
     ) {
+        let replies = match request {
+            Request::Vote { .. } => &mut self.vote_replies,
+            Request::Append { .. } => &mut self.append_replies,
+            Request::Install { .. } | Request::Question => return,
+        };
+        // A blank reply among readable ones is an error value, for example from a killed server.
+        let is_blank = reply == Reply::default();
+        *replies = (*replies).max(if is_blank { Replies::Blank } else { Replies::Readable });
         let (method, absent) = match request {
+            _ if is_blank => return,
             Request::Vote { .. } if reply.term.is_none() => ("the reply to RequestVote", "term"),
             Request::Vote { .. } if reply.vote.is_none() => ("the reply to RequestVote", "vote_granted"),
             Request::Append { .. } if reply.term.is_none() => ("the reply to AppendEntries", "term"),
@@ -80,9 +116,14 @@ impl Understood {
         self.unread.insert((method, absent));
     }
 
-    /// Whether an unknown request may be one of Figure 2's two. Once both are known, it is a further one.
+    /// Returns whether the referee may be missing one of Figure 2's two requests, or their answers.
+    /// Once both requests are known, an unknown request is an additional one.
     pub(crate) fn is_lacking(&self) -> bool {
-        !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
+        self.misses_answers() || !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
+    }
+
+    fn misses_answers(&self) -> bool {
+        self.has_one_way_replies || [self.vote_replies, self.append_replies].contains(&Replies::Blank)
     }
 
     /// Whether Figure 2's two requests and their replies are read in full.
@@ -95,8 +136,12 @@ impl Understood {
         let matters = self.is_lacking() || self.has_lost_logs;
         let unknown = self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
         let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
-        let all = unknown.chain(unread).collect::<Vec<_>>().join("; ");
+        let replies = [(self.vote_replies, "RequestVote"), (self.append_replies, "AppendEntries")];
+        let blank = replies.iter().filter(|(replies, _)| *replies == Replies::Blank);
+        let blank = blank.map(|(_, request)| format!("the reply to {request}"));
+        let all = unknown.chain(blank).chain(unread).collect::<Vec<_>>().join("; ");
+        let remedy = if self.misses_answers() { ONE_WAY } else { RENAME };
         let rules = if self.is_lacking() { "the rules" } else { "some rules" };
-        (!all.is_empty()).then(|| format!("{rules} {NOT_CHECKED}. Not recognised: {all}. {RENAME}"))
+        (!all.is_empty()).then(|| format!("{rules} {NOT_CHECKED}. Not recognised: {all}. {remedy}"))
     }
 }

@@ -1,0 +1,45 @@
+//! Requests from a leader of an older term, which a server must ignore.
+//!
+//! The referee assumes that such a request has no effect. If the server's log later contradicts what
+//! the referee believes, that assumption may be what is wrong, so the finding mentions the request.
+
+use std::time::Duration;
+
+use crate::{Broken, Rule, group::Group};
+
+/// A request of an older term that would have changed the server's log.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StaleRequest {
+    /// The rule that tells the server to ignore it.
+    pub(crate) rule: Rule,
+    pub(crate) leader: usize,
+    pub(crate) term: u64,
+    /// The last index that it covers.
+    pub(crate) last: i64,
+    pub(crate) at: Duration,
+}
+
+impl StaleRequest {
+    /// Describes the request, for example "a snapshot up to 39 that server 1 sent in term 12".
+    pub(crate) fn describe(&self, group: &Group) -> String {
+        let what = if self.rule == Rule::OldSnapshot { "a snapshot" } else { "entries" };
+        format!(
+            "{what} up to {} that server {} sent in term {}",
+            self.last,
+            group.name(self.leader),
+            self.term
+        )
+    }
+}
+
+/// Adds the server's last stale request, if any, to a finding about its log.
+pub(crate) fn mention(group: &Group, server: usize, broken: Broken) -> Broken {
+    let Some(request) = group.servers[server].stale else { return broken };
+    let why = format!(
+        "{}; at {:.3} s it had received {}, which it had to ignore",
+        broken.why,
+        request.at.as_secs_f64(),
+        request.describe(group)
+    );
+    Broken { why, ..broken }.or(Some(request.rule))
+}

@@ -1,0 +1,174 @@
+//! Habits of other designs that must not be reported, and evidence that fits two rules.
+
+use super::*;
+
+fn said<'a>(method: &'a str, text: &'a str) -> Said<'a> {
+    Said { method, text }
+}
+
+#[test]
+fn a_vote_may_travel_as_a_request_of_its_own() {
+    for (method, text) in
+        [("request_vote_reply", "term=1"), ("step", "term=1 granted=true"), ("voted", "term=1 yes=1")]
+    {
+        let mut run = Watched::new();
+        run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
+        // The handler of the first request is still waiting for this call.
+        run.see(Seen::Asks { call: 99, from: 1, to: 0, incarnation: 0, request: &said(method, text) });
+        run.ask(0, 1, &append(1, (0, 0), &[], 0));
+        run.see(Seen::Answers { call: 1, reply: &&() });
+        assert_eq!(run.found, [], "{method}");
+        let note = run.referee.not_understood().expect("the skipped checks are reported");
+        assert!(note.contains("the reply to RequestVote") && note.contains("return value"), "{note}");
+    }
+}
+
+#[test]
+fn an_error_among_readable_replies_skips_no_checks() {
+    let mut run = Watched::new();
+    run.elect(0, 1, (0, 0));
+    run.exchange(0, 1, &append(1, (0, 0), &[], 0), &None::<Appended>);
+    run.send(0, 2, &append(1, (0, 0), &[], 0), true);
+    assert_eq!(run.referee.not_understood(), None);
+}
+
+#[test]
+fn a_second_vote_may_go_to_the_winner_of_the_term() {
+    for (has_won, rules) in [(true, vec![]), (false, vec![Rule::VoteOnce])] {
+        let mut run = Watched::new();
+        run.vote(1, 0, 1, false);
+        run.vote(0, 2, 1, true);
+        if has_won {
+            run.send(0, 1, &append(1, (0, 0), &[], 0), true);
+        }
+        run.vote(0, 1, 1, true);
+        assert_eq!(run.rules(), rules);
+    }
+}
+
+#[test]
+fn only_a_snapshot_before_the_applied_index_sets_the_service_back() {
+    for (index, rules) in [(2, vec![]), (1, vec![Rule::Ahead])] {
+        let mut run = Watched::new();
+        run.elect(0, 1, (0, 0));
+        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
+        run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+        run.apply(2, 2, 0);
+        run.see(Seen::Resets { server: 2, index });
+        assert_eq!(run.rules(), rules);
+    }
+}
+
+/// Server 2 has an empty log and is in term 2 when the leader of term 1 sends it a snapshot.
+fn snapshot_of_an_old_leader() -> Watched {
+    let mut run = Watched::new();
+    run.elect(0, 1, (0, 0));
+    run.send(0, 2, &append(1, (0, 0), &[], 0), true);
+    run.elect(1, 2, (9, 1));
+    run.exchange(
+        0,
+        2,
+        &Install { term: 1, last_included_index: 9, last_included_term: 1 },
+        &Installed { term: 2 },
+    );
+    assert_eq!(run.found, []);
+    run
+}
+
+#[test]
+fn installing_the_snapshot_of_an_old_leader_breaks_figure_13() {
+    let mut run = snapshot_of_an_old_leader();
+    run.see(Seen::Resets { server: 2, index: 9 });
+    assert_eq!(run.rules(), [Rule::OldSnapshot]);
+}
+
+#[test]
+fn a_log_that_an_ignored_request_would_explain_names_both_rules() {
+    let mut run = snapshot_of_an_old_leader();
+    run.send(1, 2, &append(2, (9, 1), &[2], 0), true);
+    let finding = &run.found[0];
+    assert_eq!((finding.rule, finding.alternative), (Rule::EntryBefore, Some(Rule::OldSnapshot)));
+    assert!(finding.why.contains("a snapshot up to 9 that server 0 sent in term 1"), "{finding}");
+}
+
+/// The service counts only commands, so it is at index 1 when the log is committed up to 2.
+#[test]
+fn an_entry_without_a_command_makes_the_applied_index_unknown() {
+    let mut run = Watched::new();
+    run.elect(0, 1, (0, 0));
+    let entries = "term=1 prev_log_index=0 prev_log_term=0 entries[(term=1 command=-) (term=1 command=7)] leader_commit=0";
+    run.see(Seen::Asks {
+        call: 99,
+        from: 0,
+        to: 2,
+        incarnation: 0,
+        request: &said("append_entries", entries),
+    });
+    run.see(Seen::Arrives { call: 99, to: 2 });
+    run.see(Seen::Answers { call: 99, reply: &&Appended { term: 1, success: true } });
+    run.see(Seen::Returns { call: 99 });
+    run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+    run.apply(2, 1, 7);
+    assert_eq!((run.referee.explain(Duration::from_millis(1200)), &run.found), (None, &vec![]));
+    assert!(run.referee.not_understood().is_some_and(|note| note.contains("an entry without a command")));
+}
+
+/// Some designs accept every heartbeat of the current leader without looking at the log.
+#[test]
+fn an_unchecked_heartbeat_says_nothing_about_the_log() {
+    let mut run = Watched::new();
+    run.crash(1);
+    run.elect(0, 2, (5, 1));
+    run.send(0, 1, &append(2, (5, 1), &[], 0), true);
+    run.ask(1, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
+    assert_eq!(run.found, []);
+}
+
+#[test]
+fn one_reply_with_the_previous_term_is_no_suspect() {
+    for (replies, suspect) in [(1, None), (2, Some(Rule::AdoptTerm))] {
+        let mut run = Watched::new();
+        run.elect(0, 2, (0, 0));
+        for _ in 0..replies {
+            run.exchange(0, 1, &append(2, (0, 0), &[], 0), &Appended { term: 1, success: true });
+        }
+        assert_eq!(run.referee.explain(Duration::from_millis(100)).map(|finding| finding.rule), suspect);
+    }
+}
+
+/// Some designs send the number of committed entries, including a dummy entry at index 0.
+#[test]
+fn a_commit_index_that_counts_differently_is_not_compared() {
+    let mut run = Watched::new();
+    run.elect(0, 1, (0, 0));
+    run.send(0, 2, &append(1, (0, 0), &[1], 1), true);
+    run.send(0, 2, &append(1, (1, 1), &[], 2), true);
+    run.apply(2, 1, 0);
+    assert_eq!(run.referee.explain(Duration::from_millis(1200)), None);
+}
+
+#[test]
+fn a_wrong_previous_term_is_reported_as_what_was_sent() {
+    let mut run = Watched::new();
+    run.elect(0, 1, (0, 0));
+    run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+    run.elect(0, 2, (1, 1));
+    run.ask(0, 1, &append(2, (1, 2), &[], 0));
+    assert!(run.found[0].why.ends_with("prev_log_index 1 with prev_log_term 2"), "{}", run.found[0]);
+}
+
+#[test]
+fn obeying_an_old_leader_may_mean_that_the_term_was_lost() {
+    for (crashes, replied, alternative) in
+        [(false, 2, None), (true, 2, Some(Rule::StoredTerm)), (false, 1, Some(Rule::StoredTerm))]
+    {
+        let mut run = Watched::new();
+        run.elect(0, 1, (0, 0));
+        run.elect(1, 2, (0, 0));
+        if crashes {
+            run.crash(2);
+        }
+        run.exchange(0, 2, &append(1, (0, 0), &[1], 0), &Appended { term: replied, success: true });
+        assert_eq!((run.found[0].rule, run.found[0].alternative), (Rule::OldLeader, alternative));
+    }
+}
