@@ -4,6 +4,7 @@
 
 use std::{collections::BTreeMap, future::Future, panic::Location, time::Duration};
 
+use bytes::Bytes;
 use protocol::FailureKind;
 use raft::{Index, Term};
 use tokio::time::Instant;
@@ -182,8 +183,8 @@ impl Config {
     }
 }
 
-fn encode(value: &Value) -> Vec<u8> {
-    labgob::encode(value).expect("a command can be encoded")
+fn encode(value: &Value) -> Bytes {
+    labgob::encode(value).expect("a command can be encoded").into()
 }
 
 /// A command that a server has accepted as the leader.

@@ -62,7 +62,7 @@ async fn nobody_applies_2b(sim: Sim) {
     }
     // The first is offered to the service; the second has to wait until that is taken.
     for command in [1, 2] {
-        while !servers.iter().any(|(raft, _)| raft.start(vec![command]).2) {
+        while !servers.iter().any(|(raft, _)| raft.start(bytes::Bytes::from(vec![command])).2) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
         tokio::time::sleep(Duration::from_secs(1)).await;

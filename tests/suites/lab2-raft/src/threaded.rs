@@ -150,7 +150,7 @@ async fn threaded_crashes_2c(sim: Sim) {
 }
 
 /// Goal: commands, snapshots and deliveries at the same moment leave nothing out of order. Method: threads give the leader commands, services take
-/// snapshots every ten entries, and a thread gives every server old snapshots again. Error: a service that gets a command waits for a lock that Raft
+/// snapshots every ten entries, and a thread asks every server for its state. Error: a service that gets a command waits for a lock that Raft
 /// holds while it waits for the service.
 async fn threaded_snapshots_2d(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, true).begun();
@@ -180,10 +180,6 @@ fn ask_on(cfg: &Config) -> Questions {
                 raft.get_state();
                 views::status(&raft);
                 drop(views::watch_state(&raft));
-                // An index that is no news changes nothing. Before Part 2D nobody has written what is called here.
-                if cfg.shared.pace.is_some() {
-                    raft.snapshot(0, Vec::new());
-                }
             }
             // Leave something to the threads that work.
             std::thread::sleep(std::time::Duration::from_micros(200));

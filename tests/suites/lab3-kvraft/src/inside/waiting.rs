@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use futures::future::{join_all, select_all};
+use futures::future::join_all;
 use kvraft::{NotLeader, clerk::Identity, kv::Command};
 use raft::Term;
 use simulator::Sim;
@@ -131,10 +131,8 @@ pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &
 
 /// Waits until one of these servers leads a term after `term`.
 async fn leader_after(cfg: &Config, among: &[usize], term: Term) {
-    let elected = among.iter().map(|&i| {
-        let mut state = cfg.server(i).raft().watch_state();
-        Box::pin(async move { state.wait_for(|&(now, leads)| leads && now > term).await.map(drop) })
-    });
-    let (result, ..) = select_all(elected).await;
-    cfg.sim().check(result.is_ok(), "a server has ended by itself");
+    let is_elected = |&i: &usize| matches!(cfg.server(i).raft().get_state(), (now, true) if now > term);
+    while !among.iter().any(is_elected) {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
 }

@@ -1,0 +1,181 @@
+//! A Raft with only the required methods, and exactly the signatures of `interface.rs`.
+//!
+//! It shows that the documented interface is enough for every command: `make test-2 RAFT=minimal`.
+//! It also differs from the other solutions where Figure 2 leaves a choice. One ticker drives all
+//! timers, every command is sent at once in a request of its own, and a follower sets its vote to
+//! the leader that it follows.
+
+#![warn(clippy::disallowed_methods)]
+
+#[path = "../given/apply.rs"]
+mod apply;
+mod messages;
+mod peer;
+#[path = "../given/persister.rs"]
+mod persister;
+#[path = "../given/status.rs"]
+mod status;
+
+use std::{
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use labrpc::{ClientEnd, Service};
+use tarpc::{
+    context::{self, Context},
+    server::Serve,
+};
+use tokio::sync::Notify;
+
+pub use apply::{ApplyMsg, ApplyReceiver, ApplySender, apply_channel};
+use messages::{AppendArgs, AppendReply, Request, SnapshotArgs, VoteArgs, VoteReply};
+use peer::Peer;
+pub use persister::Persister;
+pub use status::Status;
+
+/// A term; 0 before the first election.
+pub type Term = u64;
+/// A position in the log, from 1.
+pub type Index = u64;
+/// The number of a server, from 0.
+pub type ServerId = usize;
+/// A port to one peer.
+pub type RaftEnd = ClientEnd<RaftServiceRequest, RaftServiceResponse>;
+
+/// How often the timers are checked.
+const TICK: Duration = Duration::from_millis(10);
+
+/// The RPCs between Raft servers.
+#[tarpc::service]
+pub trait RaftService {
+    /// §5.2
+    async fn request_vote(args: VoteArgs) -> VoteReply;
+    /// §5.3
+    async fn append_entries(args: AppendArgs) -> AppendReply;
+    /// §7
+    async fn install_snapshot(args: SnapshotArgs) -> AppendReply;
+}
+
+/// A Raft server. Clones are handles to the same server.
+#[derive(Clone)]
+pub struct Raft {
+    shared: Arc<Shared>,
+}
+
+struct Shared {
+    peer: Mutex<Peer>,
+    clients: Vec<RaftServiceClient<RaftEnd>>,
+    apply: ApplySender,
+    /// Wakes the applier.
+    changed: Notify,
+}
+
+impl Raft {
+    /// Starts a server from the state in `persister`.
+    pub fn make(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, apply: ApplySender) -> Self {
+        let peer = Mutex::new(Peer::restore(me, peers.len(), persister));
+        let clients = peers.into_iter().map(RaftServiceClient::from).collect();
+        let raft = Raft { shared: Arc::new(Shared { peer, clients, apply, changed: Notify::new() }) };
+        tokio::spawn(raft.clone().tick());
+        tokio::spawn(raft.clone().deliver());
+        raft
+    }
+
+    /// Returns the current term, and whether this server believes that it is the leader.
+    pub fn get_state(&self) -> (Term, bool) {
+        self.read(Peer::state)
+    }
+
+    /// Appends a command if this server is the leader. Returns its index, the term, and whether the
+    /// command was accepted.
+    pub fn start(&self, command: Bytes) -> (Index, Term, bool) {
+        self.step(|peer| peer.start(command))
+    }
+
+    /// Replaces the log up to `index` by the service's snapshot.
+    pub fn snapshot(&self, index: Index, snapshot: Bytes) {
+        self.step(|peer| peer.compact(index, snapshot));
+    }
+
+    /// Stops the server.
+    pub fn kill(&self) {
+        self.step(Peer::kill);
+        self.shared.apply.close();
+    }
+
+    /// Returns the RPC handlers.
+    pub fn service(&self) -> Service {
+        let raft = self.clone();
+        Service::new("RaftService", move |context, request| raft.clone().serve().serve(context, request))
+    }
+
+    fn read<T>(&self, read: impl FnOnce(&Peer) -> T) -> T {
+        read(&self.shared.peer.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Changes the state under the lock, saves it, and then sends the requests that were queued.
+    fn step<T>(&self, change: impl FnOnce(&mut Peer) -> T) -> T {
+        let mut peer = self.shared.peer.lock().unwrap_or_else(PoisonError::into_inner);
+        let result = change(&mut peer);
+        for (to, request) in peer.flush() {
+            tokio::spawn(self.clone().call(to, request));
+        }
+        if peer.has_work_for_applier() {
+            self.shared.changed.notify_one();
+        }
+        result
+    }
+
+    async fn call(self, to: ServerId, request: Request) {
+        let (client, context, term) = (&self.shared.clients[to], context::current(), request.term());
+        let reply = match request {
+            Request::Vote(args) => {
+                if let Ok(reply) = client.request_vote(context, args).await {
+                    self.step(|peer| peer.on_vote_reply(term, &reply));
+                }
+                return;
+            }
+            Request::Append(args) => client.append_entries(context, args).await,
+            Request::Snapshot(args) => client.install_snapshot(context, args).await,
+        };
+        if let Ok(reply) = reply {
+            self.step(|peer| peer.on_append_reply(to, term, &reply));
+        }
+    }
+
+    async fn tick(self) {
+        while !self.read(Peer::is_killed) {
+            tokio::time::sleep(TICK).await;
+            self.step(Peer::tick);
+        }
+    }
+
+    async fn deliver(self) {
+        while !self.read(Peer::is_killed) {
+            match self.step(Peer::next_to_apply) {
+                Some(message) => {
+                    if self.shared.apply.send(message).await.is_err() {
+                        return;
+                    }
+                }
+                None => self.shared.changed.notified().await,
+            }
+        }
+    }
+}
+
+impl RaftService for Raft {
+    async fn request_vote(self, _: Context, args: VoteArgs) -> VoteReply {
+        self.step(|peer| peer.on_request_vote(&args))
+    }
+
+    async fn append_entries(self, _: Context, args: AppendArgs) -> AppendReply {
+        self.step(|peer| peer.on_append_entries(args))
+    }
+
+    async fn install_snapshot(self, _: Context, args: SnapshotArgs) -> AppendReply {
+        self.step(|peer| peer.on_install_snapshot(args))
+    }
+}
