@@ -42,7 +42,7 @@ const latest = (list) => list[list.length - 1];
 // A trace has the last entries of a log only. So what is kept of each moment is these, from the index `first` on; the ones before are those of earlier moments.
 function follow(lane, at) {
   const tail = strings[data.states[ev.state[at]][4]], before = latest(logsAt[lane]);
-  if (before?.tail === tail) return;
+  if (tail === undefined || before?.tail === tail) return;
   const entries = tail.split(" ").filter(Boolean).map((text) => text.split(":").map(Number)), first = entries[0]?.[0] ?? 1;
   logsAt[lane].push({ at, tail, first, terms: entries.map(([, term]) => term), length: first - 1 + entries.length, snapshot: before?.snapshot ?? 0 });
 }
@@ -68,19 +68,10 @@ function serverAt(lane, moment) {
     && (span.to === null || plain[span.to] > moment));
   const known = logsAt[lane][lastOf(logsAt[lane], moment)], isDown = isLasting("down");
   const since = heard[lane][firstNot(heard[lane].length, (one) => heard[lane][one] <= moment) - 1] ?? 0;
-  const role = isDown ? "down" : state ? strings[state[1]] : roleBySending(lane, moment);
-  return { role, isDown, isCut: isLasting("cut"), term: state?.[0] ?? null, vote: state?.[2] ?? -1, commit: state?.[3] ?? 0,
-    length: known?.length ?? 0, termOf: (index) => termAt(lane, moment, index), snapshot: known?.snapshot ?? 0,
+  const role = isDown ? "down" : state ? strings[state[1]] : "?";
+  return { role, isDown, isCut: isLasting("cut"), term: state?.[0] ?? null, vote: state?.[2] ?? null, commit: state?.[3] ?? 0,
+    isLogKnown: known !== undefined, length: known?.length ?? 0, termOf: (index) => termAt(lane, moment, index), snapshot: known?.snapshot ?? 0,
     applied: applied[lane][lastOf(applied[lane], moment)]?.index ?? 0, silence: moment - since };
-}
-
-// Of a server that emits no events, its messages say whether it leads: only leaders send entries.
-const LEADS_FOR = 300000;
-function roleBySending(lane, moment) {
-  const sends = (m) => messages.from[m] === lane && /append|heartbeat/i.test(strings[messages.method[m]]);
-  const next = firstNot(messages.send.length, (m) => plain[messages.send[m]] <= moment);
-  for (let m = next - 1; m >= 0 && moment - plain[messages.send[m]] < LEADS_FOR; m--) if (sends(m)) return "leader";
-  return "";
 }
 
 function noteLink(at, from, to, isCut) {

@@ -264,10 +264,10 @@ function logOfGroup(lanes, known, isFirst) {
 }
 
 function logRow(server, lane, indices) {
-  const row = document.createElement("tr"), role = { leader: "★ leads", candidate: "candidate", follower: "follows", down: "✕ crashed" }[server.role] ?? "";
+  const row = document.createElement("tr"), role = ROLES[server.role] ?? "?";
   row.className = `${server.isDown ? "down" : ""} ${server.role}`;
-  row.append(...[shortName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote < 0 ? "–" : server.vote].map((text) => line("td", text)));
-  row.append(line("td", server.length || indices.length ? "" : "empty"));
+  row.append(...[shortName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote === -1 ? "–" : server.vote ?? "?"].map((text) => line("td", text)));
+  row.append(line("td", !server.isLogKnown ? "?" : server.length || indices.length ? "" : "empty"));
   for (const index of indices) {
     const cellOfIndex = document.createElement("td");
     if (index <= server.length) cellOfIndex.append(entry(server, index));

@@ -4,8 +4,8 @@ const tries = [];
 let current = -1;
 
 function remember(about, page, before) {
-  const led = leadersOf(), and = groupsOfServers().length > 1 ? ", " : ", then ", isSame = before && before.leaders.join() === led.join();
-  const leads = led.length > 3 ? `${led.length} leaders, at last ${latest(led)}` : led.length ? `leads: ${led.join(and)}` : "nobody leads";
+  const led = leadersOf(), and = groupsOfServers().length > 1 ? ", " : ", then ", isKnown = data.states.length > 0, isSame = isKnown && before && before.leaders.join() === led.join();
+  const leads = led.length > 3 ? `${led.length} leaders, at last ${latest(led)}` : led.length ? `leads: ${led.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
   const failure = answer.failure?.split("\n")[0], outcome = failure ?? (isSame ? "the same servers lead" : leads);
   const known = tries.findIndex((one) => one.text === textOf(order.lines) && one.edition === edition);
   if (known >= 0) current = known;

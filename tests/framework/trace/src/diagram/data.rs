@@ -78,9 +78,9 @@ pub(super) struct Row {
     detail: usize,
 }
 
-/// Raft's state: term, role, vote (-1: none), commit index, last entries.
+/// Raft's state: term, role, vote (-1: none), commit index, last entries. `None` means unknown.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
-pub(super) struct State(u64, usize, i64, u64, usize);
+pub(super) struct State(u64, usize, Option<i64>, Option<u64>, Option<usize>);
 
 impl Page {
     pub(super) fn new(trace: &Trace, history: Option<String>, said: &mut Said) -> Page {
@@ -178,9 +178,10 @@ fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) 
 
 fn state(event: &Event, strings: &mut Strings) -> Option<State> {
     let (term, role) = (event.number(Name::Term)?, event.text(Name::Role)?);
-    let vote = event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).unwrap_or(-1);
-    let (commit, log) = (event.number(Name::Commit).unwrap_or(0), event.text(Name::Log).unwrap_or(""));
-    Some(State(term, strings.of(role), vote, commit, strings.of(log)))
+    let (commit, log) = (event.number(Name::Commit), event.text(Name::Log));
+    // Only an event with the whole state shows, by having no vote, that the server has not voted.
+    let vote = event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).or(log.map(|_| -1));
+    Some(State(term, strings.of(role), vote, commit, log.map(|log| strings.of(log))))
 }
 
 fn signed(number: usize) -> i64 {

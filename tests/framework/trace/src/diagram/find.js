@@ -2,7 +2,7 @@
 
 const isOnLane = (at) => view.lane === null || ev.lane[at] === view.lane;
 // Of servers that emit no events, only their messages are there to go to.
-const isSilent = () => data.states.length === 0;
+const isSilent = () => data.states.every((state) => state[4] === null);
 const isWanted = (at) => (!isHop[at] || isSilent()) && !isFolded(at) && topicShown[ev.topic[at]] && (ev.lane[at] < 0 || laneShown[ev.lane[at]]) && isOnLane(at);
 
 // From where the reader is. Returns whether there was any.

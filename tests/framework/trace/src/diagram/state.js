@@ -38,11 +38,11 @@ function fillRow(row, lane, at, position) {
   const faults = [isDown && "crashed", lasting("cut", at, position) && "cut off"].filter(Boolean);
   row.classList.toggle("chosen", view.lane === at || (view.selected !== null && ev.lane[view.selected] === at));
   cell(row, lane.name);
-  const role = cell(row, [!isDown && state ? strings[state[1]] : "", ...faults].filter(Boolean).join(", ") || "-");
+  const role = cell(row, [!isDown && state ? strings[state[1]] : "", ...faults].filter(Boolean).join(", ") || "?");
   if (!isDown && state && strings[state[1]] === "leader") role.style.background = termColour(state[0]);
-  const [term, , vote, commit, log] = state ?? ["-", 0, -1, "-", null];
-  [term, vote < 0 ? "-" : vote, commit].forEach((text) => cell(row, String(text)));
-  cell(row, log === null ? "-" : strings[log] || "empty", "log");
+  const [term, , vote, commit, log] = state ?? [null, 0, null, null, null];
+  [term, vote === -1 ? "-" : vote, commit].forEach((text) => cell(row, String(text ?? "?")));
+  cell(row, log === null ? "?" : strings[log] || "empty", "log");
 }
 
 function line(name, text) {
