@@ -39,7 +39,7 @@ $(PARTS:%=watch-%): watch-%:
 #  &runs
 $(PARTS:%=soak-%): soak-%:
 	@$(call build_for,$*,$(if $(filter $*,$(WITH_SERVERS)),lab-search))
-	@$(lab) $(call soak_runs,$*) $(options) $(call patterns,$*)
+	@$(lab) $(call soak_runs,$*) --strict $(options) $(call patterns,$*)
 
 ## doctor         What this machine has and lacks, and which command repairs it
 doctor:

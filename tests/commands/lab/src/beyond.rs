@@ -87,12 +87,14 @@ impl Beyond {
         if outcome.passed() || self.failed.iter().any(|found| found.case.name == name) {
             return;
         }
-        let Some(Failure { kind, message, file, line, .. }) = outcome.record.failure else { return };
+        let Some(failure) = outcome.record.failure else { return };
+        let explanation = failure.explanation().map(|line| format!("\n    {line}")).unwrap_or_default();
+        let Failure { kind, message, file, line, .. } = failure;
         // What breaks a rule of the paper does so in no line of a test.
         let is_rule = kind == FailureKind::Check && file.is_empty();
         let place =
             if kind == FailureKind::Panic { format!("panic at {file}:{line}: ") } else { String::new() };
-        let message = place + message.lines().next().unwrap_or_default();
+        let message = place + message.lines().next().unwrap_or_default() + &explanation;
         self.failed.push(Found { case: job.case, seed: job.seed, message, is_rule });
     }
 

@@ -158,6 +158,9 @@ pub(super) struct Test {
     /// Do every run twice and compare all events (virtual clock only)
     #[arg(long, conflicts_with = "trace")]
     pub(super) check_determinism: bool,
+    /// Fail official tests on warnings too, as extra tests do; implied by --figure2 and --schedule
+    #[arg(long)]
+    pub(super) strict: bool,
     /// Write all events of the run to FILE, as JSON lines; only for a single run of a single test
     #[arg(long, value_name = "FILE")]
     pub(super) trace: Option<PathBuf>,
@@ -167,7 +170,7 @@ pub(super) struct Test {
     /// How to write the results
     #[arg(long, value_enum, ignore_case = true, default_value_t = Format::Text)]
     pub(super) format: Format,
-    /// Show Figure 2 of the paper instead: which of its sentences the servers have kept, which one they break, and which no run has met
+    /// Show Figure 2 of the paper instead: which rules the servers kept, which they broke, and which no run tested
     #[arg(long, conflicts_with = "format")]
     pub(super) figure2: bool,
 }

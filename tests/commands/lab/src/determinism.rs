@@ -14,6 +14,10 @@ use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
 /// Longer events are cut off in messages.
 const EVENT_CHARS_MAX: usize = 400;
 
+/// What the seed does not control, for the report of a run that does not repeat.
+pub(super) const USUAL_CAUSES: &str = "the seed does not control threads, std::time, or random bytes that are read \
+    from /dev/urandom or the CPU: see docs/src/determinism.md";
+
 /// Does `job` twice and compares.
 pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Option<&Live>) -> Outcome {
     let files = ["-1st", "-2nd"].map(|which| scratch.join(format!("{}{which}.jsonl", job.index)));
@@ -28,6 +32,7 @@ pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Op
         let kept = keep(session, job, &files[1], "-2nd", &mut outcome.notes);
         outcome.notes.extend(kept.map(|file| format!("events of the second run: {}", file.display())));
         let place = first_difference(&files[0], &files[1]);
+        outcome.notes.push(USUAL_CAUSES.to_owned());
         outcome.record.failure = Some(fault(&difference, &place, &outcome.record));
     }
     for file in &files {

@@ -36,6 +36,8 @@ struct Row {
 /// A failed run.
 struct Run {
     message: String,
+    /// If true, the test failed for another reason, and a heuristic only suspects this rule.
+    is_guess: bool,
     /// The command that repeats it.
     replay: String,
     /// The command that shows it in the browser, if it can be repeated there.
@@ -47,14 +49,16 @@ enum State<'a> {
     /// So many times.
     Kept(u32),
     Broken(&'a Run),
-    NotMet,
+    Suspected(&'a Run),
+    Untested,
 }
 
 impl Row {
     fn state(&self) -> State<'_> {
         match (&self.broken, self.sentence.kept) {
+            (Some(run), _) if run.is_guess => State::Suspected(run),
             (Some(run), _) => State::Broken(run),
-            (None, 0) => State::NotMet,
+            (None, 0) => State::Untested,
             (None, times) => State::Kept(times),
         }
     }
@@ -86,9 +90,12 @@ impl<W: Write> Reporter for Figure2<W> {
         }
         for (row, sentence) in self.rows.iter_mut().zip(sentences) {
             row.sentence.kept += sentence.kept;
-            if let Some(failure) = outcome.record.failure.as_ref().filter(|_| sentence.broken) {
-                row.broken.get_or_insert_with(|| Run {
-                    message: failure.message.lines().next().unwrap_or_default().to_owned(),
+            let Some(failure) = outcome.record.failure.as_ref().filter(|_| sentence.broken) else { continue };
+            let guess = failure.explanation();
+            if row.broken.as_ref().is_none_or(|first| first.is_guess && guess.is_none()) {
+                row.broken = Some(Run {
+                    message: guess.or(failure.message.lines().next()).unwrap_or_default().to_owned(),
+                    is_guess: guess.is_some(),
                     replay: replay_line(job, &outcome),
                     stage: replay::stage(job, outcome.record.clock, failure),
                 });
@@ -115,18 +122,18 @@ impl<W: Write> Reporter for Figure2<W> {
 
 fn table(rows: &[Row]) -> String {
     let mut text = "    kept  sentence\n".to_owned();
+    let details = |run: &Run| format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay);
     for row in rows {
         let (times, details) = match row.state() {
             State::Kept(times) => (times.to_string(), String::new()),
-            State::NotMet => ("not met".to_owned(), String::new()),
-            State::Broken(run) => {
-                ("BROKEN".to_owned(), format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay))
-            }
+            State::Untested => ("untested".to_owned(), String::new()),
+            State::Broken(run) => ("BROKEN".to_owned(), details(run)),
+            State::Suspected(run) => ("SUSPECT".to_owned(), details(run)),
         };
         text += &format!("{times:>8}  {} ({})\n{details}", row.sentence.says, row.sentence.place);
     }
     text += &(count(rows) + "\n");
-    if rows.iter().all(|row| matches!(row.state(), State::NotMet)) {
+    if rows.iter().all(|row| matches!(row.state(), State::Untested)) {
         text += "no request was sent, or none has the fields of Figure 2: see docs/src/debugging.md\n";
     }
     text
@@ -135,11 +142,10 @@ fn table(rows: &[Row]) -> String {
 fn count(rows: &[Row]) -> String {
     let broken = rows.iter().filter(|row| matches!(row.state(), State::Broken(_))).count();
     let kept = rows.iter().filter(|row| matches!(row.state(), State::Kept(_))).count();
-    format!(
-        "{kept} of {} sentences kept, {broken} broken, {} not met",
-        rows.len(),
-        rows.len() - kept - broken
-    )
+    let suspected = rows.iter().filter(|row| matches!(row.state(), State::Suspected(_))).count();
+    let untested = rows.len() - kept - broken - suspected;
+    let suspected = if suspected > 0 { format!(", {suspected} suspected") } else { String::new() };
+    format!("{kept} of {} sentences kept, {broken} broken{suspected}, {untested} untested", rows.len())
 }
 
 /// Writes the page next to the traces. Returns a line that says where it is, or why it is not.
@@ -169,7 +175,12 @@ mod tests {
         let (message, replay) = ("server 1 has <one>".into(), "make test-2B".into());
         [
             row("one vote", "RequestVote 2", 12, None),
-            row("no gap", "Leaders", 3, Some(Run { message, replay, stage: Some("make play".into()) })),
+            row(
+                "no gap",
+                "Leaders",
+                3,
+                Some(Run { message, is_guess: false, replay, stage: Some("make play".into()) }),
+            ),
             row("a snapshot", "Leaders", 0, None),
         ]
     }
@@ -178,8 +189,16 @@ mod tests {
     #[test]
     fn each_sentence_has_its_state() {
         let expected = "    kept  sentence\n      12  one vote (Figure 2, RequestVote 2)\n  BROKEN  no gap (Figure 2, Leaders)\n          server 1 has <one>\n          \
-                        make test-2B\n not met  a snapshot (Figure 2, Leaders)\n1 of 3 sentences kept, 1 broken, 1 not met\n";
+                        make test-2B\nuntested  a snapshot (Figure 2, Leaders)\n1 of 3 sentences kept, 1 broken, 1 untested\n";
         assert_eq!(table(&rows()), expected);
+    }
+
+    #[test]
+    fn a_guess_is_not_counted_as_a_broken_rule() {
+        let mut rows = rows();
+        rows[1].broken.as_mut().expect("this row has a failed run").is_guess = true;
+        let table = table(&rows);
+        assert!(table.contains(" SUSPECT  no gap") && table.contains("0 broken, 1 suspected"), "{table}");
     }
 
     /// Goal: the page says the same box by box, leads to the stage, and shows a student's text as text.

@@ -9,6 +9,7 @@
 //! | `workers` | which runs go on at the same time, and what if somebody presses Ctrl-C? |
 //! | `session`, `attempt` | is one run enough, or must it be repeated (`determinism`, `replay`)? |
 //! | `beyond` | all is green: what else should be known? |
+//! | `warnings` | what did the runs that passed warn of, and what could they not check? |
 //! | `report` | in which form does everything come in? |
 //! | `writers` | in which format: `official`, `soak` (with `table` and `confidence`), `figure2` or `jsonl`? |
 //! | `failure` | how does a failure read? |
@@ -48,6 +49,7 @@ mod subcommands;
 mod table;
 mod traces;
 mod view;
+mod warnings;
 mod why;
 mod workers;
 mod writers;

@@ -82,6 +82,8 @@ pub(super) struct Plan {
     /// What decides instead of chance. Until the process ends, like its tests.
     pub(super) schedule: Option<&'static Path>,
     pub(super) format: Format,
+    /// If true, warnings fail official tests too.
+    strict: bool,
     /// Tests that nobody has asked for: a run of each, and then further seeds while there is time.
     pub(super) beyond: Vec<TestCase>,
 }
@@ -95,6 +97,8 @@ pub(super) struct Job {
     pub(super) seed: u64,
     /// That of the plan.
     pub(super) schedule: Option<&'static Path>,
+    /// If true, a warning fails the run.
+    pub(super) strict: bool,
 }
 
 impl Plan {
@@ -116,6 +120,7 @@ impl Plan {
             timeout: question.timeout,
             trace: question.trace,
             check_determinism: question.check_determinism,
+            strict: question.strict || question.figure2 || question.schedule.is_some(),
             schedule: question.schedule.map(|file| &*file.leak()),
             format: if question.figure2 { Format::Figure2 } else { question.format },
             beyond: Vec::new(),
@@ -143,7 +148,8 @@ impl Plan {
             return None;
         }
         let case = *cases.get(usize::try_from(place).ok()?)?;
-        Some(Job { index, case, seed: self.seed.wrapping_add(round), schedule: self.schedule })
+        let strict = self.strict || case.kind.is_strict();
+        Some(Job { index, case, seed: self.seed.wrapping_add(round), schedule: self.schedule, strict })
     }
 
     /// Whether somebody has asked for this run.
@@ -180,7 +186,7 @@ impl Plan {
     /// The order for one run of `job`.
     pub(super) fn spec(&self, job: &Job, trace: TraceMode) -> RunSpec {
         let play = self.schedule.map_or(Play::Chance, |file| Play::Schedule(file.to_owned()));
-        RunSpec { play, ..order(&job.case, job.seed, self.clock, trace, self.timeout) }
+        RunSpec { play, strict: job.strict, ..order(&job.case, job.seed, self.clock, trace, self.timeout) }
     }
 
     fn check(&self) -> Result<(), String> {

@@ -6,16 +6,19 @@ use protocol::{
 };
 use runner::{child::Ended, failure::is_to_be_written};
 
-use super::{hints, plan::Job, report::Outcome, session::Session, view};
+use super::{determinism, hints, plan::Job, report::Outcome, session::Session, view};
 
 /// The line that does the run again.
 pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
     let (part, pattern, raft) = (job.case.part, hints::pattern(&job.case), other_solutions());
-    let schedule =
-        job.schedule.map(|file| format!(" ARGS='--schedule {}'", shell::path(file))).unwrap_or_default();
-    format!("make test-{part} TEST={pattern} SEED={}{clock}{check}{schedule}{raft}", job.seed)
+    let arguments = match job.schedule {
+        Some(file) => format!(" ARGS='--schedule {}'", shell::path(file)),
+        None if job.strict && !job.case.kind.is_strict() => " ARGS=--strict".to_owned(),
+        None => String::new(),
+    };
+    format!("make test-{part} TEST={pattern} SEED={}{clock}{check}{arguments}{raft}", job.seed)
 }
 
 /// The line that opens the run in a debugger, if that helps to see where it stands, and if it is the same run there.
@@ -89,6 +92,7 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
         // Whether the guard fires depends on the machine; everything else must not.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
         outcome.notes.push(format!("NOT DETERMINISTIC: done again with the same seed, {difference}"));
+        outcome.notes.extend(outcome.fault.then(|| determinism::USUAL_CAUSES.to_owned()));
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
         // A run that keeps its events knows more places.
         failure.places = again.places;

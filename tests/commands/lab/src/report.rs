@@ -21,6 +21,7 @@ use super::{
     plan::{Job, Plan},
     replay::shrinks,
     table::Table,
+    warnings::Warnings,
 };
 
 /// What the workers report.
@@ -87,6 +88,7 @@ pub(super) struct Totals {
     pub(super) first: Option<Job>,
     /// A function that a handout leaves to be written was called.
     pub(super) is_unwritten: bool,
+    warnings: Warnings,
     /// What else was found.
     pub(super) beyond: String,
     /// How long it took, once it is over.
@@ -110,6 +112,7 @@ impl Totals {
             table,
             first: None,
             is_unwritten: false,
+            warnings: Warnings::default(),
             beyond: String::new(),
             took: None,
             interrupted: None,
@@ -129,6 +132,7 @@ impl Totals {
         self.faults += u64::from(outcome.is_fault());
         self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_to_be_written);
         self.table.add(passed, &outcome.record);
+        self.warnings.add(job, outcome);
         self.note_end();
     }
 
@@ -189,7 +193,7 @@ impl Totals {
 
     /// The last lines of a report for people. The very last one is meant for scripts.
     pub(super) fn closing(&self) -> String {
-        let mut text = self.beyond.clone();
+        let mut text = self.warnings.text() + &self.beyond;
         if self.settled() < self.planned {
             let why = if self.interrupted.is_some() {
                 "interrupted"

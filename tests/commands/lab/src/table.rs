@@ -127,6 +127,8 @@ mod tests {
             trace_hash: None,
             trace_events: 0,
             sentences: Vec::new(),
+            warning: None,
+            unchecked: None,
         }
     }
 

@@ -66,7 +66,7 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
 #[test]
 fn extra_tests_that_were_not_played_are_named() {
     let extra = r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
-    let skipped = "  skipped: TestFixtureSkipped2A: this needs status(), which is not written yet\n";
+    let skipped = "  skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n";
     contains(&listed_by(extra, "2A").1, &[" pass too\n", skipped]);
     let failing = format!("{extra} -e s/{EXTRA}/TestAbsent2A/");
     contains(&listed_by(&failing, "2A").1, &["beyond the course: 1 of ", skipped]);

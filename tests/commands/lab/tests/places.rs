@@ -132,7 +132,7 @@ fn the_whole_stack_is_there_for_who_asks() {
 #[test]
 fn a_server_that_never_reports_anything_is_not_called_busy() {
     let text = expect(1, &["test", "TestFixtureNoStatus2A"]);
-    contains(&text, &["    server 0: this needs status(), which is not written yet [disconnected]\n"]);
+    contains(&text, &["    server 0: state unknown without the optional status() [disconnected]\n"]);
     assert!(!text.contains("busy"), "{text}");
 }
 
@@ -143,7 +143,7 @@ fn what_is_optional_and_absent_is_skipped_and_said() {
     contains(
         &text,
         &[
-            "... Skipped: TestFixtureSkipped2A: this needs status(), which is not written yet\n",
+            "... Skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n",
             "SKIP\t6.824/raft\t",
             "runs: 0 passed, 0 failed, 1 skipped\n",
         ],
@@ -152,10 +152,16 @@ fn what_is_optional_and_absent_is_skipped_and_said() {
     let both = expect(0, &["test", "TestFixtureSkipped2A", "TestInitialElection2A"]);
     contains(&both, &["PASS\nok", "runs: 1 passed, 0 failed, 1 skipped\n"]);
     let many = expect(0, &["test", "TestFixtureSkipped2A", "--runs", "3"]);
-    contains(&many, &["skipped: this needs status()", "runs: 0 passed, 0 failed, 3 skipped\n"]);
+    contains(
+        &many,
+        &[
+            "skipped: this test needs the optional method Raft::status()",
+            "runs: 0 passed, 0 failed, 3 skipped\n",
+        ],
+    );
     assert!(!many.contains("confidence"), "{many}");
     let lines = expect(0, &["test", "TestFixtureSkipped2A", "--format", "jsonl"]);
-    contains(&lines, &[r#""skipped":"this needs status()"#, r#""skipped":1"#]);
+    contains(&lines, &[r#""skipped":"this test needs the optional method Raft::status()"#, r#""skipped":1"#]);
 }
 
 /// Goal: nobody takes half a trace for the whole. Method: a disk that has room for its beginning.

@@ -165,7 +165,7 @@ impl Program {
         let folder = tempfile::tempdir()?;
         let noted = folder.path().join("noted");
         let usual = order(&self.case, seed, Clock::Virtual, TraceMode::Off, None);
-        let spec = RunSpec { play: Play::Noted(noted.clone()), ..usual };
+        let spec = RunSpec { play: Play::Noted(noted.clone()), strict: true, ..usual };
         child::run(self.suite.command().into(), &spec, None).await;
         self.chance = fs::read_to_string(noted)?;
         Ok(())
@@ -198,7 +198,7 @@ impl Program {
         let reading = Reading::begin(folder.path().join("trace"))?;
         let mode = TraceMode::Picture(reading.file.clone());
         let usual = order(&self.case, wanted.seed, Clock::Virtual, mode, None);
-        let spec = RunSpec { play: Play::Schedule(schedule), ..usual };
+        let spec = RunSpec { play: Play::Schedule(schedule), strict: true, ..usual };
         let ended = child::run(self.suite.command().into(), &spec, None).await;
         let trace = reading.end().await?;
         let said = ended.output.text();

@@ -49,6 +49,9 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be built");
     let ended = runtime.block_on(child::run(command, &spec, None));
     print!("{}", ended.output.text());
+    if let Some(warning) = &ended.record.warning {
+        println!("warning with SEED={seed}: {warning}");
+    }
     if let Some(failed) = ended.record.failure {
         let report = failure::report_of(case.name, &failed);
         let clock = clock_option(if case.real_clock { Clock::Virtual } else { clock });

@@ -13,7 +13,8 @@ pub fn report_of(name: &str, failure: &Failure) -> String {
     if failure.kind == FailureKind::Apply {
         // The original aborts the whole package here, without a `--- FAIL` line. Ours keeps the words it
         // aborts with, for scripts that look for them, but names the test and goes on with the others.
-        text += &format!("apply error: {}\n", failure.message.trim_start_matches("apply error: "));
+        let first = failure.message.lines().next().unwrap_or_default();
+        text += &format!("apply error: {}\n", first.trim_start_matches("apply error: "));
     }
     text += &fail_line(name, failure.seconds);
     text += &message(failure);
@@ -77,7 +78,7 @@ fn explained(failure: &Failure) -> String {
         FailureKind::Apply => {
             "a server has handed its service a wrong command or snapshot, or in the wrong order"
         }
-        FailureKind::TimeLimit => "the test took longer than 120 s on its own clock",
+        FailureKind::TimeLimit => "the test exceeded the course's time limit on its own clock",
         FailureKind::Deadlock => "no task can ever run again",
         FailureKind::Hang => "nothing gets on: an endless loop, or a call that blocks and never returns",
         FailureKind::Slow => "it got on, but used up the processor time that a run may use",

@@ -6,7 +6,7 @@ use protocol::{Clock, Play, RunSpec, TestCase, TraceMode};
 
 /// Of processor time: ten times what the slowest official test takes on the virtual clock on a slow machine.
 const PATIENCE_VIRTUAL: Duration = Duration::from_secs(60);
-/// The 120 seconds a test may take on the real clock, and time to start and stop on a busy machine.
+/// The 120 seconds (Lab 1: 180) that a test may take on the real clock, and time to start and stop on a busy machine.
 const PATIENCE_REAL: Duration = Duration::from_secs(200);
 
 /// How long a run by this clock may take: of processor time on the virtual clock, of wall time on the real one.
@@ -37,5 +37,6 @@ pub fn order(
         wall_limit_seconds: wall_limit.unwrap_or_else(|| patience(clock)).as_secs_f64(),
         seconds_max: None,
         play: Play::Chance,
+        strict: case.kind.is_strict(),
     }
 }

@@ -190,6 +190,8 @@ fn blank(spec: &RunSpec, wall: Duration) -> RunRecord {
         trace_hash: None,
         trace_events: 0,
         sentences: Vec::new(),
+        warning: None,
+        unchecked: None,
     }
 }
 
@@ -211,6 +213,7 @@ mod tests {
             wall_limit_seconds: 1.0,
             seconds_max: None,
             play: Play::Chance,
+            strict: false,
         }
     }
 

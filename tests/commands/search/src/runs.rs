@@ -9,7 +9,8 @@ use runner::{
     suites::Suite,
 };
 
-/// Does one run of a test that this suite has.
+/// Does one run of a test that this suite has. The run is strict, so that a search also finds and
+/// shrinks warnings.
 pub async fn run(
     suite: &Suite,
     case: &TestCase,
@@ -19,7 +20,7 @@ pub async fn run(
     limits: Limits,
 ) -> Ended {
     let usual = order(case, seed, Clock::Virtual, trace, limits.wall);
-    let spec = RunSpec { play, seconds_max: limits.seconds, ..usual };
+    let spec = RunSpec { play, seconds_max: limits.seconds, strict: true, ..usual };
     child::run(suite.command().into(), &spec, None).await
 }
 

@@ -175,7 +175,7 @@ fn what_failed_comes_first_until_it_is_fixed() {
 #[test]
 fn a_skipped_test_has_not_passed() {
     let printed = Watched::begin("2A/TestFixtureSkipped2A", "green").waiting(1);
-    let why = "): this needs status(), which is not written yet\n";
+    let why = "): this test needs the optional method Raft::status()\n";
     rig::contains(
         &printed,
         &["SKIP  2A/TestFixtureSkipped2A (seed ", why, "--- 0 of 1 tests passed, 1 skipped\n"],

@@ -102,7 +102,8 @@ impl<M: Model> Log<M> {
         }
     }
 
-    /// Fails the run unless the history is linearizable. A check that cannot be finished is the test framework's failure, not a pass.
+    /// Fails the run unless the history is linearizable. If the search runs out of its budget, an official
+    /// test passes as it does in the course, and says so. In a strict run that is a fault of the framework.
     #[track_caller]
     pub fn must_be_linearizable(&self, sim: &Sim, title: &str) {
         self.must_be_linearizable_within(sim, title, &Budget::default());
@@ -129,7 +130,12 @@ impl<M: Model> Log<M> {
             }
             Verdict::Unknown => {
                 let message = unknown(operations.len(), &report);
-                sim.fail_at(FailureKind::Harness, message, std::panic::Location::caller());
+                if sim.checks().is_strict() {
+                    sim.fail_at(FailureKind::Harness, message, std::panic::Location::caller());
+                }
+                // These are the course's words.
+                println!("info: linearizability check timed out, assuming history is ok");
+                sim.checks().advise_by(move || Some(message.clone()));
             }
         }
     }

@@ -27,6 +27,13 @@ pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
     }
 }
 
+/// Writes an event with a role and a term that were inferred from messages. The event has no vote,
+/// commit index or log, so pages show those as unknown.
+pub(crate) fn report_inferred(server: &str, (role, term): (&'static str, u64)) {
+    let topic = if role == "leader" { "LEADER" } else { "TERM" };
+    tracing::trace!(target: "tests", topic, server, role, term, "{role}");
+}
+
 fn changes(before: Option<&Status>, now: &Status) -> Vec<Change> {
     let was = |number: fn(&Status) -> u64| before.map_or(0, number);
     let plain = |topic, name| Change { topic, name, from: None, index: None };

@@ -31,8 +31,8 @@ use tokio::sync::watch;
 
 pub use controls::Controls;
 
-/// What is said where a server has reported nothing of itself from its start on.
-pub const NEEDS_STATUS: &str = "this needs status(), which is not written yet";
+/// The reason for skipping a test that needs to see the state of a server.
+pub const NEEDS_STATUS: &str = "this test needs the optional method Raft::status()";
 
 /// So often a server that has just been started is asked what it is doing.
 const TRIES: usize = 100;
@@ -245,7 +245,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let services = std::mem::take(&mut controls.services);
         let changes = controls.changes.take();
         let controls = Arc::new(controls);
-        self.watch(i, changes.unwrap_or_else(|| self.sample(&controls)));
+        self.watch(i, changes.unwrap_or_else(|| self.sample(&controls)), &controls);
         // In real time its tasks may be at work already, each for a moment.
         let has_status = (0..TRIES).any(|_| {
             let has_answered = (controls.status)().is_some();
@@ -288,20 +288,27 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Reports to the checks what the server at place `i` says about itself, until it crashes.
-    fn watch(&self, i: usize, mut state: watch::Receiver<(Term, bool)>) {
+    fn watch(&self, i: usize, mut state: watch::Receiver<(Term, bool)>, controls: &Arc<Controls>) {
         let (places, checks, name) = (Arc::downgrade(&self.places), self.sim.checks().clone(), self.name(i));
-        let referee = self.referee.clone();
+        let (referee, controls) = (self.referee.clone(), Arc::downgrade(controls));
         let incarnation = self.places.lock().list[i].incarnation;
         tokio::spawn(async move {
             while let Some(places) = places.upgrade() {
                 let (term, is_leader) = *state.borrow_and_update();
+                // `watch_state` is optional, so only `get_state` can prove that a server leads.
+                let is_confirmed = is_leader
+                    && controls.upgrade().is_some_and(|controls| (controls.state)() == (term, true));
                 {
                     // Under this lock it cannot crash in between.
                     let places = places.lock();
                     if places.list[i].incarnation != incarnation {
                         return;
                     }
-                    checks.state(&name, term, is_leader);
+                    if is_confirmed {
+                        checks.state(&name, term, is_leader);
+                    } else {
+                        checks.reported_state(&name, term, is_leader);
+                    }
                     if is_leader {
                         referee.leads(i, term);
                     }
@@ -312,6 +319,11 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 }
             }
         });
+    }
+
+    /// Returns whether a leader has sent a log entry without a command, such as the no-op of §8.
+    pub fn has_entries_without_commands(&self) -> bool {
+        self.referee.has_entries_without_commands()
     }
 
     /// Kills every live server and ends the network.
@@ -346,7 +358,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             match &place.living {
                 Some(living) => match (living.controls.status)() {
                     Some(status) => format!("{status}{net}"),
-                    None if !living.has_status => format!("server {}: {NEEDS_STATUS}{net}", self.name(i)),
+                    None if !living.has_status => {
+                        format!("server {}: state unknown without the optional status(){net}", self.name(i))
+                    }
                     None => {
                         format!("server {}: busy, or it has panicked: its lock is held{net}", self.name(i))
                     }

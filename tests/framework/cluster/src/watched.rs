@@ -26,12 +26,15 @@ struct State {
     name: String,
     look: Look,
     last: Option<Status>,
+    /// The role and term that were last inferred from the messages of a server without `status()`.
+    inferred: Option<(&'static str, u64)>,
 }
 
 impl Referee {
     pub(crate) fn new(sim: &Sim, names: impl IntoIterator<Item = String>) -> Self {
         let names: Vec<String> = names.into_iter().collect();
-        let state = |name: &String| State { name: name.clone(), look: Box::new(|| None), last: None };
+        let state =
+            |name: &String| State { name: name.clone(), look: Box::new(|| None), last: None, inferred: None };
         let states = Arc::new(Lock::new(names.iter().map(state).collect()));
         let pure = Arc::new(Lock::new(referee::Referee::new(names)));
         // On the real clock, times say how busy the machine is.
@@ -59,7 +62,7 @@ impl Referee {
     pub(crate) fn started(&self, server: usize, look: Look) {
         {
             let state = &mut self.states.lock()[server];
-            (state.look, state.last) = (look, None);
+            (state.look, state.last, state.inferred) = (look, None, None);
         }
         self.see(Seen::Starts { server });
         // What it has read from storage belongs to this moment, and not to its first message.
@@ -90,11 +93,27 @@ impl Referee {
             return;
         }
         let mut states = self.states.lock();
-        let State { name, look, last } = &mut states[server];
+        let State { name, look, last, .. } = &mut states[server];
         if let Some(status) = look() {
             changes::report(name, last.as_ref(), &status);
             *last = Some(status);
         }
+    }
+
+    /// Records the role that a server's messages show, if nothing else reports its state.
+    fn infer_role(&self, server: usize) {
+        if !self.sim.lacks_states() {
+            return;
+        }
+        let Some(role) = self.pure.lock().role(server) else { return };
+        let State { name, last, inferred, .. } = &mut self.states.lock()[server];
+        if last.is_none() && inferred.replace(role) != Some(role) {
+            changes::report_inferred(name, role);
+        }
+    }
+
+    pub(crate) fn has_entries_without_commands(&self) -> bool {
+        self.pure.lock().has_entries_without_commands()
     }
 
     fn see(&self, seen: Seen<'_>) {
@@ -129,6 +148,7 @@ impl Listener for Ear {
         let Ear { from, to, incarnation, .. } = *self;
         self.referee.look(from);
         self.referee.see(Seen::Asks { call, from, to, incarnation, request });
+        self.referee.infer_role(from);
     }
 
     fn arrives(&self, call: u64) {
@@ -138,6 +158,7 @@ impl Listener for Ear {
     fn answers(&self, call: u64, reply: &dyn Contents, _: bool) {
         self.referee.look(self.to);
         self.referee.see(Seen::Answers { call, reply });
+        self.referee.infer_role(self.to);
     }
 
     fn discards(&self, _: u64) {
@@ -149,5 +170,6 @@ impl Listener for Ear {
 
     fn returns(&self, call: u64) {
         self.referee.see(Seen::Returns { call });
+        self.referee.infer_role(self.from);
     }
 }

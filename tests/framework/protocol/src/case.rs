@@ -24,6 +24,12 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// Returns whether a warning fails a test of this kind by default. The tests that make up a
+    /// part's result give the course's verdict, so they only report warnings.
+    pub fn is_strict(self) -> bool {
+        !matches!(self, Kind::Official | Kind::Threaded)
+    }
+
     /// How it is called in JSON.
     pub fn name(self) -> &'static str {
         match self {

@@ -68,6 +68,9 @@ pub struct RunSpec {
     /// Who decides what otherwise chance does. On the real clock chance does.
     #[serde(default)]
     pub play: Play,
+    /// If true, the first warning fails the run. See [`RunRecord::warning`].
+    #[serde(default)]
+    pub strict: bool,
 }
 
 /// Who decides what otherwise chance does: which message is lost, which server crashes after which save.
@@ -205,7 +208,7 @@ pub enum FailureKind {
     Panic,
     /// The applier found commands that differ or are out of order: the course's "apply error".
     Apply,
-    /// The test took longer than 120 seconds on its own clock.
+    /// The test took longer than 120 seconds (Lab 1: 180) on its own clock.
     TimeLimit,
     /// No task can ever run again.
     Deadlock,
@@ -258,6 +261,17 @@ pub struct Failure {
 }
 
 impl Failure {
+    /// Begins the line of the message that reports a warning from before the failure.
+    pub const EARLIER: &str = "earlier in this run: ";
+    /// Begins the line of the message that reports a heuristic's guess.
+    pub const GUESS: &str = "possibly related: ";
+
+    /// Returns the line of the message that may explain the failure, including its prefix.
+    pub fn explanation(&self) -> Option<&str> {
+        let explains = |line: &&str| line.starts_with(Self::EARLIER) || line.starts_with(Self::GUESS);
+        self.message.lines().nth(1).filter(explains)
+    }
+
     /// A failure of which no place is known.
     pub fn new(kind: FailureKind, message: String, seconds: f64) -> Failure {
         let (file, step, servers, places) = Default::default();
@@ -306,6 +320,13 @@ pub struct RunRecord {
     /// The figures' sentences, in their order; none if no Raft was watched.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sentences: Vec<Sentence>,
+    /// The first problem that the course's tests accept, if the run passed in spite of it: for
+    /// example a broken rule of Figure 2 that was inferred from messages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
+    /// Which checks could not be made in this run, and how to enable them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unchecked: Option<String>,
 }
 
 #[cfg(test)]

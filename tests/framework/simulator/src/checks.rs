@@ -1,14 +1,22 @@
-//! The checks of a run that is going on.
+//! The checks that run alongside every test.
+//!
+//! A check finds one of two things:
+//!
+//! * A *proven* safety violation, seen through the required interface alone: two leaders in one
+//!   term, or a read that is not linearizable. It fails every test.
+//! * A *warning*: anything that is inferred from messages, events or optional methods, and anything
+//!   else that the course's tests accept. It fails a strict run. Any other run continues, and reports
+//!   the first warning with its result.
 
 use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
     time::Duration,
 };
 
 use protocol::Sentence;
 use tokio::sync::Notify;
 use trace::{
-    Fields,
+    Fields, Name,
     invariants::{Invariants, Saves, Seen, Violation},
 };
 
@@ -50,13 +58,16 @@ type Counter = Arc<dyn Fn() -> Vec<Sentence> + Send + Sync>;
 /// Says what looks wrong at this time, if anything does, in the words of a failure message. Must not block.
 type Explainer = Arc<dyn Fn(Duration) -> Option<String> + Send + Sync>;
 
-/// Says what would make the report of a failure better, if anything would. Must not block.
+/// Returns which checks could not be made, and the remedy. Must not block.
 type Adviser = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 #[derive(Default)]
 struct Shared {
+    /// If true, a warning fails the run.
+    strict: bool,
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<Broken>>,
+    warning: OnceLock<String>,
     explainers: Mutex<Vec<Explainer>>,
     advisers: Mutex<Vec<Adviser>>,
     counters: Mutex<Vec<Counter>>,
@@ -65,16 +76,37 @@ struct Shared {
 }
 
 impl Checks {
-    /// Takes in an event.
-    pub fn observe(&self, event: &dyn Fields) {
-        let found = lock(&self.shared.invariants).observe(event);
-        self.note(found.map(Into::into));
+    /// Creates the checks of a run. If `strict` is true, a warning fails the run.
+    pub(crate) fn new(strict: bool) -> Self {
+        Checks { shared: Arc::new(Shared { strict, ..Shared::default() }) }
     }
 
-    /// Takes in what a server says about itself: the labs' `GetState`.
+    /// Checks an event. Clients' calls and replies are proof; a server's own events are not.
+    pub fn observe(&self, event: &dyn Fields) {
+        let is_proof = event.text(Name::Topic) == Some("CLIENT");
+        // After a warning, the invariants' model of the servers can no longer be trusted.
+        if !is_proof && self.warning().is_some() {
+            return;
+        }
+        let Some(found) = lock(&self.shared.invariants).observe(event) else { return };
+        if is_proof { self.fail(found.into()) } else { self.warn(found.into()) }
+    }
+
+    /// Checks what `get_state` has returned on `server`.
     pub fn state(&self, server: &str, term: u64, is_leader: bool) {
+        let second_leader = is_leader.then(|| lock(&self.shared.invariants).confirmed_leader(server, term));
+        if let Some(found) = second_leader.flatten() {
+            self.fail(found.into());
+        }
+        self.reported_state(server, term, is_leader);
+    }
+
+    /// Checks a state that the optional method `watch_state` has reported.
+    pub fn reported_state(&self, server: &str, term: u64, is_leader: bool) {
         let found = lock(&self.shared.invariants).state(server, term, is_leader);
-        self.note(found.map(Into::into));
+        if let Some(found) = found {
+            self.warn(found.into());
+        }
     }
 
     /// Where `server` keeps its state from now on: `saves` returns what that storage has seen.
@@ -83,9 +115,20 @@ impl Checks {
         lock(&self.shared.invariants).storage(server, saves);
     }
 
-    /// Somebody else has found this rule of the paper broken, and says all about it.
+    /// Reports a warning: `rule` is broken, but the course's tests do not check it. `message` is
+    /// one line that names the rule and the evidence.
     pub fn found(&self, rule: &'static str, message: String) {
-        self.note(Some(Broken { rule, message }));
+        self.warn(Broken { rule, message });
+    }
+
+    /// Returns whether a warning fails this run.
+    pub fn is_strict(&self) -> bool {
+        self.shared.strict
+    }
+
+    /// Returns the first warning of a run that is not strict.
+    pub fn warning(&self) -> Option<&str> {
+        self.shared.warning.get().map(String::as_str)
     }
 
     /// Adds a function that may know why a test fails, though nobody can prove it.
@@ -93,12 +136,12 @@ impl Checks {
         lock(&self.shared.explainers).push(Arc::new(explainer));
     }
 
-    /// Adds a function that may know why a failure is not explained.
+    /// Adds a function that reports which checks could not be made.
     pub fn advise_by(&self, adviser: impl Fn() -> Option<String> + Send + Sync + 'static) {
         lock(&self.shared.advisers).push(Arc::new(adviser));
     }
 
-    /// Why a failure is not explained, if that is known.
+    /// Returns which checks could not be made, if any.
     pub(crate) fn advice(&self) -> Option<String> {
         let advisers = lock(&self.shared.advisers).clone();
         advisers.iter().find_map(|advise| advise())
@@ -155,10 +198,16 @@ impl Checks {
         lock(&self.shared.broken).take()
     }
 
-    fn note(&self, found: Option<Broken>) {
-        if let Some(found) = found {
-            lock(&self.shared.broken).get_or_insert(found);
-            self.shared.violated.notify_one();
+    fn fail(&self, found: Broken) {
+        lock(&self.shared.broken).get_or_insert(found);
+        self.shared.violated.notify_one();
+    }
+
+    fn warn(&self, found: Broken) {
+        if self.shared.strict {
+            self.fail(found);
+        } else {
+            self.shared.warning.get_or_init(|| found.message);
         }
     }
 }
@@ -185,16 +234,62 @@ mod tests {
         checks.state("2", 1, true);
         assert!(checks.take().is_some_and(|broken| broken.message.contains("servers 0 and 1")));
     }
+
+    fn event(fields: &serde_json::Value) -> Event {
+        Event { line: 1, fields: fields.as_object().expect("an event is an object").clone().into() }
+    }
+
+    /// Each of these is inferred, or is not a safety violation, so the course would not notice it.
+    #[test]
+    fn a_warning_fails_only_a_strict_run() {
+        let causes: [fn(&Checks); 4] = [
+            |checks| checks.found("RequestVote 2", "server 0 voted twice".to_owned()),
+            |checks| ["0", "1"].iter().for_each(|server| checks.reported_state(server, 1, true)),
+            |checks| [3, 2].iter().for_each(|term| checks.state("0", *term, false)),
+            |checks| {
+                checks.reported_state("0", 1, true);
+                checks.state("1", 1, true);
+            },
+        ];
+        for (number, cause) in causes.iter().enumerate() {
+            for strict in [false, true] {
+                let checks = Checks::new(strict);
+                cause(&checks);
+                let outcome = (checks.is_broken(), checks.warning().is_some());
+                assert_eq!(outcome, (strict, !strict), "cause {number}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_proven_violation_fails_a_run_that_has_a_warning() {
+        let two_leaders: fn(&Checks) =
+            |checks| ["0", "1"].iter().for_each(|server| checks.state(server, 1, true));
+        let lost_write: fn(&Checks) = |checks| {
+            for (name, op) in [("call", "Put"), ("return", "Put"), ("call", "Get"), ("return", "Get")] {
+                let fields = json!({"topic": "CLIENT", "event": name, "client": "0", "op": op, "key": "k",
+                                    "value": "v", "output": ""});
+                checks.observe(&event(&fields));
+            }
+        };
+        for (violate, rule) in [(two_leaders, "Election Safety"), (lost_write, "Linearizability")] {
+            let checks = Checks::new(false);
+            checks.found("RequestVote 2", "server 0 voted twice".to_owned());
+            violate(&checks);
+            assert!(checks.take().is_some_and(|broken| broken.rule.starts_with(rule)), "{rule}");
+        }
+    }
+
     /// Goal: a run ends when an invariant is broken, and storage is a witness of that. Method: a server that has never saved anything crashes.
     #[tokio::test(start_paused = true)]
     async fn a_violation_wakes_the_run() {
-        let checks = Checks::default();
+        let checks = Checks::new(true);
         checks.storage("0", || Seen::from(0));
         checks.state("0", 3, false);
         let violated = || tokio::time::timeout(Duration::from_secs(1), checks.violated());
         violated().await.expect_err("nothing is wrong");
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
-        checks.observe(&Event { line: 1, fields: crash.as_object().expect("fields").clone().into() });
+        checks.observe(&event(&crash));
         violated().await.expect("the run hears of it");
         assert!(checks.take().is_some_and(|broken| broken.message.contains("never saved")));
     }

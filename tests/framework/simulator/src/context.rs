@@ -16,7 +16,7 @@ use rand::{SeedableRng, rngs::SmallRng};
 use tokio::{sync::Notify, time::Instant};
 
 use crate::{
-    checks::{Checks, Storm},
+    checks::{Broken, Checks, Storm},
     lock::Lock,
     places, record,
     scheduler::Scheduler,
@@ -308,21 +308,34 @@ impl Sim {
         let file = &*places::plain(file);
         places.extend(self.shared.checks.advice());
         let broken = self.shared.checks.take();
-        match broken.map(|broken| broken.message).or_else(|| self.explanation(kind)) {
-            Some(reason) => {
-                let place = if file.is_empty() { String::new() } else { format!(", at {file}:{line}") };
-                let message = format!("{reason}\nthen{place}: {message}");
-                self.keep_failure(FailureKind::Check, message, "", 0, places);
-            }
-            None => self.keep_failure(kind, message, file, line, places),
+        if let Some(Broken { message: reason, .. }) = broken {
+            let place = if file.is_empty() { String::new() } else { format!(", at {file}:{line}") };
+            let message = format!("{reason}\nthen{place}: {message}");
+            return self.keep_failure(FailureKind::Check, message, "", 0, places);
         }
+        // The failure is a fact and its explanation is an inference, so the failure comes first.
+        let message = match (self.explanation(kind), message.split_once('\n')) {
+            (None, _) => message,
+            (Some(explanation), None) => format!("{message}\n{explanation}"),
+            (Some(explanation), Some((first, rest))) => format!("{first}\n{explanation}\n{rest}"),
+        };
+        self.keep_failure(kind, message, file, line, places);
     }
 
-    /// What may have led to a failure of this kind, if that is not plain.
+    /// Returns a line about what may have led to a failure of this kind: the run's warning, or else
+    /// a heuristic's guess.
     fn explanation(&self, kind: FailureKind) -> Option<String> {
-        let is_plain = !matches!(kind, FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit);
-        let is_known = is_plain || self.failure().is_some();
-        if is_known { None } else { self.shared.checks.explanation(self.now()) }
+        if kind.is_fault() || self.failure().is_some() {
+            return None;
+        }
+        if let Some(warning) = self.shared.checks.warning() {
+            return Some(format!("{}{warning}", Failure::EARLIER));
+        }
+        // The other kinds, such as a panic, name their own cause.
+        if !matches!(kind, FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit) {
+            return None;
+        }
+        Some(format!("{}{}", Failure::GUESS, self.shared.checks.explanation(self.now())?))
     }
 
     /// Fails the run because it does not go on. Its place is that of the test.

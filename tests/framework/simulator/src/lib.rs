@@ -28,7 +28,7 @@
 //!
 //! # How a test fails
 //!
-//! An invariant of Raft or of a service is broken (`trace::invariants`, always on): that is the failure message, whatever comes of it. Or it calls
+//! A check that is always on proves a safety violation, or warns in a strict run (`checks`). Or the test calls
 //! [`Sim::check`] or [`Sim::fail`], or code under test panics in any task, or 120 seconds
 //! pass on the run's own clock, or no event is left, or nothing gets on, or it is too slow. The first of these is the run's failure. Its
 //! report names the file and line of the tester, the step that was under way, and what every server was doing.

@@ -93,6 +93,7 @@ fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         wall_limit_seconds: f64::INFINITY,
         seconds_max: None,
         play: Play::Chance,
+        strict: case.about.kind.is_strict(),
     };
     let wire = Wire::terminal();
     run::on_a_fresh_thread(*case, spec, wire.clone());

@@ -25,6 +25,8 @@ fn send(sim: &Sim, recorder: Option<&Recorder>) {
         test: spec.test.clone(),
         seed: spec.seed,
         clock: spec.clock,
+        warning: sim.checks().warning().filter(|_| failure.is_none()).map(str::to_owned),
+        unchecked: sim.checks().advice(),
         failure,
         sections: sim.sections(),
         seconds: sim.now().as_secs_f64(),
@@ -58,6 +60,8 @@ pub(crate) fn could_not_begin(wire: &Wire, spec: &RunSpec, why: &str) {
         trace_hash: None,
         trace_events: 0,
         sentences: Vec::new(),
+        warning: None,
+        unchecked: None,
     })));
 }
 

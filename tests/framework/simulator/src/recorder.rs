@@ -241,7 +241,7 @@ mod tests {
     /// Goal: a broken invariant ends a run at once, and where something happens, nothing hangs. Method: two servers say that they lead one term.
     #[test]
     fn a_run_that_goes_on_is_checked() {
-        let checks = Checks::default();
+        let checks = Checks::new(true);
         let recorder = Recorder { tape: None, checks: checks.clone(), start: Instant::now() };
         let elected = |server: &str| {
             let (role, log, last_log_index) = ("leader", "", 0_u64);
@@ -273,7 +273,7 @@ mod tests {
     /// Goal: a correct Raft is not accused because its crashed server still writes events. Method: two leaders of a term, without incarnations.
     #[test]
     fn events_without_an_incarnation_accuse_nobody() {
-        let checks = Checks::default();
+        let checks = Checks::new(true);
         let recorder = Recorder { tape: None, checks: checks.clone(), start: Instant::now() };
         tracing::subscriber::with_default(recorder, || {
             for server in ["0", "1"] {

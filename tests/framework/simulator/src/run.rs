@@ -27,6 +27,8 @@ use crate::{
 
 /// No test may take longer than this on its own clock.
 const TIME_LIMIT: Duration = Duration::from_secs(120);
+/// The course's script for Lab 1 gives each process this long instead.
+const LAB_1_TIME_LIMIT: Duration = Duration::from_secs(180);
 
 /// Runs one test on a thread of its own, because the thread-local random generators keep what they once drew.
 pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
@@ -82,7 +84,7 @@ fn stream_of(seed: u64) -> u64 {
 }
 
 async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
-    let checks = Checks::default();
+    let checks = Checks::new(spec.strict);
     let scheduler = match Scheduler::for_run(&spec, case.schedule) {
         Ok(scheduler) => scheduler,
         Err(error) => {
@@ -109,7 +111,8 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
         return could_not_begin(sim.wire(), &sim.shared.spec, &format!("no thread can be started: {error}"));
     }
     install_panic_hook(&sim);
-    let limit = sim.shared.spec.seconds_max.map_or(TIME_LIMIT, Duration::from_secs_f64);
+    let usual_limit = if case.about.part == "1" { LAB_1_TIME_LIMIT } else { TIME_LIMIT };
+    let limit = sim.shared.spec.seconds_max.map_or(usual_limit, Duration::from_secs_f64);
     // Kept alive over the report, which asks it what it was doing.
     let mut body = tasks::watched(AssertUnwindSafe((case.start)(sim.clone())).catch_unwind());
     tokio::select! {

@@ -91,7 +91,15 @@ fn describe(message: &Message) -> String {
         // Nobody watches a run in a debugger.
         Message::Alive => String::new(),
         Message::Done(record) => match &record.failure {
-            None => format!("passed (seed {}, {:.3} s)\n", record.seed, record.seconds),
+            None => {
+                let warning = record.warning.as_ref().map(|warning| format!("warning: {warning}\n"));
+                format!(
+                    "passed (seed {}, {:.3} s)\n{}",
+                    record.seed,
+                    record.seconds,
+                    warning.unwrap_or_default()
+                )
+            }
             Some(failure) => {
                 format!("failed (seed {}, {:.3} s)\n{}\n", record.seed, failure.seconds, place(failure))
             }

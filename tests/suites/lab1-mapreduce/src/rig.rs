@@ -269,11 +269,22 @@ impl Rig {
         self.check(left.is_empty(), &format!("--- left behind: {left:?}"));
     }
 
-    /// Waits for all of `workers`, and wants them to end well.
+    /// Waits for all of `workers` to exit. The course ignores exit statuses, and its own skeleton
+    /// exits with 1 once the coordinator is gone, so an official test only warns of a failure status.
     pub async fn end_well(&self, workers: impl IntoIterator<Item = Process>) {
         for mut worker in workers {
             let status = worker.exit().await;
-            self.check(status.success(), &format!("--- a process ended with {status}: {}", worker.output()));
+            if self.sim.checks().is_strict() {
+                self.check(
+                    status.success(),
+                    &format!("--- a process ended with {status}: {}", worker.output()),
+                );
+            } else if !status.success() {
+                let message = format!(
+                    "a process ended with {status}; after a successful job, every process should exit with 0"
+                );
+                self.sim.checks().found("exit status", message);
+            }
         }
     }
 

@@ -124,19 +124,20 @@ fn take(
         ApplyMsg::Snapshot { index, term, snapshot } => {
             if may_install(raft, term, index, &snapshot) {
                 config.shared.cluster.resets(server, index);
-                install(logs, server, index, term, &snapshot)?;
+                install(config, logs, server, (index, term), &snapshot)?;
             }
             Ok(None)
         }
         ApplyMsg::Command { index, command } => {
             config.shared.cluster.applies(server, index, &command);
-            record_in_order(logs, server, index, &command, interval)
+            record_in_order(config, logs, server, index, &command, interval)
         }
     }
 }
 
 /// Records a command that must be the very next one; returns the snapshot to take, if it is time for one.
 fn record_in_order(
+    config: &Config,
     logs: &mut Logs,
     server: usize,
     index: Index,
@@ -157,7 +158,7 @@ fn record_in_order(
         return Ok(None);
     }
     let bytes = content(logs, server, index)?;
-    logs.note_snapshot(server, index, None, &bytes)?;
+    compare_snapshot(config, logs.note_snapshot(server, index, None, &bytes));
     Ok(Some((index, bytes)))
 }
 
@@ -174,14 +175,38 @@ impl Config {
     }
 }
 
-/// Raft has delivered a snapshot.
-fn install(logs: &mut Logs, server: usize, index: Index, term: Term, snapshot: &Bytes) -> Result<(), String> {
+/// Installs a snapshot that Raft has delivered. The course accepts any snapshot whose index matches
+/// its contents, so the other checks here are warnings.
+fn install(
+    config: &Config,
+    logs: &mut Logs,
+    server: usize,
+    (index, term): (Index, Term),
+    snapshot: &Bytes,
+) -> Result<(), String> {
     let (inside, content) = read(server, snapshot)?;
     if index != inside {
         return Err(format!("server {server} snapshot of index {inside} came with index {index}"));
     }
-    logs.note_snapshot(server, index, Some(term), snapshot)?;
+    // A snapshot at exactly the applied index changes nothing.
+    let applied = logs.last_applied[server];
+    if index < applied {
+        let message = format!(
+            "server {server} has applied up to {applied}, and then delivers an older snapshot up to {index} \
+             (Figure 13, InstallSnapshot 5 and 8; §7)"
+        );
+        config.sim().checks().found("InstallSnapshot 5 and 8", message);
+    }
+    compare_snapshot(config, logs.note_snapshot(server, index, Some(term), snapshot));
     logs.install(server, index, content)
+}
+
+/// Warns if a snapshot differs from an earlier one of the same index.
+fn compare_snapshot(config: &Config, comparison: Result<(), String>) {
+    if let Err(difference) = comparison {
+        let message = format!("{difference} (snapshots of the same index are equal; §7)");
+        config.sim().checks().found("equal snapshots", message);
+    }
 }
 
 fn read(server: usize, snapshot: &[u8]) -> Result<SnapshotContent, String> {

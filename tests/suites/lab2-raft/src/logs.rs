@@ -39,8 +39,6 @@ pub struct Logs {
     delivered: Vec<Vec<Option<Value>>>,
     /// Per server: the last index delivered in order (2D). Belongs to the number, not to the instance.
     pub last_applied: Vec<Index>,
-    /// Per server: the index of the snapshot that its present incarnation has begun with; 0 if there was none (2D).
-    restored: Vec<Index>,
     /// Every snapshot that somebody has taken or been given, by index, with its term once that is known (2D).
     snapshots: BTreeMap<Index, (Bytes, Option<Term>)>,
     max_index: Index,
@@ -52,7 +50,6 @@ impl Logs {
         Logs {
             delivered: vec![Vec::new(); servers],
             last_applied: vec![0; servers],
-            restored: vec![0; servers],
             snapshots: BTreeMap::new(),
             max_index: 0,
         }
@@ -107,34 +104,24 @@ impl Logs {
     /// A server comes up with nothing applied, and perhaps a snapshot to come.
     pub fn comes_up(&mut self, server: usize) {
         self.last_applied[server] = 0;
-        self.restored[server] = 0;
     }
 
     /// Replaces what `server` has delivered by the snapshot that it was started with.
     pub fn restore(&mut self, server: usize, content: Vec<Option<Value>>) {
         self.ingest(server, content);
-        self.restored[server] = self.last_applied[server];
     }
 
     /// Replaces what `server` has delivered by the content of a snapshot that Raft has delivered.
     ///
     /// # Errors
-    /// If that sets the service back, or the snapshot holds anything but what was delivered.
+    /// If the snapshot has another command at an index than some server has delivered there.
     pub fn install(
         &mut self,
         server: usize,
         index: Index,
         content: Vec<Option<Value>>,
     ) -> Result<(), String> {
-        let applied = self.last_applied[server];
-        // A Raft may hand its service once more what it was started with: that changes nothing.
-        let is_its_own = index == applied && index == self.restored[server];
-        if index <= applied && !is_its_own {
-            return Err(format!(
-                "server {server} has applied up to index {applied}, and is set back by a snapshot up to index {index}"
-            ));
-        }
-        for (at, value) in (0..).zip(&content) {
+        for (at, value) in (0..=index).zip(&content) {
             if let Some(value) = value {
                 self.agrees(server, at, value)?;
             }

@@ -277,7 +277,8 @@ impl Conductor {
             }
         };
         self.sweep();
-        RunGrade { isolated: way == Way::Isolated, ..run }
+        let strict = planned.strict && !planned.case.kind.is_strict();
+        RunGrade { isolated: way == Way::Isolated, strict, ..run }
     }
 
     /// What starts a run in its own folder.
@@ -334,7 +335,8 @@ fn wants_threads(run: &RunGrade) -> bool {
 /// What a run is to do.
 fn spec(planned: &Planned, seed: Seed, faults: usize, own: &Path) -> RunSpec {
     if planned.case.kind != Kind::World {
-        return order(&planned.case, seed.value, planned.clock, TraceMode::Off, Some(planned.wall));
+        let usual = order(&planned.case, seed.value, planned.clock, TraceMode::Off, Some(planned.wall));
+        return RunSpec { strict: usual.strict || planned.strict, ..usual };
     }
     // It ends by itself, but not in the middle of a schedule.
     let wall = planned.wall + SEARCH_ENDS_WITHIN;

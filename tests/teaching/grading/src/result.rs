@@ -127,6 +127,12 @@ pub(super) struct RunGrade {
     /// Every server had a process of its own.
     #[serde(default)]
     pub(super) isolated: bool,
+    /// A warning would have failed it, although its test is an official one.
+    #[serde(default)]
+    pub(super) strict: bool,
+    /// The warning of a run that passed. It reaches the reports as a finding.
+    #[serde(skip)]
+    pub(super) warning: Option<String>,
     /// Why it failed, if it did.
     pub(super) failure: Option<Failure>,
     /// Titles and figures of what ended well.

@@ -12,7 +12,7 @@ use super::{
     files, plausible,
     policy::{Planned, Policy, Seed},
     report,
-    result::{Grade, Leader, RunGrade, Status, TestGrade, Version, says_nothing},
+    result::{Grade, Leader, RunGrade, Status, TestGrade, Version, Visibility, says_nothing},
     text::{Keep, shorten},
 };
 
@@ -65,6 +65,7 @@ impl Sheet {
 
     /// A run of the test in this place is over. Returns whether the test is.
     pub(super) fn add(&mut self, index: usize, run: RunGrade) -> bool {
+        self.add_warning(index, &run);
         let test = &mut self.grade.tests[index];
         let is_fault = run.failure.as_ref().is_some_and(says_nothing);
         test.runs.push(run);
@@ -82,6 +83,18 @@ impl Sheet {
             test.status = if share == 1.0 { Status::Passed } else { Status::Failed };
         }
         over
+    }
+
+    /// Notes the first warning of a test that the student may see and repeat.
+    fn add_warning(&mut self, index: usize, run: &RunGrade) {
+        let test = &self.grade.tests[index];
+        let is_shown = |run: &RunGrade| run.warning.is_some() && !run.hidden;
+        if !is_shown(run) || test.runs.iter().any(is_shown) || test.visibility != Visibility::Visible {
+            return;
+        }
+        let replay = report::replay(test, &RunGrade { strict: true, ..run.clone() });
+        let warning = run.warning.as_deref().unwrap_or_default();
+        self.add_finding(format!("{}: a warning, which costs no points: {warning}; {replay}", test.part));
     }
 
     /// Notes for the student and for staff what costs no points.
@@ -169,12 +182,14 @@ pub(super) fn not_begun(seed: Seed, kind: FailureKind, message: String) -> RunGr
 
 /// What became of a run, cut to a bearable length: much of it is the student's own words.
 pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
-    let RunRecord { seed, failure, sections, seconds, wall_seconds, .. } = record;
+    let RunRecord { seed, failure, warning, sections, seconds, wall_seconds, .. } = record;
     let output = if failure.is_some() { shorten(output, Keep::End(OUTPUT_BYTES_MAX)) } else { String::new() };
     RunGrade {
         seed,
         hidden,
         isolated: false,
+        strict: false,
+        warning: warning.map(|warning| shorten(&warning, Keep::Start(MESSAGE_BYTES_MAX))),
         failure: failure.map(bearable),
         sections,
         seconds,

@@ -2,7 +2,7 @@
 
 use html_escape::encode_text;
 
-use super::{Row, State};
+use super::{Row, Run, State};
 
 const HEAD: &str = r#"<!DOCTYPE html>
 <html lang="en">
@@ -43,15 +43,15 @@ fn heading(row: &Row) -> &str {
 }
 
 fn sentence(row: &Row) -> String {
+    let details = |run: &Run| {
+        let command = run.stage.as_ref().unwrap_or(&run.replay);
+        format!("<q>{}</q><code>{}</code>", encode_text(&run.message), encode_text(command))
+    };
     let (class, state, details) = match row.state() {
         State::Kept(times) => ("kept", format!("kept {times} ×"), String::new()),
-        State::NotMet => ("unmet", "not met".to_owned(), String::new()),
-        State::Broken(run) => {
-            let command = run.stage.as_ref().unwrap_or(&run.replay);
-            let details =
-                format!("<q>{}</q><code>{}</code>", encode_text(&run.message), encode_text(command));
-            ("broken", "broken".to_owned(), details)
-        }
+        State::Untested => ("unmet", "untested".to_owned(), String::new()),
+        State::Broken(run) => ("broken", "broken".to_owned(), details(run)),
+        State::Suspected(run) => ("broken", "suspected".to_owned(), details(run)),
     };
     let (says, place) = (encode_text(&row.sentence.says), encode_text(&row.sentence.place));
     format!("<p class=\"{class}\">{says}<small><b>{state}</b> · {place}</small>{details}</p>\n")

@@ -107,6 +107,7 @@ fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
         trace: Some(trace.to_owned()),
         format: cli::Format::Text,
         figure2: false,
+        strict: false,
     })
 }
 

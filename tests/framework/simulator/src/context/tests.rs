@@ -66,3 +66,15 @@ async fn only_work_that_goes_on_excuses_a_run() {
     drop(second);
     assert!(!sim.is_excused());
 }
+
+/// A guess may be harmless, so it must not push the failed check out of the first line.
+#[tokio::test(start_paused = true)]
+async fn a_guess_follows_the_failure() {
+    let sim = Sim::unwatched(1);
+    sim.checks().explain_by(|_| Some("server 0 is slow".to_owned()));
+    sim.note_failure(FailureKind::Apply, "out of order\nat index 3".into(), "applier.rs", 7);
+    let failure = sim.failure().expect("it has failed");
+    assert_eq!(failure.message, "out of order\npossibly related: server 0 is slow\nat index 3");
+    assert_eq!(failure.explanation(), Some("possibly related: server 0 is slow"));
+    assert_eq!((failure.kind, failure.line), (FailureKind::Apply, 7));
+}

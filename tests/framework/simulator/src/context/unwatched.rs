@@ -37,7 +37,8 @@ impl Sim {
             wall_limit_seconds: f64::INFINITY,
             seconds_max: None,
             play: Play::Chance,
+            strict: true,
         };
-        Sim::new(spec, "", Wire::terminal(), Checks::default(), scheduler)
+        Sim::new(spec, "", Wire::terminal(), Checks::new(true), scheduler)
     }
 }

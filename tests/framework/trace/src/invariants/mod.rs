@@ -1,7 +1,7 @@
 //! The invariants of Raft and of the services, as named checks: one file each, always on.
 //!
-//! Each check is a plain value that is fed with events and says which one breaks its invariant. A broken invariant is the first line of the
-//! failure message, whatever else it leads to later. Two sources feed them:
+//! Each check is a plain value that is fed with events and says which one breaks its invariant. The simulator decides whether
+//! that fails the test or is a warning. Two sources feed the checks:
 //!
 //! * **What any solution shows**, by the labs' interface and in the harness: terms and roles ([`Invariants::state`]), what appliers
 //!   deliver, what clients get. These hold for code that emits no event.
@@ -108,6 +108,8 @@ pub struct Invariants {
     /// The present incarnation of each server that emits events: what an earlier one still does is seen by nobody.
     incarnations: PerServer<u64>,
     election_safety: election_safety::ElectionSafety,
+    /// The same check on the results of `get_state` alone, without any events.
+    confirmed_leaders: election_safety::ElectionSafety,
     leader_append_only: leader_append_only::LeaderAppendOnly,
     log_matching: log_matching::LogMatching,
     committed: state_machine_safety::StateMachineSafety,
@@ -158,6 +160,12 @@ impl Invariants {
             .or_else(|| is_leader.then(|| self.election_safety.leader(&who, server, term))?)
     }
 
+    /// Records that `get_state` on `server` has returned that it leads `term`. A violation that
+    /// this returns rests on the required interface alone.
+    pub fn confirmed_leader(&mut self, server: &str, term: u64) -> Option<Violation> {
+        self.confirmed_leaders.leader(&self.names.of(server), server, term)
+    }
+
     /// Where `server` keeps its state, from now on.
     pub fn storage(&mut self, server: &str, saves: Saves) {
         let who = self.names.of(server);
@@ -194,6 +202,7 @@ impl Invariants {
         if What::of(event) != What::Crashes {
             return None;
         }
+        self.monotonic.note_crash(&who);
         self.incarnations.insert(who.server, 0);
         self.persisted.crashed(&who, server, said)
     }

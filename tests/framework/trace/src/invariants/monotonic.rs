@@ -17,13 +17,15 @@ pub(super) struct Monotonic {
     /// What servers say of themselves. In real time that may come a moment after the events: it is compared with itself only.
     said: PerServer<u64>,
     commits: PerServer<u64>,
+    /// The servers that have crashed at least once.
+    has_crashed: PerServer<()>,
 }
 
 impl Monotonic {
     /// `server` says that it is in `term`.
     pub(super) fn said(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
         let before = self.said.insert(who.server, term)?;
-        term_goes_back(server, before, term)
+        self.term_goes_back(who, server, before, term)
     }
 
     /// The term that a server has last said it is in; 0 if it has said nothing.
@@ -34,7 +36,7 @@ impl Monotonic {
     pub(super) fn observe(&mut self, state: &State<'_>) -> Option<Violation> {
         let State { server, term, commit, .. } = *state;
         if let Some(before) = self.terms.insert(state.who.server, term)
-            && let Some(violation) = term_goes_back(server, before, term)
+            && let Some(violation) = self.term_goes_back(&state.who, server, before, term)
         {
             return Some(violation);
         }
@@ -55,11 +57,21 @@ impl Monotonic {
             }
         }
     }
-}
 
-fn term_goes_back(server: &str, before: u64, term: u64) -> Option<Violation> {
-    if term >= before {
-        return None;
+    /// Records that a server has crashed, which may explain why its term goes back.
+    pub(super) fn note_crash(&mut self, who: &Who) {
+        self.has_crashed.insert(who.server, ());
     }
-    violation!("server {server} was in term {before} and is in {term}: current_term must survive a crash")
+
+    fn term_goes_back(&self, who: &Who, server: &str, before: u64, term: u64) -> Option<Violation> {
+        if term >= before {
+            return None;
+        }
+        let crash = if self.has_crashed.get(who.server).is_some() {
+            ", and current_term must survive a crash"
+        } else {
+            ""
+        };
+        violation!("server {server} was in term {before} and is in {term}: a term never decreases{crash}")
+    }
 }

@@ -8,7 +8,7 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
-use protocol::Clock;
+use protocol::{Clock, Failure};
 
 use crate::{Event, Trace, What, invariants::Invariants};
 
@@ -36,11 +36,14 @@ pub fn first_bad(trace: &Trace) -> Option<Finding> {
     broken.or_else(|| misfit(trace)).or_else(|| failure(trace))
 }
 
-/// The referee ends a failure's first line with the time of what it has seen (`…, at 1.276 s`), which may be long before the test noticed.
+/// The referee ends its line of a failure message with the time of what it has seen (`…, at 1.276 s`), which may be long before the test noticed.
 /// Moves such a finding to that server's event, and returns any other as it is.
 pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
     let earlier = || {
-        let cause = found.why.strip_prefix(NOTICED)?.lines().next()?;
+        let mut lines = found.why.strip_prefix(NOTICED)?.lines();
+        let first = lines.next()?;
+        // A heuristic's guess does not show that any event is wrong.
+        let cause = lines.next().and_then(|line| line.strip_prefix(Failure::EARLIER)).unwrap_or(first);
         let seconds: f64 = cause.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
         // The time is rounded to milliseconds.
         let micros = (seconds * 1e6) as u64 + 500;

@@ -73,6 +73,7 @@ pub(super) struct Entry {
     pub(super) memory_mb: Option<Spanned<u64>>,
     pub(super) visibility: Option<Visibility>,
     pub(super) skip: Option<bool>,
+    pub(super) strict: Option<bool>,
     /// For bounded scenarios only.
     pub(super) faults: Option<Spanned<u64>>,
 }
@@ -83,6 +84,18 @@ impl Entry {
         macro_rules! first {
             ($($key:ident),*) => { Self { points: None, $($key: self.$key.clone().or_else(|| general.$key.clone())),* } };
         }
-        first!(runs, hidden_runs, rule, clock, wall_seconds, cpu_seconds, memory_mb, visibility, skip, faults)
+        first!(
+            runs,
+            hidden_runs,
+            rule,
+            clock,
+            wall_seconds,
+            cpu_seconds,
+            memory_mb,
+            visibility,
+            skip,
+            strict,
+            faults
+        )
     }
 }

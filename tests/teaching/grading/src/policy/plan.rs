@@ -54,6 +54,8 @@ pub(crate) struct Planned {
     pub(crate) visibility: Visibility,
     /// Of a bounded scenario: no schedule with at most so many faults may break it.
     pub(crate) faults: usize,
+    /// If true, warnings fail this test even if it is an official one.
+    pub(crate) strict: bool,
 }
 
 impl Scored for Planned {
@@ -246,6 +248,7 @@ impl Planner<'_> {
             },
             visibility: entry.visibility.unwrap_or_default(),
             faults: self.faults(case, &entry)?,
+            strict: entry.strict.unwrap_or(false),
         })
     }
 

@@ -40,10 +40,11 @@ impl Policy {
             seeds(shown),
             self.late_percent
         );
-        for Planned { case, points, seeds, rule, wall, limits, faults, .. } in shown {
+        for Planned { case, points, seeds, rule, wall, limits, faults, strict, .. } in shown {
             let (name, runs, rule) = (full_name(case), seeds.len(), rule.words(seeds.len() as u64));
             text += &format!("\n[test.\"{name}\"]\npoints = {points}\nruns = {runs}\nrule = \"{rule}\"\n");
             text += &format!("wall_seconds = {}\nmemory_mb = {}\n", wall.as_secs_f64(), limits.memory_mb);
+            text.extend(strict.then_some("strict = true\n"));
             text.extend((case.kind == Kind::World).then(|| format!("faults = {faults}\n")));
         }
         text.extend(left_out.iter().map(|name| format!("\n[test.\"{name}\"]\nskip = true\n")));
@@ -64,6 +65,9 @@ impl Policy {
         }
         if shown.iter().any(|test| test.seeds.iter().any(|seed| seed.hidden)) {
             text += "\nSome of these runs have seeds that stay secret until all are graded.\n";
+        }
+        if shown.iter().any(|test| test.strict) {
+            text += "\nWarnings can cost points in this course. Run the tests with `ARGS=--strict` to get the same verdict.\n";
         }
         let late = self.late_percent;
         if late > 0.0 {

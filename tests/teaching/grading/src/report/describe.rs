@@ -66,7 +66,7 @@ pub(super) fn run(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String
 }
 
 /// The command by which a student repeats the run.
-pub(super) fn replay(test: &TestGrade, run: &RunGrade) -> String {
+pub(crate) fn replay(test: &TestGrade, run: &RunGrade) -> String {
     if run.hidden {
         return HIDDEN_SEED.to_owned();
     }
@@ -79,5 +79,6 @@ pub(super) fn replay(test: &TestGrade, run: &RunGrade) -> String {
     let always_real = case.is_some_and(|case| case.real_clock);
     let clock = if test.clock == Clock::Real && !always_real { " CLOCK=real" } else { "" };
     let isolated = if run.isolated { " ISOLATE=1" } else { "" };
-    format!("make test-{} TEST={pattern} SEED={}{clock}{isolated}", test.part, run.seed)
+    let strict = if run.strict { " ARGS=--strict" } else { "" };
+    format!("make test-{} TEST={pattern} SEED={}{clock}{isolated}{strict}", test.part, run.seed)
 }

@@ -28,6 +28,8 @@ mod table;
 #[cfg(test)]
 pub(super) mod tests;
 
+pub(super) use describe::replay;
+
 use std::{fs, io, path::Path};
 
 use crate::{batch::Standing, files::replace, result::Grade};

@@ -176,7 +176,7 @@ impl Trial {
     /// nothing.
     pub(super) async fn first_bad(&self, detection: &Detection, trace: &Path) -> io::Result<String> {
         let mut test = lab(&self.suites, &self.folder)?;
-        test.args(["test", "--extra", "--clock", "virtual", "--timeout", RUN_SECONDS_MAX]);
+        test.args(["test", "--extra", "--strict", "--clock", "virtual", "--timeout", RUN_SECONDS_MAX]);
         test.args(["--seed", &detection.seed.to_string(), "--trace"]).arg(trace);
         test.args(["--", &full_name(&detection.part, &detection.test)]).kill_on_drop(true);
         test.stdout(Stdio::null()).stderr(Stdio::null()).status().await?;
@@ -202,7 +202,7 @@ impl Trial {
 
     fn command(&self, tests: &[Listed]) -> io::Result<Command> {
         let mut command = lab(&self.suites, &self.folder)?;
-        command.args(["test", "--format", "jsonl", "--clock", "virtual"]);
+        command.args(["test", "--strict", "--format", "jsonl", "--clock", "virtual"]);
         command.args(["--runs", &self.seeds.to_string(), "--seed", &self.seed.to_string()]);
         if !self.real_time {
             command.args(["--timeout", RUN_SECONDS_MAX]);
