@@ -13,19 +13,24 @@ use raft::{ApplySender, Index, Persister, Raft, RaftEnd, ServerId, Term};
 
 /// A Raft server. Clones are handles to the same one.
 pub trait Server: Clone + Send + Sync + 'static {
-    /// `Make`: goes on with what is in `persister`, and returns at once. `peers[i]` calls server `i`. Every committed command goes into `apply`, in
-    /// order and without gaps, or a snapshot from the leader: the course's `ApplyMsg`.
+    /// `Make`: starts a server from the state in `persister`, and returns immediately. `peers[i]`
+    /// calls server `i`. The server sends every committed command to `apply`, in order and without
+    /// gaps, except where a snapshot from the leader replaces them. These messages are the course's
+    /// `ApplyMsg`.
     fn make(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, apply: ApplySender) -> Self;
-    /// `GetState`: the current term, and whether this server believes that it leads.
+    /// `GetState`: returns the current term, and whether this server believes that it is the
+    /// leader.
     fn get_state(&self) -> (Term, bool);
-    /// `Start`: if this server leads, begins agreement on a command, and returns at once: the index that it will have if it is ever committed, the
-    /// term, and whether the command was accepted. The first index is 1.
+    /// `Start`: if this server is the leader, starts agreement on a command. Returns immediately
+    /// with the index that the command will have if it is ever committed, the current term, and
+    /// whether the command was accepted. The first index is 1.
     fn start(&self, command: Bytes) -> (Index, Term, bool);
-    /// `Snapshot`: the service has everything up to `index` in this snapshot, so the log can be cut there (2D).
+    /// `Snapshot`: tells Raft that `snapshot` covers everything up to and including `index`, so the
+    /// log can be discarded up to there (2D).
     fn snapshot(&self, index: Index, snapshot: Bytes);
-    /// `Kill`: the server has been given up. It closes `apply`, and its tasks end.
+    /// `Kill`: stops the server. It closes `apply`, and its tasks end.
     fn kill(&self);
-    /// What it answers its peers: its RPCs, under the name of their trait.
+    /// Returns the RPC service that the peers call, named after its trait.
     fn service(&self) -> Service;
 }
 
