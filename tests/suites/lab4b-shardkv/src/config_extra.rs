@@ -15,7 +15,7 @@ use super::{
 };
 
 /// What is said where servers do not report which shards they serve.
-const NEEDS_VIEWS: &str = "this needs to know which shards a server serves, and it does not say";
+const NEEDS_VIEWS: &str = "this test needs the optional method ShardKvServer::serves()";
 
 /// When shards that are still on their way will not arrive any more: configurations may be taken one by one, ten a second, each with its shard transfers.
 const ARRIVED_WITHIN: Duration = Duration::from_secs(30);
