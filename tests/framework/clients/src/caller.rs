@@ -1,27 +1,27 @@
-//! A client of a key/value service, as the trace and a history know it.
+//! A client of a key/value service, as it appears in the trace and in a history.
 
 use linearizability::kv::Op;
 use simulator::Sim;
 
 use super::{Log, Pace, client_calls, client_returns};
 
-/// Says what a clerk calls and what it is answered, and writes it down if asked to.
+/// Traces a clerk's calls and their results, and optionally records them in a history.
 #[derive(Default)]
 pub struct Caller {
-    /// What reports and traces call it.
+    /// The client's name in reports and traces.
     pub name: String,
-    /// Where its operations are written down, and as whose.
+    /// The log that records its operations, and its client ID in that log.
     pub log: Option<(Log, usize)>,
     pace: Pace,
 }
 
 impl Caller {
-    /// A client of this name, whose operations are not written down.
+    /// Creates a client with this name whose operations are not recorded in a history.
     pub fn new(name: String) -> Self {
         Caller { name, ..Caller::default() }
     }
 
-    /// Waits for the clerk's answer to this operation; that to a Put or an Append is empty.
+    /// Waits for the clerk's result of this operation. The result of a Put or an Append is empty.
     pub async fn call(
         &mut self,
         sim: &Sim,
@@ -45,7 +45,8 @@ impl Caller {
 mod tests {
     use super::*;
 
-    /// Goal: a clerk that asks nobody does not keep its run going for ever. Method: one that has an answer at once, each time.
+    /// A clerk that returns immediately, without contacting a server, must not keep its run going
+    /// forever.
     #[tokio::test(start_paused = true)]
     async fn a_clerk_that_asks_nobody_ends_its_run() {
         let run = tokio::spawn(async {

@@ -1,12 +1,13 @@
-//! Where two long texts part.
+//! Finds the first difference between two long strings.
 
-/// As much as one sees at a glance: shorter texts need no help.
+/// Strings up to this length are easy to compare by eye, so they get no explanation.
 const GLANCE: usize = 40;
 
-/// Characters shown from there on.
+/// How many characters are shown, starting at the first difference.
 const SHOWN: usize = 20;
 
-/// A line that says where `got` leaves `wanted`; empty if both are short.
+/// Returns a line that says where `got` first differs from `wanted`, or an empty string if both are
+/// short.
 pub fn difference(wanted: &str, got: &str) -> String {
     let (wanted, got): (Vec<char>, Vec<char>) = (wanted.chars().collect(), got.chars().collect());
     if wanted.len().max(got.len()) <= GLANCE {

@@ -1,25 +1,25 @@
-//! What clients do, as events of the trace.
+//! Records client calls and returns as trace events.
 
 use std::fmt::{Debug, Display};
 
 use linearizability::kv::Op;
 
-/// A client calls. Of a long value, the tape keeps the end.
+/// Records a client's call. If the value is long, the trace keeps only its end.
 pub fn client_calls(client: impl Display, op: Op, key: &str, value: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, ?op, key, value, "call");
 }
 
-/// A client's call returns.
+/// Records that a client's call returned.
 pub fn client_returns(client: impl Display, op: Op, key: &str, output: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, ?op, key, output, "return");
 }
 
-/// A client of whatever machine calls: `command` is the whole of it.
+/// Records a call by a client of any state machine. `command` describes the whole operation.
 pub fn client_submits(client: impl Display, command: &str) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, op = command, key = "", value = "", "call");
 }
 
-/// The call of [`client_submits`] returns.
+/// Records that a call recorded by [`client_submits`] returned.
 pub fn client_is_answered(client: impl Display, command: &str, output: &impl Debug) {
     tracing::trace!(target: "tests", topic = "CLIENT", %client, op = command, key = "", ?output, "return");
 }

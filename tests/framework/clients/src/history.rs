@@ -1,4 +1,4 @@
-//! What the clients did and saw, and whether that was linearizable.
+//! Records the clients' operations and checks that the history is linearizable.
 
 use std::sync::Arc;
 
@@ -16,10 +16,11 @@ use super::moments::Moments;
 /// How many characters of an operation a failure message shows.
 const SHOWN_MAX: usize = 160;
 
-/// The operations of a history that is still being made.
+/// The operations of a history that is still being recorded.
 type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
 
-/// The completed operations of one test, on what this model describes. Clones are the same log.
+/// The completed operations of one test, to be checked against the model `M`. Clones share the same
+/// log.
 pub struct Log<M: Model = KvModel> {
     model: Arc<M>,
     moments: Moments,
@@ -27,7 +28,8 @@ pub struct Log<M: Model = KvModel> {
     annotations: Arc<Lock<Vec<Annotation>>>,
 }
 
-/// Has the check of keys and values compiled here, once, and not in every suite that calls it.
+/// Forces the key/value check to be compiled once in this crate instead of in every suite that
+/// calls it.
 #[doc(hidden)]
 pub static CHECK_OF_KEYS: fn(&Log, &Sim, &str, &Budget) = Log::must_be_linearizable_within;
 
@@ -50,19 +52,21 @@ impl Default for Log {
 }
 
 impl Log {
-    /// Writes down an operation that has just returned. `texts`: key, value, output.
+    /// Records an operation that has just returned. `texts` holds the key, the value and the
+    /// output.
     pub fn add(&self, client: usize, call: u64, op: Op, texts: [&str; 3]) {
         let [key, value, output] = texts.map(str::to_owned);
         self.write_down(client, call, Input { op, key, value }, output);
     }
 
-    /// An empty log of operations on something else, with the same notes about the servers. For machines that are no map.
+    /// Returns an empty log for another model, which shares this log's notes about the servers. Use
+    /// it for state machines that are not key/value maps.
     pub fn with_model<M: Model>(&self, model: M) -> Log<M> {
         let (moments, annotations) = (self.moments.clone(), self.annotations.clone());
         Log { model: Arc::new(model), moments, operations: Arc::default(), annotations }
     }
 
-    /// The released name of [`Log::with_model`].
+    /// An alias of [`Log::with_model`], kept for compatibility.
     #[doc(hidden)]
     pub fn beside<M: Model>(&self, model: M) -> Log<M> {
         self.with_model(model)
@@ -70,30 +74,34 @@ impl Log {
 }
 
 impl<M: Model> Log<M> {
-    /// The next moment. No two are equal: ties would count as concurrent, and hide violations.
+    /// Returns the next timestamp. Timestamps are unique, because operations with equal timestamps
+    /// would count as concurrent and could hide a violation.
     pub fn stamp(&self) -> u64 {
         self.moments.next()
     }
 
-    /// Writes down an operation that has just returned. `call` is the moment when it was called.
+    /// Records an operation that has just returned. `call` is the timestamp of its call.
     pub fn write_down(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
         let ret = self.stamp();
         let operation = Operation { client, input, output, call, ret };
         self.operations.lock().push(operation);
     }
 
-    /// Writes down an operation that nobody will answer: it may have been carried out, and may still be. `output` is one that is right in every state.
+    /// Records an operation that will never return. It may have taken effect, or may still do so.
+    /// `output` must be an output that is valid in every state.
     pub fn give_up(&self, client: usize, call: u64, input: M::Input, output: M::Output) {
         self.operations.lock().push(Operation::pending(client, input, output, call));
     }
 
-    /// Writes down what happened to the servers, for the page that explains a broken history.
+    /// Records something that happened to the servers, for the page that explains a
+    /// non-linearizable history.
     pub fn note(&self, kind: AnnotationKind, text: String) {
         let at = self.stamp();
         self.annotations.lock().push(Annotation { at, until: None, text, kind });
     }
 
-    /// The network is whole again, or split another way: the last partition ends.
+    /// Ends the latest partition, because the network has healed or has been partitioned
+    /// differently.
     pub fn end_partition(&self) {
         let at = self.stamp();
         let is_open = |note: &&mut Annotation| note.kind == AnnotationKind::Partition && note.until.is_none();
@@ -102,19 +110,20 @@ impl<M: Model> Log<M> {
         }
     }
 
-    /// Fails the run unless the history is linearizable. If the search runs out of its budget, an official
-    /// test passes as it does in the course, and says so. In a strict run that is a fault of the framework.
+    /// Fails the run unless the history is linearizable. If the search exceeds its budget, an
+    /// official test passes, as it does in the course, and prints a note. A strict run reports it
+    /// as an error of the framework instead.
     #[track_caller]
     pub fn must_be_linearizable(&self, sim: &Sim, title: &str) {
         self.must_be_linearizable_within(sim, title, &Budget::default());
     }
 
-    /// The same with another budget for the search.
+    /// Like `must_be_linearizable`, but with the given budget for the search.
     #[track_caller]
     pub fn must_be_linearizable_within(&self, sim: &Sim, title: &str, budget: &Budget) {
         let operations = self.operations.lock().clone();
         let report = {
-            // The search has its own budget; the run's is for the code under test.
+            // The search has its own budget. The run's budget is for the code under test.
             let _own = sim.own_work();
             check(&*self.model, &operations, budget)
         };
@@ -133,15 +142,16 @@ impl<M: Model> Log<M> {
                 if sim.checks().is_strict() {
                     sim.fail_at(FailureKind::Harness, message, std::panic::Location::caller());
                 }
-                // These are the course's words.
+                // The course's tests print exactly this message.
                 println!("info: linearizability check timed out, assuming history is ok");
                 sim.checks().advise_by(move || Some(message.clone()));
             }
         }
     }
 
-    /// Says which operation fits into no order, and when that was: into the trace, and as lines to go with the failure. What was written just
-    /// before it is mostly what it should have seen.
+    /// Records in the trace which operation cannot be linearized and when it ran, and returns the
+    /// same information as lines for the failure message. These include the last write before the
+    /// operation, which is usually the value that it should have seen.
     fn describe_misfit(
         &self,
         bad: &Operation<M::Input, M::Output>,
@@ -178,7 +188,8 @@ impl<M: Model> Log<M> {
         )
     }
 
-    /// The page next to the trace. A disk that is full is no fault of the run.
+    /// Writes the history page next to the trace. An error such as a full disk does not fail the
+    /// run.
     fn write_page(
         &self,
         sim: &Sim,
@@ -203,7 +214,7 @@ impl<M: Model> Log<M> {
     }
 }
 
-/// The end of a long text: values that grow differ there.
+/// Shortens a long text to its end, because values that grow by appending differ at the end.
 fn last_of(text: &str) -> String {
     match text.chars().count().checked_sub(SHOWN_MAX) {
         Some(left_out @ 1..) => ["… ".to_owned(), text.chars().skip(left_out).collect()].concat(),
@@ -211,7 +222,7 @@ fn last_of(text: &str) -> String {
     }
 }
 
-/// The one sentence for a search that ended before it knew.
+/// Returns the message for a search that ended without a verdict.
 fn unknown(operations: usize, report: &Report) -> String {
     let why = report.stopped_by.map(|limit| limit.to_string()).unwrap_or_default();
     let states = report.states_explored;
@@ -225,7 +236,7 @@ mod tests {
     use super::*;
     use crate::Caller;
 
-    /// Goal: what was given up may happen much later. Method: a Put that is seen by the second read only.
+    /// An abandoned operation may take effect much later. Here only the second read sees the Put.
     #[tokio::test(start_paused = true)]
     async fn what_was_given_up_may_happen_later() {
         let log = Log::default();
@@ -237,7 +248,8 @@ mod tests {
         log.must_be_linearizable(&Sim::unwatched(1), "a late write");
     }
 
-    /// Goal: what a clerk is answered is judged. Method: a read that begins when a write has ended, and does not see it.
+    /// A clerk's results are checked. Here a read starts after a write has ended and does not see
+    /// it.
     #[tokio::test(start_paused = true)]
     async fn a_stale_answer_fits_into_no_order() {
         let (sim, log) = (Sim::unwatched(1), Log::default());
@@ -250,7 +262,9 @@ mod tests {
         assert_eq!(report.verdict, Verdict::Illegal);
     }
 
-    /// Goal: the report of a stale read says what it should have seen, and when. Method: writes before it, after it and to another key, a millisecond each.
+    /// The report of a stale read says which write it should have seen, and when that write
+    /// returned. The history has writes before the read, after it and to another key, each taking
+    /// one millisecond.
     #[tokio::test(start_paused = true)]
     async fn the_last_write_before_a_stale_read_is_reported() {
         let (sim, log) = (Sim::unwatched(1), Log::default());
@@ -271,7 +285,8 @@ mod tests {
         assert!(written.contains("client 1, ") && written.ends_with("answered at 0.002 s"), "{message}");
     }
 
-    /// Goal: a page shows when servers were apart. Method: two partitions, one after the other, and a log with another model.
+    /// The page shows how long each partition lasted. The test uses two consecutive partitions and
+    /// a log with another model.
     #[tokio::test(start_paused = true)]
     async fn a_partition_lasts_until_its_end() {
         let log = Log::default();

@@ -1,9 +1,11 @@
-//! What the suites of Labs 3 and 4 share: what clients did and whether that was linearizable ([`Log`]), clients' events in the trace
-//! ([`Caller`]), whether a clerk asks anybody ([`Pace`]), and a titled section of a test ([`Baseline`]).
+//! Code shared by the suites of Labs 3 and 4: the clients' history and its linearizability check
+//! ([`Log`]), client events in the trace ([`Caller`]), a check that a clerk contacts a server at
+//! all ([`Pace`]), and the statistics of a titled section of a test ([`Baseline`]).
 //!
-//! It is apart from `cluster` because Lab 2 does without the linearizability checker. A feature would not do: `make` builds with the features of the whole workspace.
+//! This crate is separate from `cluster` because Lab 2 does not need the linearizability checker. A
+//! Cargo feature would not help, because `make` builds with the features of the whole workspace.
 //!
-//! This crate must not know any solution, nor any test. Start reading at [`Log`].
+//! This crate must not depend on any solution or test. Start reading at [`Log`].
 
 #![warn(clippy::disallowed_methods)]
 

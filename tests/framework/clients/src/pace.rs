@@ -1,12 +1,13 @@
-//! Whether a clerk asks anybody.
+//! Detects a clerk that returns without contacting a server.
 
 use simulator::Sim;
 use tokio::time::Instant;
 
-/// Even where half of all hops take no time, no clerk that asks a server is answered so often in one moment.
+/// A clerk that contacts a server never completes this many calls in one instant, even if half of
+/// all network hops take no time.
 const CALLS_AT_ONCE_MAX: u32 = 10_000;
 
-/// How often a clerk has been answered in the present moment.
+/// Counts the calls that a clerk has completed at the current instant.
 #[derive(Default)]
 pub struct Pace {
     moment: Option<Instant>,
@@ -14,8 +15,9 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// Counts a call that has returned. Fails the run if a clerk returns again and again while no time passes: a client that goes on until it is asked to
-    /// stop would never let it pass.
+    /// Counts a call that has returned. Fails the run if a clerk keeps returning while no time
+    /// passes, because a client that loops until it is told to stop would then keep the clock from
+    /// ever advancing.
     #[track_caller]
     pub fn count(&mut self, sim: &Sim) {
         let now = Some(Instant::now());
@@ -34,7 +36,8 @@ mod tests {
 
     use super::*;
 
-    /// Goal: a clerk that asks nobody ends its run, and one that is quick does not. Method: as many answers as there may be, at two moments, and one more.
+    /// A clerk that never contacts a server fails its run, but a merely fast one does not. The test
+    /// completes the maximum number of calls at each of two instants, and then one more call.
     #[tokio::test(start_paused = true)]
     async fn too_many_answers_at_once_fail_the_run() {
         let (sim, mut pace) = (Sim::unwatched(1), Pace::default());

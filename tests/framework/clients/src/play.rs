@@ -1,4 +1,4 @@
-//! What clients ask for where `lab play` plays: `put x 1`, as a schedule says it.
+//! Client calls in `lab play`, which a schedule writes as, for example, `put x 1`.
 
 use simulator::Lock;
 use std::sync::Arc;
@@ -7,22 +7,22 @@ use linearizability::kv::Op;
 
 use super::Log;
 
-/// A call of a client of a key/value service.
+/// A client's call to a key/value service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
-    /// What it does.
+    /// The operation.
     pub op: Op,
-    /// To which key.
+    /// The key.
     pub key: String,
-    /// With which value; of a Get, none.
+    /// The value, which is empty for a Get.
     pub value: String,
 }
 
 impl Call {
-    /// Reads one.
+    /// Parses a call.
     ///
     /// # Errors
-    /// What would be right.
+    /// Returns a message that shows the valid forms.
     pub fn read(text: &str) -> Result<Call, String> {
         let mut words = text.split_whitespace();
         let (op, key, value) = (words.next(), words.next(), words.collect::<Vec<_>>().join(" "));
@@ -40,7 +40,8 @@ fn wrong(text: &str) -> String {
     format!("a client calls `put x 1`, `append x 1` or `get x`, and not `{text}`")
 }
 
-/// Calls that have no answer yet. What they write may have been written, and somebody may have read it.
+/// Calls that have not returned yet. Their writes may already have taken effect, and another client
+/// may have read them.
 #[derive(Clone)]
 pub struct Unanswered {
     log: Log,
@@ -48,22 +49,23 @@ pub struct Unanswered {
 }
 
 impl Unanswered {
-    /// None so far.
+    /// Creates an empty set of pending calls for this log.
     pub fn new(log: &Log) -> Self {
         Unanswered { log: log.clone(), calls: Arc::default() }
     }
 
-    /// A client calls. It has one call at a time.
+    /// Records the start of a call. A client has at most one call in progress.
     pub fn begins(&self, client: usize, call: &Call) {
         self.calls.lock().push((client, self.log.stamp(), call.clone()));
     }
 
-    /// It has its answer.
+    /// Records that the client's call has returned.
     pub fn is_answered(&self, client: usize) {
         self.calls.lock().retain(|(other, _, _)| *other != client);
     }
 
-    /// Writes down what is still open at the end: it may take effect at any time after its call.
+    /// Adds the writes that are still pending at the end of the run to the log. Each may take
+    /// effect at any time after its call.
     pub fn write_down(&self) {
         for (client, since, Call { op, key, value }) in
             self.calls.lock().drain(..).filter(|(_, _, call)| call.op != Op::Get)
@@ -79,7 +81,8 @@ mod tests {
 
     use super::*;
 
-    /// Goal: what a client has written may have been read before it has its answer. Method: one that never has, another that has, and a Get that is still open.
+    /// A write may be read before it returns. The test has a write that never returns, a write that
+    /// does, and a Get that is still pending.
     #[tokio::test(start_paused = true)]
     async fn what_is_open_may_have_been_written() {
         let log = Log::default();

@@ -1,4 +1,4 @@
-//! The test of a handler that is preempted, which is the same for every service on Raft.
+//! The test that preempts an RPC handler. It is the same for every service built on Raft.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,16 +9,17 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-/// A handler that polls Raft unlocks without end; it has called `Start` by then.
+/// A handler that polls Raft unlocks its mutex indefinitely, but it has called `Start` within this
+/// many unlocks.
 const UNLOCKS_MAX: usize = 6;
-/// Calls that show how long one takes.
+/// How many calls are timed to learn how long a call takes.
 const SAMPLES: usize = 4;
-/// More than the hops of two agreements differ by.
+/// An upper bound on how much the network delays of two agreements differ.
 const JITTER: Duration = Duration::from_millis(15);
-/// Longer than handlers pause between two polls, and shorter than their usual timeouts.
+/// Longer than a handler's pause between two polls, and shorter than its usual timeout.
 const GRACE: Duration = Duration::from_millis(250);
 
-/// The leader of a group whose network is reliable, and whose handlers can be preempted.
+/// A leader whose handlers can be preempted, in a group with a reliable network.
 pub struct PreemptedLeader {
     sim: Sim,
     name: String,
@@ -26,18 +27,19 @@ pub struct PreemptedLeader {
     next: Arc<Lock<Option<Plan>>>,
 }
 
-/// What happens to the next handler.
+/// How to preempt the next handler.
 struct Plan {
-    /// After which unlock of Raft's mutex it is preempted.
+    /// The handler is preempted after its `nth` unlock of Raft's mutex.
     nth: usize,
     pause: Duration,
     began: oneshot::Sender<()>,
-    /// Gets whether it has unlocked so often.
+    /// Receives whether the handler reached that unlock.
     ended: oneshot::Sender<bool>,
 }
 
 impl PreemptedLeader {
-    /// Replaces the server `name` in the network. `services` are all that it offers, `raft` and `get_state` those of its Raft.
+    /// Replaces the server `name` in the network. `services` holds all of the server's services.
+    /// `raft` is its Raft's RPC service, and `get_state` returns its Raft's state.
     pub fn new(
         sim: &Sim,
         net: &Network,
@@ -53,10 +55,11 @@ impl PreemptedLeader {
         PreemptedLeader { sim: sim.clone(), name, get_state: Box::new(get_state), next }
     }
 
-    /// Repeats `call`, and preempts its handler after each unlock of Raft's mutex in turn, for as long as a command takes to be applied.
-    /// Fails if the handler does not answer then. `what` names the operation.
+    /// Repeats `call`, preempting its handler after the first unlock of Raft's mutex, then after
+    /// the second, and so on. Each preemption lasts long enough for a command to be applied. Fails
+    /// if the handler does not reply afterwards. `what` is the name of the operation.
     pub async fn answers<C, F: Future<Output = C>>(&self, what: &str, client: C, call: impl Fn(C) -> F) -> C {
-        // Not measured: messages to the server that was replaced are lost.
+        // The first call is not timed, because messages to the replaced server are lost.
         let mut client = call(client).await;
         let mut slowest = Duration::ZERO;
         for _ in 0..SAMPLES {
@@ -74,7 +77,8 @@ impl PreemptedLeader {
         client
     }
 
-    /// Returns whether the next handler has unlocked so often.
+    /// Preempts the next handler after its `nth` unlock, and returns whether it reached that
+    /// unlock.
     async fn preempt(&self, what: &str, nth: usize, slowest: Duration) -> bool {
         let ((began, has_begun), (ended, has_ended)) = (oneshot::channel(), oneshot::channel());
         let (pause, before) = (slowest + JITTER, (self.get_state)());
@@ -86,7 +90,7 @@ impl PreemptedLeader {
         match timeout(limit, has_ended).await {
             Ok(was_preempted) => was_preempted.unwrap_or(false),
             Err(_) if before.1 && (self.get_state)() == before => self.fail(what, [pause, limit, slowest]),
-            // After an election a handler may wait for as long as it likes.
+            // After an election, a handler is allowed to wait indefinitely.
             Err(_) => false,
         }
     }
@@ -102,7 +106,7 @@ impl PreemptedLeader {
     }
 }
 
-/// Passes requests on to `services`, and preempts a handler if `next` has a plan for it.
+/// Forwards requests to `services`, and preempts a handler if `next` holds a plan for it.
 fn preempting(sim: Sim, services: Server, preemption: Preemption, next: Arc<Lock<Option<Plan>>>) -> Service {
     let (services, preemption) = (Arc::new(services), Arc::new(preemption));
     Service::elsewhere(move |service, request| {

@@ -1,4 +1,4 @@
-//! A titled section of a test that is under way, for Labs 3 and 4: where the counters stood when it began.
+//! Measures a titled section of a test in Labs 3 and 4.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use labrpc::Network;
 use protocol::Section;
 use simulator::Sim;
 
-/// The counters at the begin of a section.
+/// The values of the counters at the start of a section.
 #[derive(Default)]
 pub struct Baseline {
     title: String,
@@ -15,13 +15,14 @@ pub struct Baseline {
 }
 
 impl Baseline {
-    /// Announces a section and notes the counters.
+    /// Announces a section and records the counters.
     pub fn begin(sim: &Sim, net: &Network, title: &str) -> Self {
         sim.begin(title);
         Baseline { title: title.into(), at: sim.now(), rpcs: net.total_count() }
     }
 
-    /// What has been counted since. Warning and line are empty: each lab prints other figures.
+    /// Returns the statistics since the start of the section. `warning` and `line` are left empty,
+    /// because each lab prints different figures.
     pub fn section(&self, sim: &Sim, net: &Network, servers: usize, operations: u64) -> Section {
         Section {
             title: self.title.clone(),
@@ -30,7 +31,7 @@ impl Baseline {
             seconds: (sim.now() - self.at).as_secs_f64(),
             servers,
             rpcs: net.total_count() - self.rpcs,
-            // Printed by neither lab.
+            // Neither lab prints this.
             bytes: 0,
             operations,
         }

@@ -1,25 +1,29 @@
-//! How a test is described to those who do not hold its code.
+//! Describes a test to programs that do not contain its code.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Clock, course::lab_of};
 
-/// Where a test is in the catalogue.
+/// The category of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
-    /// A port of an official test: name, title and numbers are the course's.
+    /// A port of an official test, with the course's name, title and numbers.
     Official,
-    /// Ours, and belongs to its part like an official one: what those mean to find, but cannot on one thread. On the real clock, for about a second;
-    /// so it is left out where runs are repeated.
+    /// Our own test, which counts towards its part like an official one. It looks for bugs that the
+    /// official tests aim at but cannot find on one thread. It runs on the real clock for about a
+    /// second, so it is left out when runs are repeated.
     Threaded,
-    /// Ours, in addition to the official ones. Listed by `lab list --extra`.
+    /// Our own test, in addition to the official ones. Listed by `lab list --extra`.
     Extra,
-    /// A question of the lectures, played and checked: `lab scenario` shows it, and otherwise it is as [`Kind::Extra`].
+    /// A question from the lectures, acted out and checked. `lab scenario` shows it. Otherwise it
+    /// is treated like [`Kind::Extra`].
     Scenario,
-    /// A bounded scenario that `lab explore` searches for faults that break it. Run by its name, or with a schedule, it is a test like any other.
+    /// A bounded scenario in which `lab explore` searches for faults that cause a failure. When run
+    /// by name or with a schedule, it behaves like any other test.
     World,
-    /// Fixtures that fail on purpose, to test the test framework itself. Run only by their exact name.
+    /// Fixtures that fail on purpose, to test the test framework itself. Run only by their exact
+    /// name.
     Fixture,
 }
 
@@ -30,7 +34,7 @@ impl Kind {
         !matches!(self, Kind::Official | Kind::Threaded)
     }
 
-    /// How it is called in JSON.
+    /// Returns the name used in JSON.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Official => "official",
@@ -48,38 +52,40 @@ impl Kind {
 pub struct TestCase {
     /// Part of the course: `2A` … `4B`, or `labrpc`, `labgob`, `sim`.
     pub part: &'static str,
-    /// The course's name, e.g. `TestInitialElection2A`.
+    /// The test's name in the course, e.g. `TestInitialElection2A`.
     pub name: &'static str,
     /// The Rust function, e.g. `initial_election_2a`.
     pub function: &'static str,
     /// The official title, empty where the original prints none.
     pub title: &'static str,
-    /// Official or ours.
+    /// The test's category, such as official or extra.
     pub kind: Kind,
-    /// Runs in real time whatever is asked: its processes, sockets and files know no other.
+    /// If true, the test always runs in real time, because it uses real processes, sockets and
+    /// files.
     pub real_clock: bool,
-    /// Takes less than a tenth of a second, and what it finds is reported after a green part without being asked.
+    /// If true, the test takes less than a tenth of a second, and its findings are reported
+    /// automatically after its part has passed.
     pub early: bool,
 }
 
 impl TestCase {
-    /// The clock it runs by if `asked` is asked for.
+    /// Returns the clock that the test uses when `asked` is requested.
     pub fn clock(&self, asked: Clock) -> Clock {
         if self.real_clock { Clock::Real } else { asked }
     }
 
-    /// The Go package the official output names, e.g. `6.824/raft`.
+    /// Returns the Go package that the official output prints, e.g. `6.824/raft`.
     pub fn package(&self) -> &'static str {
         package(self.part)
     }
 
-    /// The last segment of the function's path: what a person calls it.
+    /// Returns the last segment of the function's path, which is the name that people use.
     pub fn function_name(&self) -> &'static str {
         self.function.rsplit("::").next().unwrap_or(self.function).trim()
     }
 }
 
-/// The Go package of a part, as the official output names it.
+/// Returns the Go package that the official output prints for a part.
 pub fn package(part: &str) -> &'static str {
     match part {
         "labrpc" => "6.824/labrpc",

@@ -1,4 +1,5 @@
-//! What everybody who has to do with a test must agree on: how one is described, run and reported.
+//! The protocol shared by all programs that handle tests: how a test is described, run and
+//! reported.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -10,11 +11,14 @@
 //! | [`schedule`] | which faults does a run have, as a list? |
 //! | [`shell`] | how is a path written in a command that is printed to be typed? |
 //!
-//! Two kinds of programs speak this language. A **suite** (`raft-suite` …) holds the tests of one lab together with the lab's code. Asked for
-//! with [`LIST_ARGUMENT`], it says which tests it has ([`Listing`]); with [`RUN_ARGUMENT`], it does one run. A
-//! **command** (`lab`, `lab-staff`) holds no lab's code at all: it starts suites, and believes only what comes back over a run's socket.
+//! Two kinds of programs use this protocol. A **suite** (such as `raft-suite`) contains the tests
+//! of one lab together with the lab's code. When started with [`LIST_ARGUMENT`], it prints its
+//! tests ([`Listing`]). When started with [`RUN_ARGUMENT`], it performs one run. A **command**
+//! (`lab`, `lab-staff`) contains no lab code. It starts suites, and trusts only what it receives
+//! over a run's socket.
 //!
-//! This crate must not know any lab's code, nor how a run is simulated, nor how a result is shown. Start reading at [`RunSpec`].
+//! This crate must not depend on any lab's code, on how a run is simulated, or on how a result is
+//! shown. Start reading at [`RunSpec`].
 
 mod case;
 pub mod course;
@@ -32,11 +36,13 @@ pub use run::{
     Start, TraceMode,
 };
 
-/// Part of the failure of an isolated run whose server wanted a thread: it has one, for a run is a function of its seed.
+/// Part of the failure message when a server in an isolated run tries to start a thread. Each
+/// server has only one thread, so that the seed determines the run.
 pub const NO_THREADS: &str = "a server has one thread where it has a process of its own";
 
-/// The argument with which a suite does one run: standard input is then the socket to its parent.
+/// The argument that makes a suite perform one run. Its standard input is then a socket connected
+/// to its parent.
 pub const RUN_ARGUMENT: &str = "__run";
 
-/// The argument with which a suite writes its [`Listing`].
+/// The argument that makes a suite print its [`Listing`].
 pub const LIST_ARGUMENT: &str = "__list";

@@ -1,16 +1,17 @@
-//! What goes from one program to another as one line of JSON. The code for that is generic: here it is compiled once for all of them.
+//! Messages that programs exchange as single lines of JSON. The serialization code is generic, so
+//! it is instantiated here once for all programs.
 
 use crate::{Message, RunSpec, Searched};
 
-/// Anything that is written as one line.
+/// A value that is serialized as one line.
 pub trait Line: Sized {
-    /// The line, with its end.
+    /// Returns the line, including its newline.
     fn to_line(&self) -> Vec<u8>;
 
-    /// Reads it back.
+    /// Parses a line.
     ///
     /// # Errors
-    /// If that is no such line.
+    /// Fails if the line does not encode a value of this type.
     fn from_line(line: &[u8]) -> serde_json::Result<Self>;
 }
 

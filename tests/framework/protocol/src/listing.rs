@@ -1,23 +1,24 @@
-//! What a suite says of itself.
+//! The list of tests that a suite prints.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Kind, TestCase};
 
-/// A program of another version is refused, instead of being misunderstood.
+/// The protocol version. A suite with a different version is rejected instead of being misread.
 const VERSION: u32 = 1;
 
-/// A suite's answer to [`LIST_ARGUMENT`](crate::LIST_ARGUMENT).
+/// A suite's response to [`LIST_ARGUMENT`](crate::LIST_ARGUMENT).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Listing {
     protocol: u32,
-    /// Whether everything that the code under test may ask of the system follows the seed: hash maps, `rand::rng()`.
+    /// Whether the seed determines all randomness that the code under test gets from the system,
+    /// such as hash map order and `rand::rng()`.
     pub seedable: bool,
-    /// Its tests, in the course's order.
+    /// The suite's tests, in the course's order.
     pub tests: Vec<TestCase>,
 }
 
-/// The same as it comes in.
+/// A `Listing` with owned strings, for deserialization.
 #[derive(Deserialize)]
 struct Answer {
     protocol: u32,
@@ -37,20 +38,21 @@ struct Test {
 }
 
 impl Listing {
-    /// A suite with these tests.
+    /// Creates the listing of a suite with these tests.
     pub fn new(seedable: bool, tests: Vec<TestCase>) -> Listing {
         Listing { protocol: VERSION, seedable, tests }
     }
 
-    /// The answer as text.
+    /// Serializes the listing.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("plain strings always encode")
     }
 
-    /// Reads an answer. The tests' texts are never freed: a catalogue is read once, and is kept until its process ends.
+    /// Parses a listing. The tests' strings are leaked, because a catalogue is read once and kept
+    /// until the process exits.
     ///
     /// # Errors
-    /// If it is none, or that of another version.
+    /// Fails if the text is not a listing or has a different protocol version.
     pub fn from_json(text: &str) -> Result<Listing, String> {
         let answer: Answer =
             serde_json::from_str(text).map_err(|error| format!("no list of tests: {error}"))?;

@@ -1,8 +1,9 @@
-//! What a run and the one who has started it say to each other.
+//! The messages between a run and the process that started it.
 //!
-//! One run is one (test, seed, clock) in a process of its own. The parent starts a suite's program with a socket as
-//! standard input, writes one [`RunSpec`] line to it, and reads [`Message`] lines back. A run has passed
-//! only if a [`RunRecord`] with the parent's nonce arrived and says so: an exit code proves nothing.
+//! A run executes one combination of test, seed and clock in its own process. The parent starts a
+//! suite's program with a socket as standard input, writes one [`RunSpec`] line to it, and reads
+//! [`Message`] lines back. A run passes only if a [`RunRecord`] with the parent's nonce arrives and
+//! reports success. The exit status proves nothing.
 
 use std::{fmt::Display, path::PathBuf};
 
@@ -12,17 +13,18 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Clock {
-    /// Paused tokio clock on one thread: sleeping costs nothing, one seed is one run, bit for bit.
+    /// A paused tokio clock on one thread. Sleeping takes no real time, and the same seed gives
+    /// exactly the same run.
     Virtual,
     /// Multi-threaded runtime in real time, as the course runs its tests.
     Real,
 }
 
 impl Clock {
-    /// All of them, the usual one first.
+    /// All clocks, with the default first.
     pub const ALL: [Clock; 2] = [Clock::Virtual, Clock::Real];
 
-    /// How it is called on the command line and in reports.
+    /// Returns the name used on the command line and in reports.
     pub fn name(self) -> &'static str {
         match self {
             Clock::Virtual => "virtual",
@@ -31,7 +33,7 @@ impl Clock {
     }
 }
 
-/// What becomes of the run's events.
+/// How the run's events are recorded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TraceMode {
@@ -41,14 +43,15 @@ pub enum TraceMode {
     Hash,
     /// Every event is written to this file as a JSON line; the hash is kept too.
     File(PathBuf),
-    /// The same for somebody who waits for a picture: no request keeps the stack by which it was sent, so the report of a panic does not name its sender.
+    /// Like `File`, but faster, for a user who is waiting for a diagram. Requests do not capture a
+    /// backtrace when they are sent, so a panic report does not show the sender.
     Picture(PathBuf),
 }
 
-/// The order for one run: the only line the parent sends.
+/// The specification of one run. It is the only line that the parent sends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunSpec {
-    /// Secret of this run; a record without it is a forgery.
+    /// A secret for this run. A record without it is forged.
     pub nonce: String,
     /// Part of the test, see [`crate::TestCase::part`].
     pub part: String,
@@ -56,16 +59,16 @@ pub struct RunSpec {
     pub test: String,
     /// Everything random in the run is derived from this number.
     pub seed: u64,
-    /// The clock to run by.
+    /// The clock to use.
     pub clock: Clock,
     /// What to record.
     pub trace: TraceMode,
-    /// So many seconds a run may take: of processor time on the virtual clock, of wall time on the real one.
+    /// The run's limit in seconds: CPU time on the virtual clock, wall time on the real clock.
     pub wall_limit_seconds: f64,
-    /// So many seconds a run may take on its own clock, if not as many as usual.
+    /// Overrides the default limit, in seconds, on the run's own clock.
     #[serde(default)]
     pub seconds_max: Option<f64>,
-    /// Who decides what otherwise chance does. On the real clock chance does.
+    /// How faults are chosen. On the real clock they are always random.
     #[serde(default)]
     pub play: Play,
     /// If true, the first warning fails the run. See [`RunRecord::warning`].
@@ -73,51 +76,55 @@ pub struct RunSpec {
     pub strict: bool,
 }
 
-/// Who decides what otherwise chance does: which message is lost, which server crashes after which save.
+/// How faults are chosen, such as which message is lost or which server crashes after which save.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Play {
-    /// Chance, by the seed.
+    /// Randomly, from the seed.
     #[default]
     Chance,
-    /// Chance; and all faults are written to this file, as a schedule.
+    /// Randomly, and all faults are written to this file as a schedule.
     Noted(PathBuf),
-    /// The schedule in this file. What it does not list is fault-free.
+    /// From the schedule in this file. Faults that it does not list do not happen.
     Schedule(PathBuf),
-    /// All schedules with so many faults, one after the other, beginning in the same run.
+    /// By trying all schedules with a given number of faults in turn, all starting from the same
+    /// run.
     Search(SearchOrder),
 }
 
-/// The order for a search.
+/// The parameters of a search.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SearchOrder {
-    /// So many faults has each schedule, no more and no less.
+    /// The exact number of faults in each schedule.
     pub faults: usize,
-    /// Which share of the schedules this process tries, from 0 …
+    /// The index, from 0, of the share of schedules that this process tries.
     pub share: u64,
-    /// … of how many.
+    /// The total number of shares.
     pub shares: u64,
-    /// Which part of the last faults is tried, evenly; 1: all.
+    /// The fraction of the choices for the last fault that is tried, sampled evenly. 1 means all.
     pub part: f64,
-    /// Whether it also tries what should show nothing new.
+    /// Whether to also try schedules that are expected to be redundant.
     pub unreduced: bool,
-    /// The search ends after so many seconds of wall time.
+    /// The search stops after this many seconds of wall time.
     pub seconds: f64,
-    /// Whether it is a fault of the machine if that does not suffice for all.
+    /// If true, running out of time before all schedules are tried is reported as a failure of the
+    /// machine.
     pub to_the_end: bool,
-    /// A file that the search adds lines to, each a [`Searched`]. If one has failed, the record of the run says so too.
+    /// A file to which the search appends one [`Searched`] per line. If a schedule fails, the run's
+    /// record reports that too.
     pub report: PathBuf,
-    /// From where on it searches in a run that has a schedule; without one, all of a run that has none.
+    /// The point in a scheduled run at which the search starts. If `None`, the search covers the
+    /// whole of a fault-free run.
     #[serde(default)]
     pub start: Option<Start>,
 }
 
-/// A moment in a run that has a schedule.
+/// A point in time in a run that follows a schedule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Start {
     /// The file with the schedule.
     pub schedule: PathBuf,
-    /// The moment, in milliseconds of the run's clock.
+    /// The time, in milliseconds on the run's clock.
     pub at_ms: u64,
 }
 
@@ -125,18 +132,18 @@ pub struct Start {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Searched {
-    /// A run has failed. The search ends with the first.
+    /// A run failed. The search stops at the first failure.
     Found {
-        /// Its schedule, as a file has it.
+        /// The failing schedule, in the file format.
         schedule: String,
         /// How it failed.
         failure: Failure,
     },
     /// The search is over.
     Ended {
-        /// Schedules tried.
+        /// The number of schedules tried.
         tried: u64,
-        /// Whether these were all there are, but for what `part` left out.
+        /// Whether all schedules were tried, except those that `part` excluded.
         is_whole: bool,
     },
 }
@@ -145,17 +152,17 @@ pub enum Searched {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Message {
-    /// A section began: its official title, without the three dots.
+    /// A section began. Holds its official title, without the three dots.
     Begin(String),
-    /// A section ended well.
+    /// A section passed.
     Passed(Section),
-    /// The run's guard is awake and has nothing to object to.
+    /// A heartbeat from the run's guard, which has found no problem so far.
     Alive,
-    /// The run ended; nothing follows.
+    /// The run ended. This is the last message.
     Done(Box<RunRecord>),
 }
 
-/// How the line of a section begins that was not tried.
+/// The prefix of a skipped section's line.
 const SKIPPED: &str = "  ... Skipped: ";
 
 /// One titled section of a test. Most tests have exactly one.
@@ -163,7 +170,8 @@ const SKIPPED: &str = "  ... Skipped: ";
 pub struct Section {
     /// The official title.
     pub title: String,
-    /// Text the official tester prints in front of the statistics line, without a line break (usually empty).
+    /// Text the official tester prints in front of the statistics line, without a line break
+    /// (usually empty).
     pub warning: String,
     /// The official statistics line, without a line break.
     pub line: String,
@@ -171,7 +179,7 @@ pub struct Section {
     pub seconds: f64,
     /// Number of servers.
     pub servers: usize,
-    /// Requests taken by the network since the section began.
+    /// Requests that the network accepted since the section began.
     pub rpcs: u64,
     /// Payload bytes since the section began.
     pub bytes: u64,
@@ -180,19 +188,19 @@ pub struct Section {
 }
 
 impl Section {
-    /// The section of a test that is skipped, after so many seconds on the run's clock.
+    /// Creates the section of a test that was skipped after `seconds` on the run's clock.
     pub fn skipped(test: String, reason: impl Display, seconds: f64) -> Section {
         let line = format!("{SKIPPED}{test}: {reason}");
         let (warning, title) = (String::new(), test);
         Section { title, warning, line, seconds, servers: 0, rpcs: 0, bytes: 0, operations: 0 }
     }
 
-    /// Why `test` was not tried, if a line of its printed report says so.
+    /// Returns why `test` was skipped, if this line of its printed report says so.
     pub fn why_skipped_in<'a>(line: &'a str, test: &str) -> Option<&'a str> {
         line.strip_prefix(SKIPPED)?.strip_prefix(test)?.strip_prefix(": ")
     }
 
-    /// Why it was not tried, if it was not.
+    /// Returns why the section was skipped, or `None` if it ran.
     pub fn why_skipped(&self) -> Option<&str> {
         Self::why_skipped_in(&self.line, &self.title)
     }
@@ -206,33 +214,39 @@ pub enum FailureKind {
     Check,
     /// A task of the code under test panicked.
     Panic,
-    /// The applier found commands that differ or are out of order: the course's "apply error".
+    /// The applier saw commands that differ or are out of order. The course calls this an "apply
+    /// error".
     Apply,
     /// The test took longer than 120 seconds (Lab 1: 180) on its own clock.
     TimeLimit,
     /// No task can ever run again.
     Deadlock,
-    /// Nothing gets on: an endless loop, or a blocking call that never returns.
+    /// The run makes no progress, because of an infinite loop or a blocking call that never
+    /// returns.
     Hang,
-    /// The run got on, but has used up the processor time that a run may use.
+    /// The run made progress, but exceeded its limit on CPU time.
     Slow,
-    /// Messages without end in no time: more of them in one millisecond of the virtual clock than any solution needs.
+    /// A message storm: more messages in one millisecond of virtual time than any solution needs.
     Storm,
-    /// The process ended without a valid record (abort, exit, stack overflow, kill). Set by the parent.
+    /// The process ended without a valid record (abort, exit, stack overflow, kill). Set by the
+    /// parent.
     Died,
-    /// The test framework itself is at fault (for example: same seed, two different traces). Set by the parent.
+    /// The test framework itself is at fault (for example: same seed, two different traces). Set by
+    /// the parent.
     Harness,
-    /// The machine lacks what any run needs: threads, processes, open files, memory, disk. Says nothing of the code under test.
+    /// The machine lacks a resource that every run needs: threads, processes, open files, memory or
+    /// disk space. This says nothing about the code under test.
     Machine,
 }
 
 impl FailureKind {
-    /// Whether a failure of this kind says nothing of the code under test.
+    /// Returns whether the framework or the machine is at fault, rather than the code under test.
     pub fn is_fault(self) -> bool {
         matches!(self, Self::Harness | Self::Machine)
     }
 
-    /// Whether it depends on the machine at which point a failure of this kind ends a run; everything else depends on the seed alone.
+    /// Returns whether the point at which such a failure ends a run depends on the machine. All
+    /// other failures depend only on the seed.
     pub fn is_by_the_guard(self) -> bool {
         matches!(self, Self::Hang | Self::Slow)
     }
@@ -249,13 +263,14 @@ pub struct Failure {
     pub file: String,
     /// Line in that file.
     pub line: u32,
-    /// The step of the test that was under way, e.g. `one(…) at tests/src/raft/basic_2b.rs:31`.
+    /// The step of the test that was in progress, e.g. `one(…) at tests/src/raft/basic_2b.rs:31`.
     pub step: String,
     /// Seconds on the run's own clock when it happened.
     pub seconds: f64,
     /// What every server was doing: one line each.
     pub servers: Vec<String>,
-    /// Lines of code that led there or that are waited at, as whole sentences.
+    /// Complete sentences that name the source lines that led to the failure or at which tasks are
+    /// waiting.
     #[serde(default)]
     pub places: Vec<String>,
 }
@@ -272,23 +287,23 @@ impl Failure {
         self.message.lines().nth(1).filter(explains)
     }
 
-    /// A failure of which no place is known.
+    /// Creates a failure without a source location.
     pub fn new(kind: FailureKind, message: String, seconds: f64) -> Failure {
         let (file, step, servers, places) = Default::default();
         Failure { kind, message, file, line: 0, step, seconds, servers, places }
     }
 }
 
-/// What a run has shown of one sentence of the paper's figures.
+/// What a run showed about one rule in the paper's figures.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Sentence {
-    /// Where it stands.
+    /// Where the rule appears in the paper.
     pub place: String,
-    /// What it asks for.
+    /// What the rule requires.
     pub says: String,
-    /// How often a server has met and kept it.
+    /// How many times the rule applied to a server and was obeyed.
     pub kept: u32,
-    /// Whether a server has broken it.
+    /// Whether a server violated the rule.
     pub broken: bool,
 }
 
@@ -305,19 +320,19 @@ pub struct RunRecord {
     pub seed: u64,
     /// Copied from the spec.
     pub clock: Clock,
-    /// `None`: passed.
+    /// `None` if the run passed.
     pub failure: Option<Failure>,
-    /// Sections that ended well, in order.
+    /// The sections that passed, in order.
     pub sections: Vec<Section>,
-    /// Whole test, set-up included, in seconds on the run's own clock.
+    /// The duration of the whole test, including set-up, in seconds on the run's own clock.
     pub seconds: f64,
-    /// The same in wall time.
+    /// The duration of the whole test in seconds of wall time.
     pub wall_seconds: f64,
     /// Hash of all recorded events, 16 hexadecimal digits, unless tracing was off.
     pub trace_hash: Option<String>,
     /// Number of recorded events.
     pub trace_events: u64,
-    /// The figures' sentences, in their order; none if no Raft was watched.
+    /// The rules of the paper's figures, in order. Empty if no Raft was observed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sentences: Vec<Sentence>,
     /// The first problem that the course's tests accept, if the run passed in spite of it: for
@@ -333,7 +348,8 @@ pub struct RunRecord {
 mod tests {
     use super::*;
 
-    /// Goal: a test that was not tried says why, whatever it is called; one that has passed does not.
+    /// A skipped test reports its reason, whatever the test's name is. A test that passed reports
+    /// none.
     #[test]
     fn a_skipped_section_says_why() {
         let skipped = Section::skipped("a: test".to_owned(), "no browser", 0.5);
@@ -341,7 +357,8 @@ mod tests {
         assert_eq!(Section { line: "  ... Passed --".to_owned(), ..skipped }.why_skipped(), None);
     }
 
-    /// Goal: the code under test answers for its own failures only, and only those of the guard may differ from run to run.
+    /// The code under test is blamed only for its own failures, and only failures that the guard
+    /// detects may differ between runs.
     #[test]
     fn failures_are_distinguished_by_whose_they_are() {
         use FailureKind::{

@@ -1,11 +1,13 @@
-//! Names in commands that are printed to be typed: what is shown runs as it stands, whatever a folder is called.
+//! Quotes values in printed commands, so that a command can be pasted into a shell whatever a
+//! folder is called.
 
 use std::{env, path::Path};
 
-/// What a shell takes as it is, other than letters and digits. A `~` at the beginning it does not; letters of other scripts it does.
+/// The characters that need no quoting, besides letters and digits of any script. `~` is missing
+/// because a shell expands it at the start of a word.
 const PLAIN: &str = "/._-+:,@%";
 
-/// A value as one word for a shell; in quotes where it needs them.
+/// Returns the value as one shell word, quoted if necessary.
 #[must_use]
 pub fn word(value: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || PLAIN.contains(c);
@@ -15,14 +17,15 @@ pub fn word(value: &str) -> String {
     format!("'{}'", value.replace('\'', r"'\''"))
 }
 
-/// A path likewise. What is no UTF-8 in it cannot be shown.
+/// Returns the path as one shell word. Bytes that are not valid UTF-8 are replaced.
 #[must_use]
 pub fn path(path: &Path) -> String {
     word(&path.to_string_lossy())
 }
 
-/// What a printed `make` line ends with if this is a run with another solution, in processes of their own, or on simulated disks; empty if not.
-/// `make RAFT=folder` informs its programs by the environment, and likewise the others.
+/// Returns the variables to append to a printed `make` command if this run uses another solution,
+/// isolated processes or simulated disks. Otherwise returns an empty string. `make` passes
+/// `RAFT=folder` and the other variables to its programs in the environment.
 #[must_use]
 pub fn other_solutions() -> String {
     variables(|name| env::var(name).ok())
@@ -51,7 +54,8 @@ mod tests {
         }
     }
 
-    /// Goal: a printed line runs the same solutions again. Method: all variables that `make` knows for that, and then one of them and an empty one.
+    /// A printed command runs the same solutions again. The test first sets all relevant `make`
+    /// variables, and then only one of them and an empty one.
     #[test]
     fn other_solutions_are_asked_for_again() {
         let all =

@@ -1,43 +1,47 @@
-//! One decision, and its line in a file.
+//! A single decision of a schedule, and its syntax in a file.
 
 use std::{fmt, time::Duration};
 
 /// What happens to a message, or to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Verb {
-    /// The message never arrives. A caller that waits for an answer learns that there is none.
+    /// The message never arrives. A caller that waits for the reply gets an error.
     Lost,
-    /// It takes so long on a healthy link. Below a millisecond no time passes: thousandths of one count the rounds in which others go first.
+    /// The message takes this long on a healthy link. Below one millisecond no time passes.
+    /// Instead, each microsecond stands for one round in which other tasks run first.
     Takes,
-    /// It is held up so much longer.
+    /// The message is delayed by this much extra time.
     Waits,
-    /// A copy of it arrives so much later. If the message itself is lost, the copy is the only one, and nobody waits for its answer.
+    /// A duplicate arrives this much later. If the original is lost, only the duplicate arrives,
+    /// and no caller waits for its reply.
     Again,
-    /// It leads to nobody, which its sender learns so much later.
+    /// The message has no reachable recipient, and the sender gets an error after this time.
     Fails,
-    /// The server crashes, and starts again after this time.
+    /// The server crashes, and restarts after this time.
     Crash,
-    /// The server crashes, and starts again after this time with a new disk, on which nothing is.
+    /// The server crashes, and restarts after this time with an empty disk.
     NewDisk,
     /// The server is cut off from all others for this time.
     Cut,
-    /// What the test itself does to a server or a link is done. See [`Schedule::only_listed_faults`](crate::schedule::Schedule::only_listed_faults).
+    /// A fault that the test itself injects into a server or a link takes place. See
+    /// [`Schedule::only_listed_faults`](crate::schedule::Schedule::only_listed_faults).
     Happens,
     /// The server crashes, and stays down.
     Down,
-    /// The server starts again from its storage, whether it was down or not, and is connected.
+    /// The server restarts from its storage, whether or not it was down, and is connected.
     Restart,
     /// The server, or the link, is cut until it is reconnected.
     Off,
-    /// The server, or the link, is as it was before it was cut.
+    /// The server or link returns to its state before it was cut.
     Reconnect,
-    /// For this time, messages to and from the server take long.
+    /// Messages to and from the server are slow for this time.
     Slow,
-    /// A client calls; what it asks for is [`Decision::text`].
+    /// A client makes the call in [`Decision::text`].
     Calls,
 }
 
-/// All verbs, with the words of a file. Where these end in a space, a time follows; after `calls`, a text.
+/// Every verb and its spelling in a file. A trailing space means that a duration follows, or, after
+/// `calls`, the text of the call.
 const WORDS: [(Verb, &str); 15] = [
     (Verb::Lost, "lost"),
     (Verb::Takes, "takes "),
@@ -57,7 +61,7 @@ const WORDS: [(Verb, &str); 15] = [
 ];
 
 impl Verb {
-    /// The words of a file.
+    /// Returns the verb's spelling in a file.
     fn words(self) -> &'static str {
         WORDS.iter().find(|(verb, _)| *verb == self).map_or("", |(_, words)| words)
     }
@@ -70,34 +74,35 @@ impl Verb {
 /// One decision that differs from a fault-free run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Decision {
-    /// What it is about: a message, or a moment of a server.
+    /// The subject of the decision: a message, or a point in a server's execution.
     pub about: String,
     /// What happens.
     pub verb: Verb,
-    /// For how long, or how much later; zero where the verb has no time.
+    /// The duration or delay. Zero if the verb takes none.
     pub time: Duration,
-    /// What a client asks for; empty where the verb is another one.
+    /// The client's call. Empty for all other verbs.
     pub text: String,
 }
 
 impl Decision {
-    /// Makes one.
+    /// Creates a decision.
     pub fn new(about: impl Into<String>, verb: Verb, time: Duration) -> Self {
         Decision { about: about.into(), verb, time, text: String::new() }
     }
 
-    /// Whom a decision is about that names a moment of the run's clock (`0 at 1200 ms`), and that moment.
+    /// Returns the subject and the time of a decision that names a time on the run's clock, such as
+    /// `0 at 1200 ms`.
     pub fn moment(&self) -> Option<(&str, Duration)> {
         let (whom, moment) = self.about.rsplit_once(" at ")?;
         Some((whom.trim(), time(moment).ok()?))
     }
 
-    /// Reads a line.
+    /// Parses a line.
     ///
     /// # Errors
-    /// What is wrong with it, and what would be right.
+    /// Returns a message that says what is wrong and what was expected.
     pub fn read(line: &str) -> Result<Self, String> {
-        // What a client asks for may have a colon in it.
+        // A client's call may contain a colon.
         if let Some((about, text)) = line.split_once(": calls ") {
             let text = text.trim().to_owned();
             return Ok(Decision { text, ..Decision::new(about.trim(), Verb::Calls, Duration::ZERO) });
@@ -135,7 +140,7 @@ fn time(text: &str) -> Result<Duration, String> {
     let milliseconds = text.strip_suffix("ms").map(|number| (number, 1e3));
     let (number, unit) = milliseconds.or_else(|| Some((text.strip_suffix('s')?, 1e6))).ok_or_else(wrong)?;
     let micros = number.trim().parse::<f64>().map_err(|_| wrong())? * unit;
-    // An hour is more than any run lasts.
+    // No run lasts as long as an hour.
     if (0.0..=3.6e9).contains(&micros) {
         Ok(Duration::from_micros(micros.round() as u64))
     } else {

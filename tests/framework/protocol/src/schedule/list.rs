@@ -1,35 +1,36 @@
-//! A schedule, and its file.
+//! A schedule and its file format.
 
 use std::{collections::HashMap, error::Error, fmt, io, path::Path, time::Duration};
 
 use crate::schedule::{Decision, Verb};
 
-/// The line that makes a test's own faults decisions too.
+/// The line that puts the test's own faults under the schedule's control.
 const ONLY_LISTED: &str = "accidents: as listed";
-/// Begins the line that says how many servers a test has that leaves it open.
+/// The prefix of the line that sets the number of servers, for a test that does not fix it.
 const SERVERS: &str = "servers: ";
-/// More would be no picture any more, and no group that somebody runs.
+/// More servers would not fit in a diagram, and real groups are not that large.
 const SERVERS_MAX: usize = 15;
 
-/// The largest file that is read, in bytes: ten times the longest schedule that a run notes down.
+/// The size limit for a schedule file, in bytes. It is ten times the longest schedule that a run
+/// records.
 pub const BYTES_MAX: u64 = 64_000_000;
 
-/// What differs in a run from a fault-free one.
+/// The ways in which a run differs from a fault-free run.
 #[derive(Clone, Debug, Default)]
 pub struct Schedule {
     decisions: Vec<Decision>,
-    /// Where the decisions about something stand.
+    /// Maps each subject to the indexes of its decisions.
     places: HashMap<String, Vec<usize>>,
     only_listed_faults: bool,
     servers: Option<usize>,
 }
 
-/// What is wrong with a file.
+/// An error in a schedule file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// What is wrong there, and what would be right.
+    /// What is wrong with the line, and what was expected.
     pub why: String,
 }
 
@@ -42,39 +43,43 @@ impl fmt::Display for ParseError {
 impl Error for ParseError {}
 
 impl Schedule {
-    /// A schedule of these decisions. The test's own faults happen as ever.
+    /// Creates a schedule with these decisions. The test's own faults happen as usual.
     pub fn new(decisions: Vec<Decision>) -> Self {
         let mut schedule = Schedule::default();
         decisions.into_iter().for_each(|decision| schedule.add(decision));
         schedule
     }
 
-    /// The same servers and faults of the test, with other decisions.
+    /// Returns a schedule with other decisions, but the same settings for the number of servers and
+    /// the test's own faults.
     #[must_use]
     pub fn with_decisions(&self, decisions: Vec<Decision>) -> Self {
         Schedule { servers: self.servers, ..Schedule::new(decisions) }
             .with_only_listed_faults(self.only_listed_faults)
     }
 
-    /// The same; of the crashes and cuts that the test itself brings about, only those happen that are listed.
+    /// If `only` is true, the test's own crashes and partitions are skipped unless the schedule
+    /// lists them.
     #[must_use]
     pub fn with_only_listed_faults(mut self, only: bool) -> Self {
         self.only_listed_faults = only;
         self
     }
 
-    /// Opens a file, however its writer's editor saves text.
+    /// Reads a schedule file in any common text encoding and with any line endings.
     ///
     /// # Errors
-    /// If it cannot be read, is larger than [`BYTES_MAX`], or has a line that cannot be read. The message does not name the file.
+    /// Fails if the file cannot be read, is larger than [`BYTES_MAX`], or has an invalid line. The
+    /// message does not include the file's name.
     pub fn open(file: &Path) -> io::Result<Self> {
         Schedule::read(&plain_text::read(file, BYTES_MAX)?).map_err(io::Error::other)
     }
 
-    /// Reads the text of a file: a decision per line, empty lines, and comments that begin with `#`.
+    /// Parses the text of a file, which has one decision per line. Empty lines and comments that
+    /// begin with `#` are ignored.
     ///
     /// # Errors
-    /// The first line that cannot be read, and why.
+    /// Returns the first invalid line and the reason.
     pub fn read(text: &str) -> Result<Self, ParseError> {
         let mut schedule = Schedule::default();
         for (index, line) in text.lines().enumerate() {
@@ -97,30 +102,33 @@ impl Schedule {
         Ok(schedule)
     }
 
-    /// One decision more.
+    /// Appends a decision.
     pub fn add(&mut self, decision: Decision) {
         self.places.entry(decision.about.clone()).or_default().push(self.decisions.len());
         self.decisions.push(decision);
     }
 
-    /// All decisions, in the order in which they were added.
+    /// Returns all decisions, in the order in which they were added.
     pub fn decisions(&self) -> &[Decision] {
         &self.decisions
     }
 
-    /// Whether of the crashes and cuts that the test itself brings about only those happen that are listed.
+    /// Returns whether the test's own crashes and partitions are skipped unless the schedule lists
+    /// them.
     pub fn only_listed_faults(&self) -> bool {
         self.only_listed_faults
     }
 
-    /// How many servers a test has that leaves it open, if the schedule says so.
+    /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
+    /// the number.
     pub fn servers(&self) -> Option<usize> {
         self.servers
     }
 
-    /// What the schedule says about something, if it says this: its place in the list, and the time.
+    /// Returns the index and the duration of the decision with this subject and verb, if there is
+    /// one.
     pub fn find(&self, about: &str, verb: Verb) -> Option<(usize, Duration)> {
-        // An empty one is asked as often as a full one.
+        // An empty schedule is queried as often as a full one, so skip the lookup.
         if self.decisions.is_empty() {
             return None;
         }
@@ -133,7 +141,7 @@ impl Schedule {
 }
 
 impl fmt::Display for Schedule {
-    /// As a file has it.
+    /// Writes the schedule in the file format.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.only_listed_faults {
             writeln!(f, "{ONLY_LISTED}")?;

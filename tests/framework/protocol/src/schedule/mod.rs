@@ -1,7 +1,9 @@
-//! Schedules: what happens in a run where otherwise chance would decide.
+//! Schedules, which fix the decisions that a run would otherwise make at random.
 //!
-//! A run of a test is made of thousands of decisions: this message is lost, that server crashes after this save. Each has a *fault-free* value: the message
-//! arrives after the shortest normal time, nobody crashes, nobody is cut off. A [`Schedule`] lists the decisions that have another value, a line for each:
+//! A run of a test consists of thousands of decisions, such as whether a message is lost or whether
+//! a server crashes after a save. Each decision has a *fault-free* value: the message arrives after
+//! the shortest normal delay, and no server crashes or is cut off. A [`Schedule`] lists the
+//! decisions that have a different value, one per line:
 //!
 //! ```text
 //! # Two servers ask for the same vote, and the voter forgets the first.
@@ -10,11 +12,13 @@
 //! 2 after save 1: crash for 20 ms
 //! ```
 //!
-//! A decision is named by what it is about, and not by a number that counts them all. So when one is taken out, or the code under test has changed a
-//! little, the names of the others still mean what they meant; and a schedule can be written by hand.
+//! A decision is identified by its subject rather than by a global sequence number. The other
+//! decisions therefore keep their meaning when one is removed or the code under test changes
+//! slightly, and a schedule can be written by hand.
 //!
-//! This module must not know what a run is: the simulator asks a schedule ([`Schedule::find`]), and `lab shrink` ([`Shrinking`]) says of each
-//! shorter list whether it will do. Start reading at [`Decision`].
+//! This module must not depend on how a run works. The simulator queries a schedule
+//! ([`Schedule::find`]), and `lab shrink` tells [`Shrinking`] whether each shorter list still
+//! reproduces the failure. Start reading at [`Decision`].
 
 mod decision;
 mod list;

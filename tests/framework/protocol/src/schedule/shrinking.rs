@@ -1,34 +1,37 @@
-//! Delta debugging: from a list that does something to a short one that still does.
+//! Delta debugging, which reduces a list with some property to a short list that still has it.
 //!
-//! Zeller and Hildebrandt (2002) take parts out, large ones first, then smaller ones, until no single item can go. What is left need not be the
-//! shortest list there is, but nothing in it is superfluous. Here several parts are tried at the same time, each by itself; the first in their order that
-//! can go goes, so that the result does not depend on which answer comes first.
+//! The algorithm of Zeller and Hildebrandt (2002) removes chunks, first large and then smaller
+//! ones, until no single item can be removed. The result may not be the shortest possible list, but
+//! every item in it is needed. This implementation tries several removals in parallel, each on its
+//! own. It accepts the first successful one in list order, so the result does not depend on which
+//! trial finishes first.
 
-/// A list on its way to be short.
+/// A list that is being shrunk.
 #[derive(Clone, Debug)]
 pub struct Shrinking<T> {
     kept: Vec<T>,
-    /// So many items are taken out at once.
+    /// The number of items that are removed at once.
     size: usize,
-    /// Where the next part begins that has not been tried.
+    /// The start of the next chunk to try.
     at: usize,
-    /// Something could go since the size is this: then another round is worth it.
+    /// Whether a chunk was removed in this round, in which case another round is worthwhile.
     has_gone: bool,
 }
 
 impl<T: Clone> Shrinking<T> {
-    /// Begins with a list that does what is wanted.
+    /// Starts with a list that has the desired property.
     pub fn new(kept: Vec<T>) -> Self {
         let size = kept.len().max(1);
         Shrinking { kept, size, at: 0, has_gone: false }
     }
 
-    /// What is left so far. It does what the whole did.
+    /// Returns the remaining items, which still have the property.
     pub fn kept(&self) -> &[T] {
         &self.kept
     }
 
-    /// The next shorter lists to try, at most so many. None: no single item can go.
+    /// Returns up to `at_most` shorter lists to try next. The result is empty when no single item
+    /// can be removed.
     pub fn candidates(&self, at_most: usize) -> Vec<Vec<T>> {
         let starts = (self.at..self.kept.len()).step_by(self.size).take(at_most);
         starts.map(|start| self.without(start)).collect()
@@ -39,7 +42,8 @@ impl<T: Clone> Shrinking<T> {
         [&self.kept[..start], &self.kept[end..]].concat()
     }
 
-    /// Takes in what became of the last `tried` candidates: the place of the first that still does what is wanted.
+    /// Records the outcome of the last `tried` candidates. `first` is the index of the first
+    /// candidate that still has the property.
     pub fn learn(&mut self, tried: usize, first: Option<usize>) {
         match first {
             Some(candidate) => {
@@ -68,7 +72,8 @@ impl<T: Clone> Shrinking<T> {
 mod tests {
     use super::*;
 
-    /// Shrinks 0..100 with so many tries at a time; returns what is left, and how many tries that took.
+    /// Shrinks 0..100 with `at_once` trials at a time. Returns the remaining items and the number
+    /// of trials.
     fn shrink(at_once: usize, will_do: impl Fn(&[u32]) -> bool) -> (Vec<u32>, usize) {
         let (mut shrinking, mut tries) = (Shrinking::new((0..100).collect()), 0);
         loop {
@@ -98,7 +103,8 @@ mod tests {
         let will_do = |list: &[u32]| list.iter().filter(|one| *one % 2 == 1).count() >= 3;
         let (left, _) = shrink(2, will_do);
         assert!(left.len() == 3 && will_do(&left), "{left:?}");
-        // Each third number must stay, and one that follows it can only go when its neighbour has gone.
+        // Every third number must stay, and the number after it can be removed only once its own
+        // successor is gone.
         let thirds: Vec<u32> = (0..100).step_by(3).collect();
         let (left, _) = shrink(2, |list| {
             thirds.iter().all(|one| list.contains(one))
