@@ -65,12 +65,12 @@ pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
 
 /// Where the programs are, or `None` if they do not build.
 fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
-    let target = build::target(root);
-    let own = target.join(TARGET);
+    let directories = build::directories(root)?;
+    let own = directories.target_dir.join(TARGET);
     if !own.exists() {
         note("--- the first build for a debugger, which takes a minute or two");
     }
-    let building = build::for_debugger(root, programs, &target, &own);
+    let building = build::for_debugger(root, programs, &directories.build_dir, &own);
     Builder::new_current_thread().enable_all().build()?.block_on(building)
 }
 

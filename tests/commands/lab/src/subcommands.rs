@@ -49,15 +49,15 @@ pub(crate) fn take_over_if_installed() {
 fn built_here() -> Option<PathBuf> {
     let program = env::current_exe().ok()?;
     let folder = program.parent()?;
-    // What cargo has built has a folder `deps` next to it, whether there are suites yet or not.
-    let is_ours = |name: OsString| name == "deps" || name.to_string_lossy().ends_with("-suite");
+    // What cargo has built has a dependency list next to it, even before the first suite is built.
+    let is_ours = |name: OsString| name == "lab.d" || name.to_string_lossy().ends_with("-suite");
     let has_suites = fs::read_dir(folder).ok()?.flatten().any(|entry| is_ours(entry.file_name()));
     // The suites may be elsewhere, if the caller has said so.
     if has_suites || suites::folder().ok()? != folder {
         return None;
     }
-    let built = build::target(&workspace::find()?).join("debug/lab");
-    // With a build directory of its own, cargo has `deps` elsewhere. This may be the one, and would replace itself for ever.
+    let built = build::directories(&workspace::find()?).ok()?.target_dir.join("debug/lab");
+    // If this is that program, it must not replace itself forever.
     if built.canonicalize().is_ok_and(|built| built == program) {
         return None;
     }

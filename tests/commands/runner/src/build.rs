@@ -7,8 +7,8 @@ use std::{
 };
 
 use protocol::course::lab_with;
-use serde_json::Value;
 use tokio::process::Command;
+use xtask::cargo::{JSON_MESSAGES, Metadata, last_executable};
 
 /// The programs that tests of these suites need: they themselves, and what they start.
 pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
@@ -21,7 +21,7 @@ pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
 }
 
 /// Cargo's arguments that build these programs. The whole workspace is named with them: only then has each third-party crate the same
-/// features whatever is built, and is compiled once. The Makefile does the same.
+/// features whatever is built, and is compiled once. The build driver does the same.
 pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
     ["build", "--workspace"].into_iter().chain(programs.iter().flat_map(|name| ["--bin", *name])).collect()
 }
@@ -90,19 +90,23 @@ pub async fn for_debugger(
 /// If cargo cannot be started.
 pub async fn quietly(root: &Path, programs: &[&str]) -> io::Result<Result<PathBuf, String>> {
     let mut command = cargo(root, &arguments(programs));
-    let output = command.arg("--message-format=json-render-diagnostics").output().await?;
+    let output = command.arg(JSON_MESSAGES).output().await?;
     let said = || String::from_utf8_lossy(&output.stderr).into_owned();
     Ok(if output.status.success() {
-        program(&output.stdout).and_then(|program| Some(program.parent()?.to_owned())).ok_or_else(said)
+        last_executable(&output.stdout)
+            .and_then(|program| Some(program.parent()?.to_owned()))
+            .ok_or_else(said)
     } else {
         Err(said())
     })
 }
 
-/// Where cargo puts what it builds of the workspace at `root`.
-pub fn target(root: &Path) -> PathBuf {
-    let named = env::var_os("CARGO_TARGET_DIR").filter(|folder| !folder.is_empty());
-    root.join(named.unwrap_or_else(|| "target".into()))
+/// Asks cargo for the target and build directories of the workspace at `root`.
+///
+/// # Errors
+/// Fails if cargo cannot be started, or rejects a manifest.
+pub fn directories(root: &Path) -> io::Result<Metadata> {
+    Metadata::of(root)
 }
 
 fn cargo(root: &Path, arguments: &[&str]) -> Command {
@@ -120,7 +124,7 @@ async fn folder_of(command: Command) -> io::Result<Option<PathBuf>> {
 /// Lets cargo build, and asks for the last program.
 async fn program_of(mut command: Command) -> io::Result<Option<PathBuf>> {
     // Errors are written for people all the same, and we learn where the programs are.
-    command.arg("--message-format=json-render-diagnostics");
+    command.arg(JSON_MESSAGES);
     // `output` would keep the errors to itself.
     let child = command.stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().map_err(|error| {
         let program = command.as_std().get_program().display();
@@ -130,29 +134,12 @@ async fn program_of(mut command: Command) -> io::Result<Option<PathBuf>> {
         )
     })?;
     let output = child.wait_with_output().await?;
-    Ok(if output.status.success() { program(&output.stdout) } else { None })
-}
-
-/// The last program that cargo has built, from its messages.
-fn program(messages: &[u8]) -> Option<PathBuf> {
-    let messages = messages.split(|byte| *byte == b'\n').rev();
-    let mut values = messages.filter_map(|line| serde_json::from_slice::<Value>(line).ok());
-    values.find_map(|value| value["executable"].as_str().map(PathBuf::from))
+    Ok(if output.status.success() { last_executable(&output.stdout) } else { None })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_program_is_found_among_the_messages() {
-        let messages = br#"{"reason":"compiler-artifact","target":{"name":"labgob"},"executable":null}
-{"reason":"compiler-artifact","target":{"name":"raft-suite"},"executable":"/t/debug/raft-suite"}
-{"reason":"build-finished","success":true}
-"#;
-        assert_eq!(program(messages), Some(PathBuf::from("/t/debug/raft-suite")));
-        assert_eq!(program(b"rubbish\n"), None);
-    }
 
     #[test]
     fn only_what_the_tests_need_is_built() {

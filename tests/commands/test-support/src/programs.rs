@@ -1,27 +1,22 @@
 //! All programs of the workspace, built once per process.
 
 use std::{
-    env,
     path::{Path, PathBuf},
-    process::Command,
+    process::Stdio,
     sync::OnceLock,
 };
 
 use protocol::TestCase;
 use runner::{build, suites};
+use xtask::cargo;
 
-/// Where the programs are: `target/debug`. They are built before this returns.
+/// Builds all programs, and returns the folder in which cargo has put them.
 pub fn folder() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
-    FOLDER.get_or_init(|| {
-        build();
-        let test = env::current_exe().expect("a test knows its program");
-        // A benchmark is in `target/release/deps`.
-        test.ancestors().nth(3).expect("it is in target/debug/deps").join("debug")
-    })
+    FOLDER.get_or_init(build)
 }
 
-fn build() {
+fn build() -> PathBuf {
     let programs = build::programs(suites::all_crates().chain([
         "own-suite",
         "lab",
@@ -33,11 +28,14 @@ fn build() {
         "lab-handout",
         "lab-hand-in",
     ]));
-    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    command.args(build::arguments(&programs)).arg("--quiet");
+    let mut command = cargo::command();
+    command.args(build::arguments(&programs)).args(["--quiet", cargo::JSON_MESSAGES]);
     // From anywhere in the workspace; a test may have been started by a program without a folder of its own.
     command.current_dir(env!("CARGO_MANIFEST_DIR"));
-    assert!(command.status().expect("cargo can be started").success(), "the programs do not build");
+    let output = command.stderr(Stdio::inherit()).output().expect("cargo can be started");
+    assert!(output.status.success(), "the programs do not build");
+    let program = cargo::last_executable(&output.stdout).expect("cargo reports the programs");
+    program.parent().expect("a program is in a folder").to_owned()
 }
 
 /// The command `lab`.

@@ -1,6 +1,6 @@
 //! The labs of the course, and which crates and programs belong to each: one table for everything that needs to know.
 //!
-//! The Makefile names the programs once more, because it builds what reads this; a test compares the two.
+//! The build driver names the programs once more, because it builds what reads this; a test compares the two.
 
 /// One lab of the course, or the foundation that all of them share.
 #[derive(Debug, PartialEq, Eq)]

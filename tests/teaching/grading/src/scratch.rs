@@ -4,13 +4,12 @@
 //! times; so there is one folder for it, and a file that differs is written again. It is in use by one build at a time.
 
 use std::{
-    collections::HashSet,
     fs, io,
     path::{Path, PathBuf},
 };
 
-use runner::workspace::sources;
 use toml_edit::{DocumentMut, Item, Table, value};
+use xtask::files::{Mirror, list};
 
 use super::{
     lock::Lock,
@@ -99,41 +98,9 @@ const LOCK: &str = "lock";
 
 /// Makes a folder consist of these files: writes what differs, removes what is too many.
 fn place(workspace: &Path, files: &Files) -> io::Result<bool> {
-    let (mut there, mut differs) = (HashSet::new(), false);
-    for (path, bytes) in files {
-        let path = workspace.join(path);
-        if fs::read(&path).ok().as_ref() != Some(bytes) {
-            write(&path, bytes)?;
-            differs = true;
-        }
-        there.insert(path);
-    }
-    remove_others(workspace, &there).map(|()| differs)
-}
-
-/// What stands in the way is another submission's.
-fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    if path.is_dir() {
-        fs::remove_dir_all(path)?;
-    }
-    for file in path.ancestors().skip(1).filter(|folder| folder.is_file()) {
-        fs::remove_file(file)?;
-    }
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(path, bytes)
-}
-
-fn remove_others(dir: &Path, there: &HashSet<PathBuf>) -> io::Result<()> {
-    for entry in fs::read_dir(dir)? {
-        let entry = entry?;
-        let path = entry.path();
-        if entry.file_type()?.is_dir() {
-            remove_others(&path, there)?;
-        } else if !there.contains(&path) {
-            fs::remove_file(&path)?;
-        }
-    }
-    Ok(())
+    let mut mirror = Mirror::new(workspace);
+    files.iter().try_for_each(|(path, bytes)| mirror.write(path, bytes))?;
+    mirror.finish()
 }
 
 /// The workspace as it should be, from the folder where it stands.
@@ -156,17 +123,8 @@ fn members(files: &Files) -> io::Result<Vec<String>> {
 
 /// Reads all sources in a folder of the workspace.
 pub(super) fn read_folder(workspace: &Path, folder: &Path, files: &mut Files) -> io::Result<()> {
-    for place in sources(&workspace.join(folder))? {
-        let name = place.file_name().unwrap_or_default();
-        let path = folder.join(name);
-        if name == "target" || path == Path::new(FIXTURES) {
-            continue;
-        }
-        if place.is_dir() {
-            read_folder(workspace, &path, files)?;
-        } else {
-            files.insert(path, fs::read(place)?);
-        }
+    for (path, original) in list(&workspace.join(folder), folder, &|path| path == Path::new(FIXTURES))? {
+        files.insert(path, fs::read(original)?);
     }
     Ok(())
 }

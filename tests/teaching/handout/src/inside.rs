@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use protocol::course::{LABS, lab_with};
+pub use xtask::copy::without_white_box_tests as left_out;
 
 /// The feature.
 const FEATURE: &str = "inside";
@@ -15,9 +16,4 @@ pub fn manifests(solution: &str) -> impl Iterator<Item = PathBuf> {
     let suites = lab_with(solution).map_or(&[][..], |lab| lab.known_to);
     let of_suite = |suite: &&str| LABS.iter().find(|lab| lab.suite == *suite);
     suites.iter().filter_map(of_suite).map(|lab| Path::new(lab.suite_folder).join("Cargo.toml"))
-}
-
-/// A suite's manifest without them.
-pub fn left_out(manifest: &str) -> String {
-    manifest.replace(&format!("default = [{FEATURE:?}]"), "default = []")
 }

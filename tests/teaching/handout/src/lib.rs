@@ -265,7 +265,7 @@ impl Handout {
     /// Pages speak of what is there.
     fn unlink(&mut self, workspace: &Path, scope: &Scope) -> Result<(), Refusal> {
         let is_page = |path: &&PathBuf| path.extension() == Some(OsStr::new("md"));
-        let (tests, targets) = (self.tests(), self.absent_targets(workspace, scope));
+        let (tests, targets) = (self.tests(), self.absent_targets(scope));
         let is_unknown = |word: &str| match word.strip_prefix("make ") {
             Some(target) => targets.iter().any(|gone| gone == target),
             None => !tests.contains(word),
@@ -286,12 +286,11 @@ impl Handout {
         Ok(())
     }
 
-    /// The targets of `make` that are not there: of later labs, and of makefiles that stay out.
-    fn absent_targets(&self, workspace: &Path, scope: &Scope) -> Vec<String> {
-        let makefiles = pages::MAKEFILES.iter().filter(|file| !self.files.contains_key(Path::new(file)));
-        let texts = makefiles.filter_map(|file| fs::read_to_string(workspace.join(file)).ok());
-        let described = texts.flat_map(|text| pages::targets(&text).map(str::to_owned).collect::<Vec<_>>());
-        described.chain(pages::absent_targets(scope)).collect()
+    /// Returns the targets of `make` that this handout does not support.
+    fn absent_targets(&self, scope: &Scope) -> Vec<String> {
+        let is_absent = |needed: &str| !self.files.keys().any(|path| path.starts_with(needed));
+        let absent = xtask::targets::all().filter(|target| target.needs.is_some_and(is_absent));
+        absent.map(|target| target.name.to_owned()).chain(pages::absent_targets(scope)).collect()
     }
 
     /// The names of all tests that are there.
@@ -308,11 +307,8 @@ impl Handout {
     }
 }
 
-/// Writes a file of a handout, and the folders above it. What begins with `#!` can be run, as in the reference.
-///
-/// # Errors
-/// If that cannot be.
-pub fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
+/// Writes a file of a handout, and the folders above it. A script becomes executable.
+fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
     fs::create_dir_all(path.parent().unwrap_or(Path::new("")))?;
     fs::write(path, bytes)?;
     if bytes.starts_with(b"#!") { executable(path) } else { Ok(()) }
@@ -363,7 +359,7 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     let make = format!("make -C {}", shell::path(dir));
     let mut text = format!("{}: {what}\n", dir.display());
     // A command of its own: it discards what is built there, and people repeat the one that tests.
-    if reference.join("target/debug/deps").is_dir() {
+    if runner::build::directories(&reference).is_ok_and(|built| built.build_dir.join("debug").is_dir()) {
         text += &format!("once, to halve its first build: {make} reuse FROM={}\n", shell::path(&reference));
     }
     Ok(text + &format!("begin with {}; then: {make} test-{first}\n", dir.join(PAGE).display()))

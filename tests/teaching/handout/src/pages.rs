@@ -8,20 +8,6 @@ use super::{
     scope::{Lab, Scope, Service, Style},
 };
 
-/// Makefiles that a handout may lack. Each target has its line of help there.
-pub(super) const MAKEFILES: [&str; 5] = [
-    "docs/docs.mk",
-    "mapreduce/wc.mk",
-    "tests/teaching/teaching.mk",
-    "tests/real-servers/real-servers.mk",
-    "tests/solutions/solutions.mk",
-];
-
-/// The targets that a makefile describes.
-pub(super) fn targets(makefile: &str) -> impl Iterator<Item = &str> {
-    makefile.lines().filter_map(|line| line.strip_prefix("## ")?.split_whitespace().next())
-}
-
 /// The targets of the labs that stay out.
 pub(super) fn absent_targets(scope: &Scope) -> impl Iterator<Item = String> {
     let verbs = |name: &str| {
@@ -45,7 +31,7 @@ pub(super) fn readme(scope: &Scope) -> String {
     };
     format!(
         "# Lab {lab}\n\n{task} What it builds on is finished, and later labs are left out.\n\n\
-         You need Linux (on Windows: WSL; on a Mac: a virtual machine), [Rust](https://rustup.rs) 1.93 or later, a C compiler, GNU make and 6 GB of disk. `make doctor` names what is missing.\n\n\
+         You need Linux or macOS (on Windows, use WSL), [Rust](https://rustup.rs) 1.93 or later, a C compiler, GNU make and 6 GB of disk. `make doctor` names what is missing.\n\n\
          ```\nmake test-{first}     # fails, until you have written it\nmake help        # all commands\n```\n\n\
          | page | what is in it |\n| --- | --- |\n\
          | [HANDOUT.md](HANDOUT.md) | how to begin, and the pages to read |\n\
@@ -138,7 +124,7 @@ make hint TEST=NAME   # what a test checks, and what is usually wrong; no code
 make hand-in          # when you are done: the archive to hand in, and its points
 ```
 
-Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace: cargo would confuse crates of the same name.
+Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace, because cargo confuses crates of the same name.
 If you have done another lab on this machine, `make reuse FROM=../its-folder` copies the third-party crates that are built there, which saves half of a first build.
 
 A line `unused` in Cargo.toml (`[workspace.lints.rust]`) switches off warnings about code that nothing calls yet. Delete it when you are done.

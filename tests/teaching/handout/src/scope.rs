@@ -87,7 +87,8 @@ pub enum Service {
 }
 
 /// Crates that belong to no lab: folder, name, and the first lab whose handout has them. What is not here is about the reference.
-const SHARED: [(&str, &str, Lab); 26] = [
+const SHARED: [(&str, &str, Lab); 27] = [
+    ("tools/xtask", "xtask", Lab::One),
     ("labgob", "labgob", Lab::One),
     ("labgob/plain-text", "plain-text", Lab::One),
     ("labrpc", "labrpc", Lab::One),

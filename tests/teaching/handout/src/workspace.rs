@@ -19,7 +19,6 @@ pub(super) const PAGE: &str = "HANDOUT.md";
 
 /// Files of the workspace itself. What is not here is about the reference, not about a lab.
 const FILES: &[&str] = &[
-    ".ci/with-labs",
     ".gitignore",
     ".vscode/settings.json",
     "Cargo.lock",
@@ -29,17 +28,13 @@ const FILES: &[&str] = &[
     "clippy.toml",
     "rust-toolchain.toml",
     "rustfmt.toml",
-    "tests/commands/build.mk",
-    "tests/commands/help.awk",
-    "tests/commands/play/play.mk",
-    "tests/commands/project.mk",
-    "tests/teaching/hand-in.mk",
+    "tools/xtask/run",
 ];
 
 /// What is handed out of a crate. Whatever else there is in its folder, today or later, is about the reference: other solutions, tests of
 /// the test framework, tools for its makers.
-const OF_A_CRATE: [&str; 10] =
-    ["Cargo.toml", "README.md", "benches", "examples", "given", "programs", "server", "src", "wc.mk", "wire"];
+const OF_A_CRATE: [&str; 9] =
+    ["Cargo.toml", "README.md", "benches", "examples", "given", "programs", "server", "src", "wire"];
 
 /// An in-memory log in the place of a Raft: `make test-3A RAFT=stand-in`.
 const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
@@ -50,7 +45,8 @@ const ISOLATED: &str = "tests/isolation/stand-ins";
 /// Its own tests, of each crate but those whose tests are about the test framework, or about the whole documentation.
 const OWN_TESTS: &str = "tests";
 /// These crates.
-pub(super) const WITHOUT_TESTS: [&str; 8] = [
+pub(super) const WITHOUT_TESTS: [&str; 9] = [
+    "tools/xtask",
     "tests/commands/lab",
     "tests/commands/watch",
     "tests/commands/play",

@@ -35,8 +35,9 @@ fn disk() -> Finding {
     }
 }
 
+/// Returns cargo's target folder, or the current folder if cargo cannot tell.
 fn target() -> PathBuf {
-    env::var_os("CARGO_TARGET_DIR").map_or_else(|| PathBuf::from("target"), PathBuf::from)
+    runner::build::directories(Path::new(".")).map_or_else(|_| ".".into(), |found| found.target_dir)
 }
 
 fn nearest_existing(path: &Path) -> PathBuf {

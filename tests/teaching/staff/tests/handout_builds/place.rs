@@ -1,8 +1,6 @@
 //! Where handouts are built.
 
 use std::{
-    collections::HashSet,
-    env,
     fs::{self, File},
     path::{Path, PathBuf},
     process::{Command, Output, Stdio},
@@ -10,8 +8,9 @@ use std::{
 
 use rig::text;
 use runner::build;
-use staff::handout::{Handout, Lab, Scope, find, write_file};
+use staff::handout::{Handout, Lab, Scope, find};
 use toml_edit::{DocumentMut, value};
+use xtask::files::Mirror;
 
 use crate::absent;
 
@@ -29,17 +28,16 @@ pub(super) struct Place {
 impl Place {
     pub(super) fn new() -> Self {
         let reference = find().expect("the tests run in the workspace");
-        let test = env::current_exe().expect("a test knows its program");
-        let build = test.ancestors().nth(3).expect("it is in target/debug/deps");
+        let directories = build::directories(&reference).expect("cargo knows the workspace");
         // As odd as what students call their folders.
-        let own = build.join("hand outs it's ü");
+        let own = directories.target_dir.join("hand outs it's ü");
         fs::create_dir_all(&own).expect("there is room");
         let ours = File::create(own.join("lock")).expect("there is room");
         ours.lock().expect("files can be locked");
         Place {
             reference,
             workspace: own.join("workspace"),
-            build: build.into(),
+            build: directories.build_dir,
             target: own.join("target"),
             _ours: ours,
         }
@@ -47,14 +45,8 @@ impl Place {
 
     /// Writes what differs, and removes what is too many.
     pub(super) fn write(&self, handout: &Handout, scope: &Scope) {
-        let mut there = HashSet::new();
-        let mut write = |name: &Path, bytes: &[u8]| {
-            let path = self.workspace.join(name);
-            if fs::read(&path).ok().as_deref() != Some(bytes) {
-                write_file(&path, bytes).expect("a file can be written");
-            }
-            there.insert(path);
-        };
+        let mut mirror = Mirror::new(&self.workspace);
+        let mut write = |name: &Path, bytes: &[u8]| mirror.write(name, bytes).expect("a file can be written");
         for (path, bytes) in handout.files() {
             if path != Path::new("Cargo.toml") {
                 write(path, bytes);
@@ -67,7 +59,7 @@ impl Place {
             }
             write(path, manifest.to_string().as_bytes());
         }
-        remove_others(&self.workspace, &there);
+        mirror.finish().expect("other files can be removed");
         self.remove_programs_of_others(scope);
     }
 
@@ -142,18 +134,5 @@ impl Place {
         let program = self.target.join("debug/lab");
         let mut command = self.command(program.to_str().expect("the path is UTF-8"));
         command.args(arguments).output().expect("lab can be started")
-    }
-}
-
-fn remove_others(dir: &Path, there: &HashSet<PathBuf>) {
-    for entry in fs::read_dir(dir).expect("the folder can be read") {
-        let path = entry.expect("the folder can be read").path();
-        if path.is_dir() {
-            remove_others(&path, there);
-            // The Makefile looks which folders there are. One with files stays.
-            fs::remove_dir(&path).ok();
-        } else if !there.contains(&path) {
-            fs::remove_file(&path).expect("a file can be removed");
-        }
     }
 }

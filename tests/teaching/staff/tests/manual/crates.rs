@@ -110,7 +110,7 @@ fn what_a_run_is_made_of_is_optimised() {
     // Those of Lab 1 live in real time.
     let suites = course::all().filter(|lab| lab.name != "1").map(|lab| lab.suite);
     let suites: Vec<&str> = suites.flat_map(|name| ["-p", name]).collect();
-    let tree = ["tree", "--offline", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"];
+    let tree = ["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"];
     let tree = cargo(&[&tree[..], &suites].concat());
     let (ours, others): (Vec<&str>, Vec<&str>) =
         tree.lines().filter(|line| !line.is_empty()).partition(|line| line.contains(" (/"));
@@ -130,38 +130,29 @@ fn what_a_run_is_made_of_is_optimised() {
     assert_eq!(optimised, linked, "`[profile.dev.package]` in Cargo.toml, and what the suites link");
 }
 
-/// Goal: `make` builds what a part needs. Method: its lists have the programs of the table of labs, and the folders there are those of the crates.
+/// The build driver cannot link the table of labs, so it has its own. The two must agree.
 #[test]
-fn the_makefile_knows_the_labs() {
-    let makefile = read("tests/commands/build.mk");
-    let list = |name: &str| -> Vec<String> {
-        let line =
-            makefile.lines().find_map(|line| line.strip_prefix(&format!("{name} := "))).unwrap_or_default();
-        let words = line.replace("$(LAB1_PROGRAMS)", "mrcoordinator mrsequential mrworker");
-        let words = words.trim_end_matches(')').rsplit(',').next().unwrap_or_default().to_owned();
-        words.split_whitespace().map(str::to_owned).collect()
-    };
-    for lab in &course::LABS {
-        assert_eq!(list(&format!("SUITES_{}", lab.name)), [&[lab.suite], lab.programs].concat());
-        assert_eq!(list(&format!("HOSTS_{}", lab.name)), lab.server_programs);
+fn the_build_driver_knows_the_labs() {
+    assert_eq!(course::all().count(), xtask::labs::LABS.len());
+    for (lab, known) in course::all().zip(&xtask::labs::LABS) {
+        assert_eq!(
+            (known.parts, known.solution, known.suite_folder),
+            (lab.parts, lab.solution, lab.suite_folder)
+        );
+        assert_eq!(known.programs, [&[lab.suite], lab.programs].concat());
+        assert_eq!(known.hosts, lab.server_programs);
         let manifest = read(format!("{}/Cargo.toml", lab.suite_folder));
         assert!(manifest.contains(&format!("name = {:?}", lab.suite)), "{lab:?}");
     }
-    assert_eq!(list("FOUNDATION"), [course::FOUNDATION.suite]);
 }
 
-/// Goal: CI runs what `make test` runs. Method: it names each long check that the makefiles add to that.
+/// CI must name every check of `make test-all`.
 #[test]
 fn ci_runs_all_checks() {
     let ci = read(".ci/run");
-    let makefiles = ["real-servers/real-servers", "solutions/solutions", "teaching/teaching"]
-        .map(|name| read(format!("tests/{name}.mk")));
-    let lines =
-        makefiles.iter().flat_map(|text| text.lines().filter_map(|line| line.strip_prefix("CHECKS += ")));
-    let missing: Vec<&str> = lines
-        .flat_map(str::split_whitespace)
-        .filter(|check| !ci.split([' ', '\n', ';']).any(|word| word == *check))
-        .collect();
+    let checks = xtask::targets::SLOW_CHECKS.into_iter().chain(["check-workspace"]);
+    let missing: Vec<&str> =
+        checks.filter(|check| !ci.split_whitespace().any(|word| word == *check)).collect();
     assert!(missing.is_empty(), "CI does not run {missing:?}");
 }
 

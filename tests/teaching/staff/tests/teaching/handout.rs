@@ -30,14 +30,6 @@ const TOP: [&str; 11] = [
     "rustfmt.toml",
 ];
 
-/// What `make` reads besides.
-const MAKE: [&str; 4] = [
-    "tests/commands/build.mk",
-    "tests/commands/help.awk",
-    "tests/commands/project.mk",
-    "tests/teaching/hand-in.mk",
-];
-
 type Made = (&'static str, Scope, Handout);
 
 /// Every handout there is, by the part it begins with.
@@ -247,8 +239,7 @@ fn what_is_about_the_reference_stays_out() {
             let inside = crates.iter().find_map(|folder| Some((folder, path.strip_prefix(folder).ok()?)));
             let is_known = match inside {
                 None => {
-                    path == Path::new(".ci/with-labs")
-                        || MAKE.iter().any(|file| path == Path::new(file))
+                    path.starts_with("tools/xtask") && !path.starts_with("tools/xtask/tests")
                         || (scope.lab() > Lab::Two && path.starts_with("tests/solutions/stand-in-raft"))
                         || path.starts_with("tests/teaching/policy")
                         || isolated.iter().any(|folder| path.starts_with(folder))
@@ -264,8 +255,7 @@ fn what_is_about_the_reference_stays_out() {
                     Some("wire") => folder == "labrpc",
                     Some("layers") => folder == "shardctrler" && scope.service() == Service::Course,
                     Some(
-                        "Cargo.toml" | "README.md" | "benches" | "examples" | "given" | "programs" | "src"
-                        | "wc.mk" | "play.mk",
+                        "Cargo.toml" | "README.md" | "benches" | "examples" | "given" | "programs" | "src",
                     ) => true,
                     Some("tests") => ![
                         "tests/commands/lab",
@@ -367,8 +357,7 @@ fn make_and_cargo_know_what_is_there() {
     let help = String::from_utf8(output.stdout).expect("it is text");
     assert!(help.contains("PART is one of: 1 2A 2B 2C 2D 2 labrpc labgob sim\n"), "{help}");
     let mut cargo = Command::new(env!("CARGO"));
-    let output =
-        cargo.args(["metadata", "--offline", "--format-version=1"]).current_dir(folder.path()).output();
+    let output = cargo.args(["metadata", "--format-version=1"]).current_dir(folder.path()).output();
     let output = output.expect("cargo can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(help.contains("  wc ") && !help.contains("  grade") && !help.contains("  cluster"), "{help}");

@@ -19,14 +19,18 @@ use tempfile::TempDir;
 /// All that a shell, make or a path can take amiss, in one name.
 const ODD: &str = "pa  ths it's \"ü\"";
 
-/// Puts the programs that are asked for where cargo would.
+/// Puts the programs that are asked for where cargo would, and reports them as cargo does.
 const CARGO: &str = r#"#!/bin/sh
+[ "$1" != metadata ] || exec "$REAL_CARGO" "$@"
 [ "$1" = build ] || { echo "cargo $1: not here" >&2; exit 101; }
-folder=${CARGO_TARGET_DIR:-target}/debug
-mkdir -p "$folder"
+mkdir -p "$CARGO_TARGET_DIR/debug"
+folder=$(cd "$CARGO_TARGET_DIR/debug" && pwd)
 while [ $# -gt 0 ]; do
     case $1 in
-    --bin) ln -f "$PROGRAMS/$2" "$folder/$2" 2>/dev/null || cp "$PROGRAMS/$2" "$folder/$2" || exit 101; shift ;;
+    --bin)
+        ln -f "$PROGRAMS/$2" "$folder/$2" 2>/dev/null || cp "$PROGRAMS/$2" "$folder/$2" || exit 101
+        printf '{"executable":"%s"}\n' "$(printf %s "$folder/$2" | sed 's/"/\\"/g')"
+        shift ;;
     --manifest-path=*) [ -f "${1#*=}" ] || { echo "no ${1#*=}" >&2; exit 101; } ;;
     esac
     shift
@@ -81,12 +85,12 @@ impl Place {
         for name in ["SEED", "RUNS", "JOBS", "CLOCK", "TIME_LIMIT"] {
             command.env_remove(format!("LAB_{name}"));
         }
-        for name in ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR", "MAKEFLAGS", "MAKELEVEL", "RAFT", "KVRAFT"]
-        {
+        for name in ["CARGO", "CARGO_BUILD_BUILD_DIR", "MAKEFLAGS", "MAKELEVEL", "RAFT", "KVRAFT"] {
             command.env_remove(name);
         }
         command.args(["-c", &line]).current_dir(self.root());
         command.env("PATH", self.search_path()).env("PROGRAMS", rig::folder());
+        command.env("REAL_CARGO", env!("CARGO")).env("CARGO_TARGET_DIR", "target");
         command.env("TMPDIR", self.folder.path()).envs(environment.iter().copied());
         let output = command.output().expect("there is a shell");
         let shown = text(&output.stdout) + &text(&output.stderr);
@@ -139,18 +143,21 @@ fn another_raft_is_taken_and_the_replay_finds_it_again() {
         place.typed(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
     contains(&shown, &["... Passed"]);
     assert_eq!(fs::read_dir(place.root().join("target/with-labs")).expect("it is there").count(), 2);
-    contains(&place.typed(2, "make test-3A RAFT=ODD-nowhere"), &["no folder with a crate named raft"]);
+    contains(&place.typed(2, "make test-3A RAFT=ODD-nowhere"), &["not a folder with a crate named raft"]);
 }
 
 /// Goal: for an archive alone, no test is compiled. Method: what would be built, also with a policy, which names tests.
 #[test]
 fn an_archive_needs_no_test() {
-    let place = Place::new();
-    let builds_tests =
-        |line: &str| place.typed(0, &format!("make --dry-run hand-in {line}")).contains("raft-suite");
-    assert!(!builds_tests("ARGS=--only-archive"));
-    assert!(builds_tests("ARGS=--only-archive POLICY=ODD.toml"));
-    assert!(builds_tests(""));
+    let builds_tests = |arguments: &str| {
+        let place = Place::new();
+        // `--help` ends the program right after the build.
+        place.typed(0, &format!("touch ODD.toml && make hand-in {arguments}"));
+        place.root().join("target/debug/raft-suite").exists()
+    };
+    assert!(!builds_tests("ARGS='--only-archive --help'"));
+    assert!(builds_tests("ARGS='--only-archive --help' POLICY=ODD.toml"));
+    assert!(builds_tests("ARGS=--help"));
 }
 
 /// Goal: a target says what it needs. Method: call each that needs a variable without it.
@@ -194,11 +201,11 @@ fn what_is_not_there_is_named_before_a_build() {
         let shown = place.typed(2, &format!("make {target} {variable}=ODD"));
         contains(&shown, &[&format!("{variable}={ODD}: there is no such file or folder")]);
     }
-    contains(
-        &place.typed(2, "make=$(command -v make); PATH=/ \"$make\" bench-cluster"),
-        &["etcd is missing"],
-    );
-    assert!(!place.root().join("target").exists());
+    let etcd = place.path("bin/etcd");
+    fs::write(&etcd, "#!/bin/sh\nexit 127\n").expect("it can be written");
+    fs::set_permissions(&etcd, Permissions::from_mode(0o755)).expect("it is ours");
+    contains(&place.typed(2, "make bench-cluster"), &["etcd is missing"]);
+    assert!(!place.root().join("target/debug").exists());
 }
 
 /// Goal: `make lint-others` looks at the alternative implementations, not at the whole workspace. Method: a workspace with
@@ -265,28 +272,14 @@ fn programs_may_stand_elsewhere() {
         contains(&shown, &["PASS"]);
         assert!(place.root().join(folder).join("debug/lab").is_file());
         // It finds the tests that are there, and builds no others.
-        let shown = place.typed_with(0, "make --dry-run doctor", &[("CARGO_TARGET_DIR", folder)]);
-        assert!(!shown.contains("ground-suite"), "{shown}");
-    }
-}
-
-/// Goal: third-party crates of another copy are there, without any from here that would not fit them, and without that copy's own ones. Method: files as
-/// cargo leaves them; a list of sources tells whose a crate is.
-#[test]
-fn what_another_copy_has_built_is_taken_over() {
-    let place = Place::new();
-    contains(&place.typed(2, "make reuse FROM=ODD"), &["FROM=folder is to be another copy"]);
-    place.typed(0, "mkdir -p ODD/target/debug && cd ODD/target/debug && mkdir .fingerprint build deps");
-    for (name, source) in [("theirs-1", "/registry/theirs/src/lib.rs"), ("own-2", "own/src/lib.rs")] {
-        let list = format!("'/a folder/deps/{name}.d: {source}'");
-        place.typed(
+        place.typed_with(
             0,
-            &format!("cd ODD/target/debug/deps && echo {list} > {name}.d && echo > lib{name}.rlib"),
+            "make test-2A SEED=1 TEST=TestInitialElection2A",
+            &[("CARGO_TARGET_DIR", folder)],
         );
+        let ground = place.root().join(folder).join("debug/ground-suite");
+        fs::remove_file(&ground).expect("it was built");
+        place.typed_with(0, "make doctor || true", &[("CARGO_TARGET_DIR", folder)]);
+        assert!(!ground.exists(), "doctor built another suite");
     }
-    place.typed(0, "mkdir -p target/debug/deps && echo > target/debug/deps/libours.rlib");
-    contains(&place.typed(2, "make reuse FROM=."), &["FROM=folder is to be another copy"]);
-    place.typed(0, "test -f target/debug/deps/libours.rlib");
-    place.typed(0, "make reuse FROM=ODD");
-    assert_eq!(place.typed(0, "cd target/debug/deps && ls"), "libtheirs-1.rlib\ntheirs-1.d\n");
 }

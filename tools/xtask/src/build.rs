@@ -1,0 +1,268 @@
+//! Builds programs: in the workspace itself, or in a copy for `RAFT=folder` and `ISOLATE=1`.
+
+use std::{
+    ffi::OsString,
+    fs,
+    hash::{DefaultHasher, Hash, Hasher},
+    os::unix::ffi::OsStrExt,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use xtask::{
+    cargo::{self, Metadata},
+    copy::{Replacement, WorkspaceCopy},
+    files::BUILT_FROM,
+    labs,
+    targets::REAL_SERVERS,
+};
+
+use crate::{
+    process::{BUILD_FAILED, Failure, MACHINE_FAULT, Result, Run, note},
+    request::{Request, option},
+};
+
+/// The features that make the labs' tests use the storage and front end of the real servers.
+pub(crate) const DISK_FEATURES: &str = "cluster/disk,kvraft-suite/redis";
+/// The folder of the alternative solutions, which have short names such as `RAFT=classic`.
+const SOLUTIONS: &str = "tests/solutions";
+
+/// A workspace, and the folders and features with which cargo builds it.
+pub(crate) struct Build {
+    /// What cargo reports about the original workspace.
+    pub(crate) metadata: Metadata,
+    /// The workspace to build: the original or a copy.
+    root: PathBuf,
+    pub(crate) target_dir: PathBuf,
+    features: Option<String>,
+    /// Variables for cargo, and for the programs that may call cargo themselves.
+    environment: Vec<(&'static str, OsString)>,
+}
+
+/// The folder with the programs of a finished build.
+pub(crate) struct Programs {
+    pub(crate) folder: PathBuf,
+    environment: Vec<(&'static str, OsString)>,
+}
+
+impl Programs {
+    /// Returns a command that starts one of the programs.
+    pub(crate) fn command(&self, program: &str) -> Command {
+        let mut command = Command::new(self.folder.join(program));
+        command.envs(self.environment.iter().cloned());
+        command
+    }
+
+    /// Returns the command `lab SUBCOMMAND`.
+    pub(crate) fn lab(&self, subcommand: &str) -> Command {
+        let mut command = self.command("lab");
+        command.arg(subcommand);
+        command
+    }
+}
+
+impl Build {
+    /// Prepares the build that `RAFT`, `KVRAFT`, `SHARDCTRLER`, `SHARDKV` and `DISK` ask for.
+    pub(crate) fn new(request: &Request) -> Result<Self> {
+        let replacements = replacements(request)?;
+        let on_disk = request.is_on("DISK");
+        if on_disk && !Path::new(REAL_SERVERS).is_dir() {
+            return Err(Failure::usage("DISK=1 needs the real servers, which are not part of a handout"));
+        }
+        if let Some(other) = replacements.first().filter(|_| on_disk) {
+            let variable = other.name.to_uppercase();
+            return Err(Failure::usage(format!(
+                "DISK=1 needs the reference solution, so it cannot be used with {variable}="
+            )));
+        }
+        let metadata = Metadata::of(Path::new(".")).map_err(|error| Failure::new(BUILD_FAILED, error))?;
+        let (root, target_dir) = (metadata.root.clone(), metadata.target_dir.clone());
+        let mut build = Self { metadata, root, target_dir, features: None, environment: Vec::new() };
+        build.clean_if_moved()?;
+        if on_disk {
+            build = build.in_target_dir(build.target_dir.join("on-disk"));
+            build.features = Some(format!("{DISK_FEATURES},kvraft/read-index,kvraft/programs"));
+            build.clean_if_moved()?;
+        } else if !replacements.is_empty() {
+            build = build.of_copy(&copy_name(&replacements), &replacements)?;
+        }
+        Ok(build)
+    }
+
+    /// Like [`Build::new`], for targets that cannot work with a replaced crate.
+    pub(crate) fn of_workspace(request: &Request) -> Result<Self> {
+        refuse_replacements(request)?;
+        Self::new(request)
+    }
+
+    /// Prepares the build of the suites for `ISOLATE=1`. They are linked with stubs that forward
+    /// every call to another process, and so contain none of the code under test.
+    pub(crate) fn isolated(&self) -> Result<Self> {
+        let stub = |name| Replacement { name, folder: Path::new("tests/isolation/stand-ins").join(name) };
+        let mut build = self.of_copy("isolated", &replaceable().map(stub).collect::<Vec<_>>())?;
+        build.environment.push(("CARGO_PROFILE_DEV_OPT_LEVEL", "3".into()));
+        Ok(build)
+    }
+
+    fn of_copy(&self, name: &str, replacements: &[Replacement]) -> Result<Self> {
+        let folder = self.metadata.target_dir.join("with-labs").join(name);
+        let build = Self { root: folder.join("workspace"), ..self.in_target_dir(folder.join("target")) };
+        WorkspaceCopy::new(&self.metadata.root, replacements)
+            .and_then(|copy| copy.write(&build.root, name, &|path| fs::read(path)))
+            .map_err(|error| {
+                Failure::usage(format!("cannot copy the workspace to {}: {error}", build.root.display()))
+            })?;
+        build.clean_if_moved()?;
+        Ok(build)
+    }
+
+    /// Returns a build with its own programs that shares compiled dependencies with the original.
+    fn in_target_dir(&self, target_dir: PathBuf) -> Self {
+        let environment = vec![
+            ("CARGO_BUILD_BUILD_DIR", self.metadata.build_dir.clone().into()),
+            ("CARGO_TARGET_DIR", target_dir.clone().into()),
+        ];
+        Self {
+            metadata: self.metadata.clone(),
+            root: self.root.clone(),
+            target_dir,
+            features: None,
+            environment,
+        }
+    }
+
+    /// Discards our crates' artifacts if they were built from another folder.
+    ///
+    /// Cargo rebuilds nothing when a workspace is moved or copied with its target folder. But our
+    /// programs contain the path of their sources, so `lab handout` would read the other copy.
+    fn clean_if_moved(&self) -> Result {
+        let (record, root) = (self.target_dir.join(BUILT_FROM), self.root.as_os_str().as_bytes());
+        match fs::read(&record) {
+            Ok(recorded) if recorded == root => return Ok(()),
+            Ok(_) => drop(self.cargo("clean").args(["--quiet", "--workspace"]).build_output()?),
+            Err(_) => {}
+        }
+        self.record_root().map_err(|error| {
+            Failure::new(MACHINE_FAULT, format!("cannot write to {}: {error}", self.target_dir.display()))
+        })
+    }
+
+    fn record_root(&self) -> std::io::Result<()> {
+        if !self.target_dir.is_dir() {
+            // Cargo adds this mark only to a folder that it creates itself.
+            fs::create_dir_all(&self.target_dir)?;
+            fs::write(self.target_dir.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")?;
+        }
+        // The rename keeps a concurrent make from reading half a path.
+        let temporary = self.target_dir.join(format!("{BUILT_FROM}-{}", std::process::id()));
+        fs::write(&temporary, self.root.as_os_str().as_bytes())?;
+        fs::rename(temporary, self.target_dir.join(BUILT_FROM))
+    }
+
+    /// Returns the command `cargo SUBCOMMAND` for this workspace.
+    pub(crate) fn cargo(&self, subcommand: &str) -> Command {
+        let mut command = cargo::command();
+        command.arg(subcommand).envs(self.environment.iter().cloned());
+        if self.root != self.metadata.root {
+            command.arg(option("manifest-path", self.root.join("Cargo.toml")));
+        }
+        command
+    }
+
+    /// Builds these programs. Cargo shows its progress only during a first build.
+    pub(crate) fn programs(&self, names: &[&str]) -> Result<Programs> {
+        // A wrong guess here only makes cargo print more.
+        match names.iter().find(|name| !self.target_dir.join("debug").join(name).exists()) {
+            Some(new) => {
+                note(format_args!(
+                    "The first build of {new} also compiles its dependencies. Later builds take seconds."
+                ));
+                self.programs_with(names, &[])
+            }
+            None => self.programs_with(names, &["--quiet"]),
+        }
+    }
+
+    /// Builds these programs with more flags for cargo.
+    pub(crate) fn programs_with(&self, names: &[&str], flags: &[&str]) -> Result<Programs> {
+        let mut cargo = self.cargo("build");
+        // With `--workspace`, third-party crates get the same features whichever programs are
+        // built, so each of them is compiled only once.
+        cargo.args(["--workspace", cargo::JSON_MESSAGES]).args(flags);
+        cargo.args(self.features.iter().map(|features| option("features", features)));
+        let messages = cargo.args(names.iter().flat_map(|name| ["--bin", name])).build_output()?;
+        let folder = cargo::last_executable(&messages).and_then(|program| Some(program.parent()?.to_owned()));
+        let folder = folder.ok_or_else(|| Failure::new(BUILD_FAILED, "cargo did not report any program"))?;
+        Ok(Programs { folder, environment: self.environment.clone() })
+    }
+}
+
+/// Returns the crates in this workspace that a variable can replace.
+fn replaceable() -> impl Iterator<Item = &'static str> {
+    labs::present().filter(|lab| lab.has_servers()).map(|lab| lab.solution)
+}
+
+/// Fails if the request replaces a crate.
+pub(crate) fn refuse_replacements(request: &Request) -> Result {
+    match replaceable().map(str::to_uppercase).find(|variable| request.get(variable).is_some()) {
+        Some(variable) => Err(Failure::usage(format!(
+            "{variable}=folder cannot be used with `make {}`; it works with test-PART and soak-PART",
+            request.target
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Returns the crates that `RAFT=folder` and similar variables name.
+pub(crate) fn replacements(request: &Request) -> Result<Vec<Replacement>> {
+    let mut replacements = Vec::new();
+    for name in replaceable() {
+        let variable = name.to_uppercase();
+        let Some(value) = request.get(&variable) else { continue };
+        let candidates =
+            [PathBuf::from(value), Path::new(SOLUTIONS).join(format!("{}-{name}", value.display()))];
+        let Some(folder) = candidates.into_iter().find(|folder| has_crate(folder, name)) else {
+            return Err(Failure::usage(format!(
+                "{variable}={}: this is not a folder with a crate named {name}{}",
+                value.display(),
+                short_names(name)
+            )));
+        };
+        replacements.push(Replacement { name, folder });
+    }
+    Ok(replacements)
+}
+
+fn has_crate(folder: &Path, name: &str) -> bool {
+    let manifest = fs::read(folder.join("Cargo.toml")).unwrap_or_default();
+    let manifest = String::from_utf8_lossy(&manifest);
+    let mut settings = manifest.lines().filter_map(|line| line.split_once('='));
+    settings.any(|(key, value)| key.trim() == "name" && value.split(['"', '\'']).nth(1) == Some(name))
+}
+
+/// Lists the alternative solutions of a crate, as the end of an error message.
+fn short_names(name: &str) -> String {
+    let folders = fs::read_dir(SOLUTIONS).into_iter().flatten().flatten();
+    let short = |folder: fs::DirEntry| {
+        Some(folder.file_name().to_str()?.strip_suffix(&format!("-{name}"))?.to_owned())
+    };
+    let mut names: Vec<String> = folders.filter_map(short).collect();
+    names.sort();
+    if names.is_empty() { String::new() } else { format!(", nor one of these names: {}", names.join(", ")) }
+}
+
+/// Returns a name for the copy that is valid both as a file name and as part of a version.
+fn copy_name(replacements: &[Replacement]) -> String {
+    const MAX_LENGTH: usize = 150;
+    let folders: Vec<_> = replacements.iter().map(|other| other.folder.to_string_lossy()).collect();
+    let joined =
+        folders.iter().map(|folder| folder.trim_matches('/')).collect::<Vec<_>>().join("-").replace('/', "-");
+    let name: String =
+        joined.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).take(MAX_LENGTH).collect();
+    if name == joined {
+        return name;
+    }
+    let mut hasher = DefaultHasher::new();
+    folders.hash(&mut hasher);
+    format!("{name}-{:08x}", hasher.finish() >> 32)
+}

@@ -1,0 +1,116 @@
+//! Asks cargo where things are.
+//!
+//! Environment variables, configuration files and the version of cargo all change where it puts
+//! its output, so no tool should guess.
+
+use std::{
+    env, io,
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+};
+
+use crate::json::Json;
+
+/// The flag that makes cargo report its artifacts as JSON, and errors as text for people.
+pub const JSON_MESSAGES: &str = "--message-format=json-render-diagnostics";
+
+/// Returns a command that runs cargo: the one that started this process, if any.
+pub fn command() -> Command {
+    Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+}
+
+/// Returns the last executable in the output of a cargo command run with [`JSON_MESSAGES`].
+pub fn last_executable(messages: &[u8]) -> Option<PathBuf> {
+    let messages = String::from_utf8_lossy(messages);
+    messages.lines().rev().find_map(|line| Json::parse(line)?.string("executable").map(PathBuf::from))
+}
+
+/// What `cargo metadata` reports about a workspace.
+#[derive(Clone, Debug)]
+pub struct Metadata {
+    /// The folder of the workspace's manifest.
+    pub root: PathBuf,
+    /// The folder for finished programs and documentation.
+    pub target_dir: PathBuf,
+    /// The folder for intermediate files, such as compiled dependencies.
+    pub build_dir: PathBuf,
+    /// The integration tests that a plain `cargo test` runs.
+    pub integration_tests: Vec<IntegrationTest>,
+}
+
+/// A test executable in the `tests` folder of a package.
+#[derive(Clone, Debug)]
+pub struct IntegrationTest {
+    /// The name that `cargo test --test` takes.
+    pub name: String,
+    /// The path of its main file.
+    pub source: PathBuf,
+}
+
+impl Metadata {
+    /// Asks cargo about the workspace that contains `folder`.
+    ///
+    /// # Errors
+    /// See [`Metadata::query`].
+    pub fn of(folder: &Path) -> io::Result<Self> {
+        Self::query(command().current_dir(folder))
+    }
+
+    /// Runs `cargo`, a command without arguments, to get the metadata. This needs no network.
+    ///
+    /// # Errors
+    /// Fails if cargo cannot be started or rejects a manifest. The error has cargo's message.
+    pub fn query(cargo: &mut Command) -> io::Result<Self> {
+        cargo.args(["metadata", "--no-deps", "--format-version=1"]).stdin(Stdio::null());
+        let output = cargo.output().map_err(|error| {
+            io::Error::new(
+                error.kind(),
+                format!("`cargo`, which builds everything, cannot be started: {error}"),
+            )
+        })?;
+        if !output.status.success() {
+            let message = String::from_utf8_lossy(&output.stderr);
+            return Err(io::Error::other(message.trim().trim_start_matches("error: ")));
+        }
+        Self::parse(&String::from_utf8_lossy(&output.stdout))
+            .ok_or_else(|| io::Error::other("the output of `cargo metadata` is not in the expected format"))
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let json = Json::parse(text)?;
+        let target_dir = json.string("target_directory")?;
+        let targets = json.array("packages").iter().flat_map(|package| package.array("targets"));
+        let tests = targets.filter(|target| {
+            target.array("kind") == [Json::String("test".into())]
+                && target.is_true("test")
+                && target.array("required-features").is_empty()
+        });
+        let test = |target: &Json| {
+            Some(IntegrationTest {
+                name: target.string("name")?.into(),
+                source: target.string("src_path")?.into(),
+            })
+        };
+        Some(Self {
+            root: json.string("workspace_root")?.into(),
+            target_dir: target_dir.into(),
+            build_dir: json.string("build_directory").unwrap_or(target_dir).into(),
+            integration_tests: tests.filter_map(test).collect(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_executable_is_found_among_the_messages() {
+        let messages = br#"{"reason":"compiler-artifact","target":{"name":"labgob"},"executable":null}
+{"reason":"compiler-artifact","target":{"name":"raft-suite"},"executable":"/t/debug/raft-suite"}
+{"reason":"build-finished","success":true}
+"#;
+        assert_eq!(last_executable(messages), Some(PathBuf::from("/t/debug/raft-suite")));
+        assert_eq!(last_executable(b"rubbish\n"), None);
+    }
+}

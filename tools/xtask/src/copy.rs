@@ -1,0 +1,176 @@
+//! Copies the workspace with other crates in place of some labs.
+//!
+//! A workspace can have only one crate called `raft`, and cargo's `[patch]` does not apply to path
+//! dependencies. Testing another Raft therefore needs a copy of the workspace.
+
+use std::{
+    fs,
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+};
+
+use crate::{
+    files::{self, Mirror, Origins},
+    labs::LABS,
+};
+
+const MANIFEST: &str = "Cargo.toml";
+/// Large folders that no build reads.
+const LEFT_OUT: [&str; 3] = ["docs/book", "tests/solutions", "tests/teaching/mutants"];
+
+/// A crate that takes the place of a lab's solution.
+#[derive(Clone, Debug)]
+pub struct Replacement {
+    /// The name of the crate, such as `raft`.
+    pub name: &'static str,
+    /// The folder with its manifest: absolute, or relative to the root of the workspace.
+    pub folder: PathBuf,
+}
+
+/// The plan for a copy of the workspace.
+#[derive(Debug)]
+pub struct WorkspaceCopy {
+    root: PathBuf,
+    replaced: Vec<&'static str>,
+    files: Origins,
+}
+
+impl WorkspaceCopy {
+    /// Lists the files of the workspace at `root` and of the replacements.
+    ///
+    /// # Errors
+    /// Fails if a folder cannot be listed.
+    pub fn new(root: &Path, replacements: &[Replacement]) -> io::Result<Self> {
+        let replaced: Vec<_> = replacements.iter().map(|other| other.name).collect();
+        let skip = |path: &Path| LEFT_OUT.iter().chain(&replaced).any(|name| path == Path::new(name));
+        let mut files = files::list(root, Path::new(""), &skip)?;
+        for Replacement { name, folder } in replacements {
+            files.extend(files::list(&root.join(folder), Path::new(name), &|_| false)?);
+        }
+        Ok(Self { root: root.to_owned(), replaced, files })
+    }
+
+    /// Returns the files of the copy and their originals.
+    pub fn files(&self) -> &Origins {
+        &self.files
+    }
+
+    /// Makes `folder` the copy. `read` returns the content of an original, and may change it.
+    ///
+    /// `tag` becomes part of the version of every crate in the copy. Cargo names its artifacts by
+    /// version and relative path, so without the tag it would confuse a copy with the original
+    /// when they share a build directory.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read or written.
+    pub fn write(
+        &self,
+        folder: &Path,
+        tag: &str,
+        read: &dyn Fn(&Path) -> io::Result<Vec<u8>>,
+    ) -> io::Result<()> {
+        let mut mirror = Mirror::new(folder);
+        for (name, original) in &self.files {
+            let mut content = match read(original) {
+                // It was an editor's temporary file.
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                content => content?,
+            };
+            if name.ends_with(MANIFEST) {
+                content = self.adapt_manifest(name, &String::from_utf8_lossy(&content), tag).into_bytes();
+            }
+            mirror.write(name, &content)?;
+        }
+        mirror.finish().map(drop)
+    }
+
+    fn adapt_manifest(&self, name: &Path, manifest: &str, tag: &str) -> String {
+        let is_in = |folder: &str| name.parent() == Some(Path::new(folder));
+        // The white-box tests of a service's suite rely on the design of that service and of the
+        // services below it. No test relies on the design of Raft.
+        let mut services =
+            LABS.iter().skip_while(|lab| lab.solution == "raft" || !self.replaced.contains(&lab.solution));
+        if is_in("") {
+            with_version_tag(manifest, tag)
+        } else if self.replaced.iter().any(|folder| is_in(folder)) {
+            with_features_of(&fs::read_to_string(self.root.join(name)).unwrap_or_default(), manifest)
+        } else if services.any(|lab| is_in(lab.suite_folder)) {
+            without_white_box_tests(manifest)
+        } else {
+            manifest.to_owned()
+        }
+    }
+}
+
+/// Turns off the tests that rely on the reference's design in the manifest of a suite.
+pub fn without_white_box_tests(manifest: &str) -> String {
+    manifest.replace(r#"default = ["inside"]"#, "default = []")
+}
+
+/// Tags the workspace's version. Path dependencies lose their version requirement, because a
+/// replacement may have any version.
+fn with_version_tag(manifest: &str, tag: &str) -> String {
+    let adapt = |line: &str| {
+        if let Some((version, rest)) = line.strip_prefix("version = \"").and_then(|rest| rest.split_once('"'))
+        {
+            return format!("version = \"{version}+{tag}\"{rest}\n");
+        }
+        match line.split_once(", version = \"") {
+            Some((before, rest)) if before.contains("path = ") => {
+                format!("{before}{}\n", rest.split_once('"').map_or("", |(_, after)| after))
+            }
+            _ => format!("{line}\n"),
+        }
+    };
+    manifest.lines().map(adapt).collect()
+}
+
+/// Adds the reference's features to `manifest` as empty ones where they are missing. Cargo builds
+/// nothing if a crate lacks a feature that another crate could ask for.
+fn with_features_of(reference: &str, manifest: &str) -> String {
+    let present = features(manifest);
+    let missing = features(reference).into_iter().filter(|name| !present.contains(name));
+    let added: String = missing.map(|name| format!("{name} = []\n")).collect();
+    if added.is_empty() {
+        return manifest.to_owned();
+    }
+    if !manifest.lines().any(is_features_header) {
+        return format!("{manifest}\n[features]\n{added}");
+    }
+    let extend = |line| format!("{line}\n{}", if is_features_header(line) { &added[..] } else { "" });
+    manifest.lines().map(extend).collect()
+}
+
+fn is_features_header(line: &str) -> bool {
+    line.trim_start().starts_with("[features]")
+}
+
+fn features(manifest: &str) -> Vec<&str> {
+    let table = manifest.lines().skip_while(|line| !is_features_header(line)).skip(1).map(str::trim);
+    let entries = table.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with('#'));
+    entries.filter_map(|line| Some(line.split_once('=')?.0.trim())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_features_are_added_whatever_the_line_endings() {
+        let reference = "[features]\n# a = b\ndisk = []\nfaults = [\"disk\"]\n[lib]\nx = 1\n";
+        let expected = "[features]\nfaults = []\ndisk = [\"mine\"]\n";
+        assert_eq!(with_features_of(reference, "[features]\ndisk = [\"mine\"]\n"), expected);
+        assert_eq!(with_features_of(reference, "[features]\r\ndisk = [\"mine\"]\r\n"), expected);
+        assert_eq!(
+            with_features_of(reference, "[package]"),
+            "[package]\n[features]\ndisk = []\nfaults = []\n"
+        );
+    }
+
+    #[test]
+    fn only_our_own_versions_change() {
+        let manifest = "version = \"0.1.0\"\r\na = { path = \"a\", version = \"0.1.0\" }\nb = { x = 1, version = \"2\" }\n";
+        let expected = "version = \"0.1.0+t\"\na = { path = \"a\" }\nb = { x = 1, version = \"2\" }\n";
+        assert_eq!(with_version_tag(manifest, "t"), expected);
+    }
+}

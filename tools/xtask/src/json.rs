@@ -1,0 +1,118 @@
+//! A reader for the JSON that cargo prints.
+
+use std::{iter::Peekable, str::Chars};
+
+/// A JSON value. Numbers, booleans and `null` are kept as they were written.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Json {
+    Literal(String),
+    String(String),
+    Array(Vec<Json>),
+    Object(Vec<(String, Json)>),
+}
+
+type Input<'a> = Peekable<Chars<'a>>;
+
+impl Json {
+    /// Parses the value at the start of `text`.
+    pub(crate) fn parse(text: &str) -> Option<Json> {
+        value(&mut text.chars().peekable())
+    }
+
+    fn field(&self, key: &str) -> Option<&Json> {
+        let Json::Object(fields) = self else { return None };
+        fields.iter().find(|(name, _)| name == key).map(|(_, value)| value)
+    }
+
+    /// Returns the field `key` if it is a string.
+    pub(crate) fn string(&self, key: &str) -> Option<&str> {
+        if let Json::String(text) = self.field(key)? { Some(text) } else { None }
+    }
+
+    /// Returns the elements of the field `key`, or none if it is not an array.
+    pub(crate) fn array(&self, key: &str) -> &[Json] {
+        if let Some(Json::Array(elements)) = self.field(key) { elements } else { &[] }
+    }
+
+    /// Returns whether the field `key` is `true`.
+    pub(crate) fn is_true(&self, key: &str) -> bool {
+        matches!(self.field(key), Some(Json::Literal(text)) if text == "true")
+    }
+}
+
+/// Skips white space, then consumes `expected` if it comes next.
+fn eat(input: &mut Input<'_>, expected: char) -> bool {
+    while input.next_if(char::is_ascii_whitespace).is_some() {}
+    input.next_if_eq(&expected).is_some()
+}
+
+fn value(input: &mut Input<'_>) -> Option<Json> {
+    if eat(input, '"') {
+        string(input).map(Json::String)
+    } else if eat(input, '[') {
+        list(input, ']', value).map(Json::Array)
+    } else if eat(input, '{') {
+        list(input, '}', field).map(Json::Object)
+    } else {
+        let is_literal = |c: &char| c.is_ascii_alphanumeric() || "+-.".contains(*c);
+        let text: String = std::iter::from_fn(|| input.next_if(is_literal)).collect();
+        (!text.is_empty()).then_some(Json::Literal(text))
+    }
+}
+
+fn field(input: &mut Input<'_>) -> Option<(String, Json)> {
+    let Json::String(key) = value(input)? else { return None };
+    eat(input, ':').then_some((key, value(input)?))
+}
+
+fn list<T>(input: &mut Input<'_>, end: char, element: fn(&mut Input<'_>) -> Option<T>) -> Option<Vec<T>> {
+    let mut elements = Vec::new();
+    while !eat(input, end) {
+        if !elements.is_empty() && !eat(input, ',') {
+            return None;
+        }
+        elements.push(element(input)?);
+    }
+    Some(elements)
+}
+
+/// Reads the rest of a string. Cargo uses `\u` only for control characters, never for surrogates.
+fn string(input: &mut Input<'_>) -> Option<String> {
+    let mut text = String::new();
+    loop {
+        text.push(match input.next()? {
+            '"' => return Some(text),
+            '\\' => match input.next()? {
+                'b' => '\u{8}',
+                'f' => '\u{c}',
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                'u' => char::from_u32(u32::from_str_radix(&input.take(4).collect::<String>(), 16).ok()?)?,
+                other => other,
+            },
+            other => other,
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nested_values_and_escapes_are_read() {
+        let text = r#"{"a": [1, {"b": "x"}, []], "path": "/it's \"ü\"\\\t\u0001", "yes": true, "no": null}"#;
+        let json = Json::parse(text).expect("it is JSON");
+        assert_eq!(json.string("path"), Some("/it's \"ü\"\\\t\u{1}"));
+        assert_eq!(json.array("a")[1].string("b"), Some("x"));
+        assert_eq!((json.is_true("yes"), json.is_true("no"), json.string("no")), (true, false, None));
+    }
+
+    #[test]
+    fn broken_text_is_refused() {
+        for text in ["", "{", r#"{"a" 1}"#, r#"["a" "b"]"#, r#""open"#] {
+            assert_eq!(Json::parse(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! The parts of the build driver that other tools use too.
+//!
+//! The Makefile passes every target to the program in `main.rs`. This crate uses only the standard
+//! library, so it compiles in seconds and whatever state a student's code is in.
+
+pub mod cargo;
+pub mod copy;
+pub mod files;
+mod json;
+pub mod labs;
+pub mod targets;

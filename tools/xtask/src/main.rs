@@ -1,0 +1,112 @@
+//! The build driver: `xtask TARGET [NAME=value ...] [-- ARGS ...]`.
+//!
+//! The Makefile calls it in the root of the workspace. Most targets build some programs and then
+//! replace this process with one of them, so that signals and exit codes reach that program.
+
+mod build;
+mod help;
+mod process;
+mod recipes;
+mod request;
+
+use std::process::ExitCode;
+
+use xtask::{labs, targets};
+
+use process::{Failure, Result};
+use recipes::{lab, project, real_servers, reuse, teaching, word_count};
+use request::Request;
+
+fn main() -> ExitCode {
+    match Request::from_arguments().and_then(|request| run(&request)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => failure.report(),
+    }
+}
+
+fn run(request: &Request) -> Result {
+    let (target, part) = find_target(&request.target)?;
+    match target.name {
+        "test-PART" => lab::test(request, part),
+        "soak-PART" => lab::soak(request, part),
+        "watch-PART" => lab::watch(request, part),
+        "explore-PART" => lab::explore(request, part),
+        "play-PART" => lab::play_part(request, part),
+        "test-3-extra" => lab::test_extra(request, "3", "Test.*Strict3[AB]"),
+        "test-4-extra" => lab::test_extra(request, "4", "Test.*(Strict|Scripted)4[AB]"),
+        "figure2" => lab::figure2(request),
+        "doctor" => lab::doctor(request),
+        "hint" => lab::hint(request),
+        "logs" => lab::logs(request),
+        "view" => lab::view(request),
+        "why" => lab::why(request),
+        "shrink" => lab::shrink(request),
+        "play" => lab::play(request),
+        "debug" => lab::debug(request),
+        "debug-build" => lab::debug_build(request),
+        "scenario" => lab::scenario(request),
+        "wc" => word_count::run(request),
+        "reuse" => reuse::run(request),
+        "hand-in" => teaching::hand_in(request),
+        "handout" => teaching::handout(request),
+        "grade" => teaching::grade(request),
+        "grade-all" => teaching::grade_all(request),
+        "statistics" | "zoo" => teaching::staff_command(request),
+        "check-grade" => teaching::check_grade(request),
+        "check-zoo" => teaching::check_zoo(request),
+        "check-handout" => teaching::check_handout(request),
+        "cluster" => real_servers::cluster(request),
+        "torture" => real_servers::torture(request),
+        "test-cluster" => real_servers::test_cluster(request),
+        "test-disk" => real_servers::test_disk(request),
+        "check-disks" => real_servers::check_disks(request),
+        "check-compat" => real_servers::check_compat(request),
+        "bench-cluster" => real_servers::bench_cluster(request),
+        "bench-peers" => real_servers::bench_peers(request),
+        "bench-engines" => real_servers::bench_engines(request),
+        "test" => project::test(request),
+        "test-all" => project::test_all(request),
+        "check-workspace" => project::check_workspace(request),
+        "check-explore" => project::check_explore(request),
+        "test-fixtures" => project::test_fixtures(request),
+        "lint-others" => project::lint_others(request),
+        "verify" => project::verify(request),
+        "fix" => project::fix(request),
+        "docs" => project::docs(request),
+        "bench" => project::bench(request),
+        "bench-build" => project::bench_build(request),
+        "help" => help::run(request),
+        other => unreachable!("the target {other} has no recipe"),
+    }
+}
+
+/// Finds the target that `name` selects, and the part that it names, if any.
+fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
+    if let Some(target) = targets::all().find(|target| target.name == name && !name.ends_with("PART")) {
+        if !target.is_present() {
+            return Err(Failure::usage(format!(
+                "`make {name}` is not part of this handout; see `make help`"
+            )));
+        }
+        return Ok((target, ""));
+    }
+    let (verb, part) = name.split_once('-').unwrap_or_default();
+    let Some(target) = targets::all().find(|target| target.name == format!("{verb}-PART")) else {
+        return Err(Failure::usage(format!("there is no target {name}; see `make help`")));
+    };
+    let mut parts = labs::part_names();
+    let servers = || labs::present().filter(|lab| lab.has_servers());
+    match verb {
+        "explore" => parts.retain(|part| servers().any(|lab| lab.is_named(part))),
+        "play" => parts.retain(|part| servers().any(|lab| lab.parts.contains(part))),
+        _ => {}
+    }
+    if parts.contains(&part) {
+        return Ok((target, part));
+    }
+    let choices = match &parts[..] {
+        [] => "it needs one of Labs 2 to 4".to_owned(),
+        _ => format!("the parts are {}", parts.join(" ")),
+    };
+    Err(Failure::usage(format!("there is no part {part} to {verb}: {choices}")))
+}

@@ -1,0 +1,96 @@
+//! Runs other programs, and turns their failures into exit codes.
+
+use std::{
+    fmt::Display,
+    io::{self, Write},
+    os::unix::process::{CommandExt, ExitStatusExt},
+    process::{Command, ExitCode, ExitStatus, Stdio},
+};
+
+/// The exit codes that the driver shares with `lab`.
+const USAGE: u8 = 2;
+pub(crate) const BUILD_FAILED: u8 = 3;
+pub(crate) const NO_MATCH: u8 = 4;
+pub(crate) const MACHINE_FAULT: u8 = 5;
+
+pub(crate) type Result<T = ()> = std::result::Result<T, Failure>;
+
+/// The reason why a target stops.
+pub(crate) struct Failure {
+    pub(crate) code: u8,
+    /// `None` if another program has already explained the failure.
+    message: Option<String>,
+}
+
+impl Failure {
+    pub(crate) fn new(code: u8, message: impl Display) -> Self {
+        Self { code, message: Some(message.to_string()) }
+    }
+
+    pub(crate) fn usage(message: impl Display) -> Self {
+        Self::new(USAGE, message)
+    }
+
+    /// Prints the message, and returns the exit code.
+    pub(crate) fn report(self) -> ExitCode {
+        if let Some(message) = self.message {
+            note(format_args!("error: {message}"));
+        }
+        self.code.into()
+    }
+}
+
+/// Prints a line on standard error, even if nobody reads it any more.
+pub(crate) fn note(line: impl Display) {
+    writeln!(io::stderr(), "{line}").ok();
+}
+
+/// Prints a line on standard output, even if nobody reads it any more.
+pub(crate) fn print(line: impl Display) {
+    writeln!(io::stdout(), "{line}").ok();
+}
+
+/// Fails with the exit code that a shell would report for `status`.
+pub(crate) fn check(status: ExitStatus) -> Result {
+    match status.code().or(status.signal().map(|signal| 128 + signal)) {
+        Some(0) => Ok(()),
+        code => Err(Failure { code: code.and_then(|code| code.try_into().ok()).unwrap_or(1), message: None }),
+    }
+}
+
+/// Returns the failure for a program that cannot be started.
+pub(crate) fn not_started(command: &Command, error: &io::Error) -> Failure {
+    Failure::new(MACHINE_FAULT, format!("{} cannot be started: {error}", command.get_program().display()))
+}
+
+/// Returns whether `program --version` succeeds.
+pub(crate) fn is_installed(program: &str) -> bool {
+    Command::new(program).arg("--version").output().is_ok_and(|output| output.status.success())
+}
+
+/// The ways in which the driver runs a command.
+pub(crate) trait Run {
+    /// Runs the command and waits for it.
+    fn run(&mut self) -> Result;
+    /// Replaces this process with the command. Returns only if the command cannot be started.
+    fn replace_process(&mut self) -> Result;
+    /// Runs a build and returns its standard output. Every failure counts as a failed build.
+    fn build_output(&mut self) -> Result<Vec<u8>>;
+}
+
+impl Run for Command {
+    fn run(&mut self) -> Result {
+        check(self.status().map_err(|error| not_started(self, &error))?)
+    }
+
+    fn replace_process(&mut self) -> Result {
+        let error = self.exec();
+        Err(not_started(self, &error))
+    }
+
+    fn build_output(&mut self) -> Result<Vec<u8>> {
+        let output = self.stderr(Stdio::inherit()).output().map_err(|error| not_started(self, &error))?;
+        check(output.status).map_err(|failure| Failure { code: BUILD_FAILED, ..failure })?;
+        Ok(output.stdout)
+    }
+}

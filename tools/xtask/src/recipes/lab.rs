@@ -1,0 +1,215 @@
+//! The targets that run and debug the tests of a lab.
+
+use std::{env, ffi::OsString, fs, process::Command};
+
+use xtask::labs::{self, Lab};
+
+use super::{OWN_SUITE, all_suites_and, suites};
+use crate::{
+    build::Build,
+    process::{Failure, Result, Run},
+    request::Request,
+};
+
+fn labs_of(part: &str) -> impl Iterator<Item = &'static Lab> {
+    labs::present().filter(move |lab| lab.is_named(part))
+}
+
+/// Returns the suites of a part, followed by `more`.
+fn suites_and(part: &str, more: &[&'static str]) -> Vec<&'static str> {
+    [&suites(labs_of(part)), more].concat()
+}
+
+/// Returns the suites that may contain `TEST`, followed by `more`. Most test names include a part.
+fn suites_of_test_and(request: &Request, more: &[&'static str]) -> Vec<&'static str> {
+    let test = request.text("TEST");
+    let mut parts = labs::present().filter(|lab| lab.has_servers()).flat_map(|lab| lab.parts);
+    parts
+        .find(|part| test.contains(**part))
+        .map_or_else(|| all_suites_and(more), |part| suites_and(part, more))
+}
+
+/// Returns the patterns in `TEST`, restricted to `part`, or else `default`. Other labs may have
+/// tests with almost the same names, and their suites are not built.
+pub(super) fn patterns(request: &Request, part: Option<&str>, default: Option<&str>) -> Vec<String> {
+    let prefix = part.map(|part| format!("{part}/")).unwrap_or_default();
+    let named: Vec<_> =
+        request.text("TEST").split_whitespace().map(|test| format!("{prefix}{test}")).collect();
+    if named.is_empty() { default.into_iter().map(str::to_owned).collect() } else { named }
+}
+
+/// Returns the options of `lab test`, up to and including `--`.
+pub(super) fn test_options(request: &Request) -> Vec<OsString> {
+    let mut options = request.options(&["RUNS", "SEED", "JOBS", "CLOCK", "TRACE"]);
+    options.extend(request.is_on("CHECK").then(|| "--check-determinism".into()));
+    [&options, &request.args, &["--".into()][..]].concat()
+}
+
+/// Returns whether the request selects tests in the suite of one's own tests.
+pub(super) fn needs_own_suite(request: &Request) -> bool {
+    request.has_arg("--extra") || request.text("TEST").contains("TestMine")
+}
+
+/// Builds what the tests of a part need, and returns `lab test` with all its options.
+fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
+    let mut command = if request.is_on("ISOLATE") {
+        isolated_test_command(request, part, more)?
+    } else {
+        let mut names = suites_and(part, &[&["lab"], more].concat());
+        names.extend(needs_own_suite(request).then_some(OWN_SUITE));
+        Build::new(request)?.programs(&names)?.lab("test")
+    };
+    command.args(test_options(request));
+    Ok(command)
+}
+
+fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
+    let hosts: Vec<&str> = labs_of(part).flat_map(|lab| lab.hosts).copied().collect();
+    if hosts.is_empty() {
+        return Err(Failure::usage("ISOLATE=1 works only with the tests of Labs 2 to 4"));
+    }
+    if !cfg!(target_os = "linux") {
+        return Err(Failure::usage("ISOLATE=1 needs Linux; without it, the same tests run in one process"));
+    }
+    let build = Build::new(request)?;
+    let programs = build.programs(&[&hosts, &["lab"][..], more].concat())?;
+    let suites = build.isolated()?.programs(&suites_and(part, &[]))?;
+    let mut command = programs.lab("test");
+    command.env("LAB_HOSTS", &programs.folder).env("LAB_SUITES", suites.folder);
+    Ok(command)
+}
+
+pub(crate) fn test(request: &Request, part: &str) -> Result {
+    test_extra(request, part, part)
+}
+
+/// Runs the tests of `part` that match `TEST`, or else those that match `pattern`.
+pub(crate) fn test_extra(request: &Request, part: &str, pattern: &str) -> Result {
+    test_command(request, part, &[])?.args(patterns(request, Some(part), Some(pattern))).replace_process()
+}
+
+pub(crate) fn soak(request: &Request, part: &str) -> Result {
+    // Lab 1 runs in real time, so it gets far fewer runs.
+    let usual = if part == "1" { "20" } else { "1000" };
+    let runs = env::var("LAB_RUNS").ok().filter(|runs| !runs.is_empty());
+    let request = request.with_default("RUNS", runs.as_deref().unwrap_or(usual));
+    let search: &[&str] = if labs_of(part).any(Lab::has_servers) { &["lab-search"] } else { &[] };
+    test_command(&request, part, search)?.args(patterns(&request, Some(part), Some(part))).replace_process()
+}
+
+pub(crate) fn figure2(request: &Request) -> Result {
+    let mut request = request.with_default("PART", "2");
+    request.args.splice(..0, ["--figure2".into(), "--extra".into()]);
+    let part = request.text("PART");
+    test_command(&request, &part.to_uppercase(), &[])?.arg(part).replace_process()
+}
+
+pub(crate) fn watch(request: &Request, part: &str) -> Result {
+    // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
+    let mut lab = Build::of_workspace(request)?.programs(&["lab-watch", "lab-search", "lab"])?.lab("watch");
+    lab.args(request.options(&["SEED", "CLOCK"])).args(&request.args).arg("--");
+    lab.args(patterns(request, Some(part), Some(part))).replace_process()
+}
+
+pub(crate) fn explore(request: &Request, part: &str) -> Result {
+    let mut lab = Build::new(request)?.programs(&suites_and(part, &["lab-search", "lab"]))?.lab("explore");
+    lab.args(request.options(&["FAULTS", "SECONDS", "SEED", "JOBS"])).args(&request.args);
+    lab.args(["--", part]).replace_process()
+}
+
+pub(crate) fn play_part(request: &Request, part: &str) -> Result {
+    play(&request.with(&[&format!("TEST={part}")]))
+}
+
+pub(crate) fn play(request: &Request) -> Result {
+    let test =
+        request.require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
+    let mut lab =
+        Build::new(request)?.programs(&suites_of_test_and(request, &["lab", "lab-play"]))?.lab("play");
+    lab.args(request.options(&["SEED", "SCHEDULE"])).args(&request.args).arg("--").arg(test).replace_process()
+}
+
+pub(crate) fn doctor(request: &Request) -> Result {
+    let build = Build::new(request)?;
+    let programs = build.programs(&["lab"])?;
+    // Any suite will do for the trial run.
+    let mut files = fs::read_dir(&programs.folder).into_iter().flatten().flatten();
+    if !files.any(|file| file.file_name().to_string_lossy().ends_with("-suite")) {
+        build.programs(&suites_and("sim", &[]))?;
+    }
+    programs.lab("doctor").replace_process()
+}
+
+pub(crate) fn hint(request: &Request) -> Result {
+    request.require("TEST", "make hint TEST=TestBackup2B [LEVEL=2]")?;
+    let mut lab = Build::new(request)?.programs(&["lab"])?.lab("hint");
+    lab.args(request.options(&["LEVEL"])).arg("--").args(patterns(request, None, None)).replace_process()
+}
+
+pub(crate) fn logs(request: &Request) -> Result {
+    /// `lab logs` found a wrong event, or its reader closed the pipe. Neither is an error here.
+    const HARMLESS: [u8; 2] = [1, 141];
+    let file = request.require("FILE", "make logs FILE=trace.jsonl [ARGS=--first-bad]")?;
+    request.check_paths(&["FILE"])?;
+    let mut lab = Build::new(request)?.programs(&["lab"])?.lab("logs");
+    match lab.args(&request.args).arg("--").arg(file).run() {
+        Err(failure) if HARMLESS.contains(&failure.code) => Ok(()),
+        result => result,
+    }
+}
+
+pub(crate) fn view(request: &Request) -> Result {
+    let file = request.require("FILE", "make view FILE=trace.jsonl [OUT=page.html]")?;
+    request.check_paths(&["FILE"])?;
+    let mut lab = Build::new(request)?.programs(&["lab"])?.lab("view");
+    lab.args(request.options(&["OUT"])).args(&request.args).arg("--").arg(file).replace_process()
+}
+
+pub(crate) fn why(request: &Request) -> Result {
+    let example =
+        "make why SERVER=2 AT=3.2 TEST=TestName SEED=4711, or FILE=trace.jsonl instead of TEST and SEED";
+    request.require("SERVER", example)?;
+    request.check_paths(&["FILE"])?;
+    let (names, run) = if let Some(file) = request.get("FILE") {
+        (vec!["lab"], vec!["--".into(), file.to_owned()])
+    } else {
+        request.require("TEST", example)?;
+        request.require("SEED", example)?;
+        (suites_of_test_and(request, &["lab"]), request.options(&["TEST", "SEED"]))
+    };
+    let mut lab = Build::new(request)?.programs(&names)?.lab("why");
+    lab.args(request.options(&["SERVER", "AT", "NOT", "INDEX"]))
+        .args(&request.args)
+        .args(run)
+        .replace_process()
+}
+
+pub(crate) fn shrink(request: &Request) -> Result {
+    let example = "make shrink TEST=TestName SEED=4711, with the name and seed of the failed run";
+    let test = request.require("TEST", example)?;
+    request.require("SEED", example)?;
+    let mut lab =
+        Build::new(request)?.programs(&suites_of_test_and(request, &["lab-search", "lab"]))?.lab("shrink");
+    lab.args(request.options(&["SEED", "SECONDS", "JOBS"]))
+        .args(&request.args)
+        .arg("--")
+        .arg(test)
+        .replace_process()
+}
+
+pub(crate) fn debug(request: &Request) -> Result {
+    let test = request.require("TEST", "make debug TEST=TestName [SEED=1]")?;
+    let mut lab = Build::of_workspace(request)?.programs(&["lab"])?.lab("debug");
+    lab.args(request.options(&["SEED"])).args(&request.args).arg("--").arg(test).replace_process()
+}
+
+pub(crate) fn debug_build(request: &Request) -> Result {
+    Build::of_workspace(request)?.programs(&["lab"])?.lab("debug").arg("--build-only").replace_process()
+}
+
+pub(crate) fn scenario(request: &Request) -> Result {
+    let mut names = suites(labs::present().filter(|lab| lab.has_servers()));
+    names.push("lab");
+    let mut lab = Build::new(request)?.programs(&names)?.lab("scenario");
+    lab.args(request.options(&["SEED", "OUT"])).arg("--").args(request.get("NAME")).replace_process()
+}

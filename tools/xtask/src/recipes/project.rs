@@ -1,0 +1,224 @@
+//! The targets that test, lint, document and measure the whole project.
+
+use std::{
+    collections::BTreeSet,
+    env, fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use xtask::{
+    labs,
+    targets::{self, REAL_SERVERS},
+};
+
+use super::{
+    OWN_SUITE, all_suites_and,
+    lab::{needs_own_suite, patterns, test_options},
+    real_servers::REAL_FEATURES,
+};
+use crate::{
+    build::{Build, DISK_FEATURES, refuse_replacements, replacements},
+    process::{Failure, MACHINE_FAULT, Result, Run, is_installed, note, print},
+    request::{Request, option},
+};
+
+/// The labs' tests are cargo tests too. `lab test` runs them afterwards, with better reports.
+const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
+
+/// Runs the tests that need no optional tool and no network except crates.io.
+pub(crate) fn test(request: &Request) -> Result {
+    let build = Build::of_workspace(request)?;
+    // The integration tests of the tools start browsers, cargo and package managers.
+    let is_tool = |source: &Path| {
+        ["tests", "tools"].iter().any(|tools| source.starts_with(build.metadata.root.join(tools)))
+    };
+    let of_labs = build.metadata.integration_tests.iter().filter(|test| !is_tool(&test.source));
+    let selected: BTreeSet<_> = of_labs.map(|test| option("test", &test.name)).collect();
+    let mut cargo = build.cargo("test");
+    cargo
+        .args(["--workspace", "--no-fail-fast", "--lib", "--bins"])
+        .args(selected)
+        .args(SKIP_LAB_TESTS)
+        .arg("--quiet")
+        .run()?;
+    test_all_labs(&build, request)
+}
+
+pub(crate) fn check_workspace(request: &Request) -> Result {
+    let build = Build::of_workspace(request)?;
+    build.cargo("test").args(["--workspace", "--no-fail-fast"]).args(SKIP_LAB_TESTS).run()?;
+    let mut request = request.clone();
+    if !request.has_arg("--extra") {
+        request.args.push("--extra".into());
+    }
+    test_all_labs(&build, &request)
+}
+
+fn test_all_labs(build: &Build, request: &Request) -> Result {
+    let mut names = all_suites_and(&["lab"]);
+    names.extend(needs_own_suite(request).then_some(OWN_SUITE));
+    let mut lab = build.programs(&names)?.lab("test");
+    lab.args(test_options(request)).args(patterns(request, None, None)).replace_process()
+}
+
+pub(crate) fn test_all(request: &Request) -> Result {
+    refuse_replacements(request)?;
+    let is_present = |name: &&str| targets::all().any(|target| target.name == *name && target.is_present());
+    let checks: Vec<&str> = targets::SLOW_CHECKS.into_iter().filter(is_present).collect();
+    if !checks.is_empty() {
+        note("Some of these tests download packages with npm, pip and go, if those are installed.");
+    }
+    request.make(&["check-workspace"])?;
+    request.with(&["TEST=", "ARGS="]).make(&checks)
+}
+
+pub(crate) fn check_explore(request: &Request) -> Result {
+    let mut lab = Build::new(request)?.programs(&all_suites_and(&["lab-search", "lab"]))?.lab("explore");
+    lab.args(["--faults=1", "--seconds=120", "2", "3", "4"]).replace_process()
+}
+
+/// One step of `make test-fixtures`: `make TARGETS SOLUTIONS SETTINGS`.
+struct Fixture {
+    targets: &'static [&'static str],
+    solutions: &'static [&'static str],
+    settings: &'static [&'static str],
+    /// The default of `RUNS`.
+    runs: &'static str,
+}
+
+const CLASSIC_RAFT: &[&str] = &["RAFT=classic"];
+/// They run on the reference Raft, because the classic one saves its whole log on every change.
+const CLASSIC_SERVICES: &[&str] = &["KVRAFT=classic", "SHARDCTRLER=classic", "SHARDKV=classic"];
+
+/// The lab pages promise that the tests need only a solution's interface. These solutions share
+/// nothing else with the reference. `RAFT=stand-in` is tested by `make check-handout`.
+const FIXTURES: &[Fixture] = &[
+    Fixture {
+        targets: &["test-2", "explore-2"],
+        solutions: CLASSIC_RAFT,
+        settings: &["FAULTS=1"],
+        runs: "5",
+    },
+    Fixture {
+        targets: &["test-3", "test-4A", "explore-3", "explore-4"],
+        solutions: CLASSIC_SERVICES,
+        settings: &["FAULTS=1"],
+        runs: "10",
+    },
+    // The classic shardkv does not solve challenge 2.
+    Fixture {
+        targets: &["test-4B"],
+        solutions: CLASSIC_SERVICES,
+        settings: &[
+            "TEST=4B/Test(StaticShards|JoinLeave|Snapshot|MissChange|Concurrent.|Unreliable.|Challenge1.*)",
+            "ARGS=",
+        ],
+        runs: "10",
+    },
+];
+
+pub(crate) fn test_fixtures(request: &Request) -> Result {
+    request.with(CLASSIC_RAFT).with(CLASSIC_SERVICES).make(&["lint-others"])?;
+    FIXTURES.iter().try_for_each(|Fixture { targets, solutions, settings, runs }| {
+        request.with_default("RUNS", runs).with(solutions).with(settings).make(targets)
+    })
+}
+
+pub(crate) fn lint_others(request: &Request) -> Result {
+    let others = replacements(request)?;
+    if others.is_empty() {
+        return lint_others(&request.with(CLASSIC_RAFT).with(CLASSIC_SERVICES));
+    }
+    let packages: Vec<_> = others.iter().map(|other| option("package", other.name)).collect();
+    let build = Build::new(request)?;
+    build.cargo("fmt").args(&packages).arg("--check").run()?;
+    build.cargo("clippy").args(&packages).args(["--quiet", "--all-targets", "--", "-D", "warnings"]).run()?;
+    build.cargo("test").args(&packages).arg("--quiet").replace_process()
+}
+
+pub(crate) fn verify(request: &Request) -> Result {
+    let build = Build::of_workspace(request)?;
+    let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
+    flags.extend(
+        Path::new(REAL_SERVERS).is_dir().then(|| format!("--features={REAL_FEATURES},{DISK_FEATURES}")),
+    );
+    note("Checking the formatting");
+    build.cargo("fmt").args(["--all", "--check"]).run()?;
+    note("Checking the lints");
+    build.cargo("clippy").args(&flags).args(["--all-targets", "--", "-D", "warnings"]).run()?;
+    note("Checking the documentation");
+    build.cargo("doc").args(&flags).arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings").replace_process()
+}
+
+pub(crate) fn fix(request: &Request) -> Result {
+    let build = Build::of_workspace(request)?;
+    let flags = ["--workspace", "--all-targets", "--fix", "--allow-dirty", "--allow-staged", "--quiet"];
+    build.cargo("clippy").args(flags).run()?;
+    build.cargo("fmt").arg("--all").replace_process()
+}
+
+pub(crate) fn bench(request: &Request) -> Result {
+    Build::of_workspace(request)?.cargo("bench").args(["--workspace", "--bench", "*"]).run()?;
+    if Path::new(REAL_SERVERS).is_dir() { request.with(&["ARGS="]).make(&["bench-peers"]) } else { Ok(()) }
+}
+
+pub(crate) fn bench_build(request: &Request) -> Result {
+    refuse_replacements(request)?;
+    let base = request.require("BASE", "make bench-build BASE=commit [ROUNDS=3]")?;
+    Command::new(".ci/bench-build").arg(base).args(request.get("ROUNDS")).replace_process()
+}
+
+pub(crate) fn docs(request: &Request) -> Result {
+    const START_PAGE: &str = "docs/book/index.html";
+    if !is_installed("python3") {
+        return Err(Failure::new(MACHINE_FAULT, "`make docs` needs python3; fix: sudo apt install python3"));
+    }
+    let build = Build::of_workspace(request)?;
+    let programs = build.programs(&all_suites_and(&["lab", "lab-play"]))?;
+    Command::new(mdbook(&build)?).args(["build", "docs"]).run()?;
+    fs::create_dir_all("docs/book/play")
+        .map_err(|error| Failure::new(MACHINE_FAULT, format!("cannot create docs/book/play: {error}")))?;
+    for part in labs::present().filter(|lab| lab.has_servers()).flat_map(|lab| lab.parts) {
+        let mut play = programs.lab("play");
+        // On the first page that readers see, they can combine two faults.
+        play.args((*part == "2A").then_some("--faults=2"));
+        let schedule = PathBuf::from(format!("docs/pages/{part}.schedule"));
+        play.args(schedule.exists().then(|| option("schedule", schedule)));
+        play.args([&format!("--save=docs/book/play/{part}.html"), "--", part]).run()?;
+    }
+    print(START_PAGE);
+    let has_display = ["DISPLAY", "WAYLAND_DISPLAY"]
+        .iter()
+        .any(|name| env::var_os(name).is_some_and(|value| !value.is_empty()));
+    if has_display || cfg!(target_os = "macos") {
+        // The book is built and its path is printed, so a missing browser is not a failure.
+        Command::new(if cfg!(target_os = "macos") { "open" } else { "xdg-open" })
+            .arg(START_PAGE)
+            .status()
+            .ok();
+    }
+    Ok(())
+}
+
+/// Returns an mdBook 0.5, and installs it in the target folder if there is none. The book's
+/// preprocessor does not understand the input of other versions.
+fn mdbook(build: &Build) -> Result<PathBuf> {
+    let own = build.target_dir.join("mdbook");
+    let is_suitable = |program: &PathBuf| {
+        Command::new(program)
+            .arg("--version")
+            .output()
+            .is_ok_and(|output| output.stdout.starts_with(b"mdbook v0.5."))
+    };
+    if let Some(program) = ["mdbook".into(), own.join("bin/mdbook")].into_iter().find(is_suitable) {
+        return Ok(program);
+    }
+    note(format_args!("Installing mdBook 0.5 in {}. This takes a few minutes, once.", own.display()));
+    build
+        .cargo("install")
+        .args(["mdbook", "--version=^0.5", "--locked"])
+        .arg(option("root", &own))
+        .build_output()?;
+    Ok(own.join("bin/mdbook"))
+}

@@ -1,0 +1,102 @@
+//! The targets for the real servers, which talk over TCP and store their data on disk.
+
+use std::process::Command;
+
+use crate::{
+    build::{Build, refuse_replacements},
+    process::{Failure, NO_MATCH, Result, Run, is_installed},
+    request::{Request, option},
+};
+
+/// All features that the labs' tests do not build.
+pub(super) const REAL_FEATURES: &str = "torture/real,kvraft/read-index,shardkv/programs-tests";
+const TORTURE_FEATURES: &str = "--features=torture/real,kvraft/read-index";
+/// The default of `BASE` for `check-compat`; see docs/src/compatibility.md.
+const LATEST_RELEASE: &str = "c895a2b";
+
+pub(crate) fn cluster(request: &Request) -> Result {
+    let names = ["kvserver", "ctrlerd", "shardserver", "kvctl"];
+    let flags = ["--release", "--features=shardkv/programs,kvraft/read-index"];
+    let mut kvctl = Build::of_workspace(request)?.programs_with(&names, &flags)?.command("kvctl");
+    kvctl.arg("cluster").args(request.options(&["LAB", "DATA"])).replace_process()
+}
+
+pub(crate) fn torture(request: &Request) -> Result {
+    let names: &[&str] = if request.text("LAB") == "4" {
+        &["torture", "ctrlerd", "shardserver"]
+    } else {
+        &["torture", "kvserver"]
+    };
+    let build = Build::of_workspace(request)?;
+    let programs = build.programs_with(names, &[TORTURE_FEATURES])?;
+    let mut torture = programs.command("torture");
+    torture.args([option("programs", &programs.folder), option("out", build.target_dir.join("torture"))]);
+    torture.args(request.options(&["LAB", "MINUTES", "SEED"])).args(&request.args).replace_process()
+}
+
+pub(crate) fn bench_cluster(request: &Request) -> Result {
+    if !is_installed("etcd") {
+        return Err(Failure::usage("etcd is missing; fix: sudo apt install etcd-server"));
+    }
+    let build = Build::of_workspace(request)?;
+    let programs = build.programs_with(&["bench-cluster", "kvserver"], &["--release", TORTURE_FEATURES])?;
+    let mut bench = programs.command("bench-cluster");
+    bench.arg(option("server", programs.folder.join("kvserver")));
+    bench.arg(option("out", build.target_dir.join("bench-cluster"))).args(&request.args).replace_process()
+}
+
+pub(crate) fn test_cluster(request: &Request) -> Result {
+    let build = Build::of_workspace(request)?;
+    // One call for all packages, because every other set of features recompiles the dependencies.
+    let tests = || {
+        let mut cargo = build.cargo("test");
+        let packages = ["labrpc", "raft", "kvraft", "shardctrler", "shardkv", "torture"];
+        cargo.args(packages.map(|name| option("package", name))).arg(option("features", REAL_FEATURES));
+        cargo
+            .args(["--lib", "--test=tcp", "--test=programs", "--test=some_seconds", "--"])
+            .args(request.get("TEST"));
+        cargo
+    };
+    if let Some(test) = request.get("TEST")
+        && !String::from_utf8_lossy(&tests().arg("--list").build_output()?).contains(": test")
+    {
+        return Err(Failure::new(NO_MATCH, format!("no test has {} in its name", test.display())));
+    }
+    tests().arg("--quiet").replace_process()
+}
+
+pub(crate) fn test_disk(request: &Request) -> Result {
+    let mut cargo = Build::of_workspace(request)?.cargo("test");
+    cargo.args(["--package=raft", "--features=disk", "--", "--quiet"]).replace_process()
+}
+
+pub(crate) fn check_disks(request: &Request) -> Result {
+    refuse_replacements(request)?;
+    // `Test.*` leaves out the scenarios, whose timing assumes that a save takes no time.
+    let tests = request.with_default("RUNS", "3").with(&["DISK=1", "TEST=Test.*", "ARGS=--extra"]);
+    tests.make(&["test-2", "test-3", "test-4"])?;
+    request.with(&["DISK=1", "FAULTS=1", "ARGS="]).make(&["explore-2", "explore-3"])
+}
+
+pub(crate) fn check_compat(request: &Request) -> Result {
+    let mut script = Command::new("tests/real-servers/compatibility/interfaces.sh");
+    script.arg(Build::of_workspace(request)?.target_dir.join("compat"));
+    script.arg(request.get("BASE").unwrap_or(LATEST_RELEASE.as_ref())).replace_process()
+}
+
+pub(crate) fn bench_peers(request: &Request) -> Result {
+    run_separate_workspace(request, "openraft", "peers")
+}
+
+pub(crate) fn bench_engines(request: &Request) -> Result {
+    run_separate_workspace(request, "storage-engines", "engines")
+}
+
+/// Runs a benchmark that has its own lock file, so that its dependencies do not affect ours.
+fn run_separate_workspace(request: &Request, name: &str, target_name: &str) -> Result {
+    let build = Build::of_workspace(request)?;
+    let mut cargo = build.cargo("run");
+    cargo.env("CARGO_TARGET_DIR", build.target_dir.join(target_name));
+    cargo.args(["--release", &format!("--manifest-path=tests/real-servers/{name}/Cargo.toml"), "--"]);
+    cargo.args(&request.args).replace_process()
+}

@@ -1,0 +1,104 @@
+//! The targets for handing out, handing in and grading.
+
+use std::{path::Path, process::Command};
+
+use super::{OWN_SUITE, all_suites_and};
+use crate::{
+    build::{Build, Programs},
+    process::{Result, Run, note},
+    request::Request,
+};
+
+pub(crate) fn hand_in(request: &Request) -> Result {
+    request.check_paths(&["POLICY"])?;
+    // The archive alone needs no suite, unless there is a policy whose test names must be checked.
+    let has_policy =
+        request.get("POLICY").is_some() || request.has_arg("--policy") || Path::new("policy.toml").exists();
+    let names = if request.has_arg("--only-archive") && !has_policy {
+        vec!["lab-hand-in"]
+    } else {
+        all_suites_and(&["lab-hand-in", "lab-search"])
+    };
+    let mut command = Build::of_workspace(request)?.programs(&names)?.command("lab-hand-in");
+    command.arg("hand-in").args(request.options(&["LAB", "POLICY", "OUT", "JOBS"]));
+    command.args(&request.args).replace_process()
+}
+
+pub(crate) fn handout(request: &Request) -> Result {
+    let example = "make handout LAB=1|2|3|4a|4b OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
+    request.require("LAB", example)?;
+    let out = request.require("OUT", example)?;
+    request.check_paths(&["POLICY"])?;
+    let mut options = request.options(&["LAB", "PART", "STYLE", "POLICY"]);
+    // Here `KVRAFT=course` selects what is handed out. It does not name a crate to build with.
+    let build = if request.text("KVRAFT") == "course" {
+        options.extend(request.options(&["KVRAFT"]));
+        Build::new(&request.with(&["KVRAFT="]))?
+    } else {
+        Build::new(request)?
+    };
+    let mut command = if request.get("POLICY").is_some() {
+        build.programs(&all_suites_and(&["lab-staff", OWN_SUITE]))?.command("lab-staff")
+    } else {
+        build.programs(&["lab-handout"])?.command("lab-handout")
+    };
+    command.arg("handout").args(options).arg("--").arg(out).replace_process()
+}
+
+/// Builds the staff's program and the suites. A policy may give points for the staff's own tests.
+fn staff_programs(request: &Request) -> Result<Programs> {
+    let mut names = all_suites_and(&["lab-staff", "lab", "lab-search"]);
+    names.extend(request.get("POLICY").map(|_| OWN_SUITE));
+    Build::of_workspace(request)?.programs(&names)
+}
+
+pub(crate) fn grade(request: &Request) -> Result {
+    request.require("OUT", "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]")?;
+    request.check_paths(&["SUBMISSION", "POLICY"])?;
+    let mut command = staff_programs(request)?.command("lab-staff");
+    command.arg("grade").args(request.options(&["SUBMISSION", "LAB", "POLICY", "JOBS", "OUT"]));
+    command.args(&request.args).replace_process()
+}
+
+pub(crate) fn grade_all(request: &Request) -> Result {
+    let example = "make grade-all SUBMISSIONS=folder OUT=folder [CLASS=list.csv] [SHARD=1/4] [LAB=2,3] [POLICY=file.toml]";
+    let submissions = request.require("SUBMISSIONS", example)?;
+    request.require("OUT", example)?;
+    request.check_paths(&["SUBMISSIONS", "CLASS", "POLICY"])?;
+    let mut command = staff_programs(request)?.command("lab-staff");
+    command.arg("grade-all").args(request.options(&["OUT", "CLASS", "SHARD", "LAB", "POLICY", "JOBS"]));
+    command.args(&request.args).arg("--").arg(submissions).replace_process()
+}
+
+/// Runs the subcommand of `lab-staff` that has the name of the target.
+pub(crate) fn staff_command(request: &Request) -> Result {
+    staff_programs(request)?.command("lab-staff").arg(&request.target).args(&request.args).replace_process()
+}
+
+/// Returns the command that runs one of the slow integration tests of the crate `staff`.
+fn slow_test(build: &Build, name: &str) -> Command {
+    let mut cargo = build.cargo("test");
+    cargo.args(["--quiet", "--workspace", "--test", name, "--"]);
+    cargo
+}
+
+pub(crate) fn check_grade(request: &Request) -> Result {
+    /// These tests grade other Rafts than the reference. All tests share one scratch build, so
+    /// mixing them with the rest would compile each Raft again and again.
+    const OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
+    let build = Build::of_workspace(request)?;
+    note("Grading submissions of every kind. This takes a minute, and several more the first time.");
+    slow_test(&build, "grade").args(OTHER_RAFTS.map(|name| format!("--skip={name}"))).run()?;
+    slow_test(&build, "grade").arg("--test-threads=1").args(OTHER_RAFTS).replace_process()
+}
+
+pub(crate) fn check_zoo(request: &Request) -> Result {
+    let build = Build::of_workspace(request)?;
+    note("Testing some mutants. This takes half a minute, and several minutes the first time.");
+    slow_test(&build, "zoo").replace_process()
+}
+
+pub(crate) fn check_handout(request: &Request) -> Result {
+    let mut cargo = slow_test(&Build::of_workspace(request)?, "handout_builds");
+    cargo.arg("--nocapture").env("PARTS", request.text("PARTS")).replace_process()
+}

@@ -1,0 +1,104 @@
+//! `make wc`: a whole MapReduce job with real processes.
+
+use std::{
+    cmp::Reverse,
+    fs, io,
+    path::{self, Path, PathBuf},
+};
+
+use xtask::files::sources;
+
+use crate::{
+    build::Build,
+    process::{Failure, Result, Run, not_started, note, print},
+    request::Request,
+};
+
+/// Where the course's books are, if the user has them next to the workspace.
+const COURSE_BOOKS: &str = "../shared/corpus";
+
+pub(crate) fn run(request: &Request) -> Result {
+    request.check_paths(&["CORPUS"])?;
+    let build = Build::new(request)?;
+    let programs = build.programs(&["mrcoordinator", "mrsequential", "mrworker"])?;
+    let inputs = inputs(&corpus(request, &build)?)?;
+    let folder = build.target_dir.join("wc");
+    fs::create_dir_all(&folder).map_err(|error| file_error(&folder, &error))?;
+
+    let mut worker = programs.command("mrworker");
+    worker.args(["--retry", "5", "--threads", "1", "wc"]).current_dir(&folder);
+    let workers = [worker.spawn(), worker.spawn()].into_iter().collect::<io::Result<Vec<_>>>();
+    let workers = workers.map_err(|error| not_started(&worker, &error))?;
+    let job = programs
+        .command("mrcoordinator")
+        .args(["--workers", "2", "--json"])
+        .args(inputs)
+        .current_dir(&folder)
+        .run();
+    for mut worker in workers {
+        // The coordinator's exit status is the result of the job, however the workers end.
+        if job.is_err() {
+            worker.kill().ok();
+        }
+        worker.wait().ok();
+    }
+    job?;
+
+    print(format_args!("the most frequent words (all of them: {}/mr-out-*):", folder.display()));
+    most_frequent(&folder).map_err(|error| file_error(&folder, &error))?.into_iter().for_each(print);
+    Ok(())
+}
+
+fn corpus(request: &Request, build: &Build) -> Result<PathBuf> {
+    if let Some(folder) = request.get("CORPUS") {
+        return Ok(folder.into());
+    }
+    if Path::new(COURSE_BOOKS).is_dir() {
+        return Ok(COURSE_BOOKS.into());
+    }
+    note("Counting generated sample texts. CORPUS=folder counts your own *.txt files.");
+    let folder = build.target_dir.join("corpus");
+    build
+        .cargo("run")
+        .args(["--quiet", "--package=mapreduce", "--example=corpus", "--"])
+        .arg(&folder)
+        .run()?;
+    Ok(folder)
+}
+
+/// Returns the absolute paths of the text files in `corpus`.
+fn inputs(corpus: &Path) -> Result<Vec<PathBuf>> {
+    let mut files = path::absolute(corpus)
+        .and_then(|folder| sources(&folder))
+        .map_err(|error| file_error(corpus, &error))?;
+    files.retain(|file| {
+        file.is_file() && file.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("txt"))
+    });
+    if files.is_empty() {
+        return Err(Failure::usage(format!("{} contains no *.txt files", corpus.display())));
+    }
+    Ok(files)
+}
+
+/// Returns the ten lines of the job's output with the highest counts.
+fn most_frequent(folder: &Path) -> io::Result<Vec<String>> {
+    const SHOWN: usize = 10;
+    let count = |line: &str| line.rsplit(' ').next().and_then(|count| count.parse::<u64>().ok());
+    let mut lines = Vec::new();
+    for file in sources(folder)? {
+        if file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"mr-out-")) {
+            lines.extend(
+                String::from_utf8_lossy(&fs::read(file)?)
+                    .lines()
+                    .map(|line| (Reverse(count(line)), line.to_owned())),
+            );
+            lines.sort();
+            lines.truncate(SHOWN);
+        }
+    }
+    Ok(lines.into_iter().map(|(_, line)| line).collect())
+}
+
+fn file_error(path: &Path, error: &io::Error) -> Failure {
+    Failure::usage(format!("{}: {error}", path.display()))
+}

@@ -1,0 +1,117 @@
+//! The target and the variables that `make` was given.
+
+use std::{
+    collections::BTreeMap,
+    env,
+    ffi::{OsStr, OsString},
+    os::unix::ffi::OsStrExt,
+    path::Path,
+    process::Command,
+};
+
+use crate::process::{Failure, MACHINE_FAULT, Result, Run};
+
+#[derive(Clone)]
+pub(crate) struct Request {
+    pub(crate) target: String,
+    variables: BTreeMap<String, OsString>,
+    /// The value of `ARGS`, as the shell has split it.
+    pub(crate) args: Vec<OsString>,
+}
+
+impl Request {
+    pub(crate) fn from_arguments() -> Result<Self> {
+        let mut arguments = env::args_os().skip(1);
+        let target = arguments.next().map_or("help".into(), |target| target.to_string_lossy().into_owned());
+        let mut variables = BTreeMap::new();
+        for setting in arguments.by_ref().take_while(|argument| argument != "--") {
+            let bytes = setting.as_bytes();
+            let Some(at) = bytes.iter().position(|byte| *byte == b'=') else {
+                return Err(Failure::usage("usage: xtask TARGET [NAME=value ...] [-- ARGS ...]"));
+            };
+            let name = String::from_utf8_lossy(&bytes[..at]).into_owned();
+            variables.insert(name, OsStr::from_bytes(&bytes[at + 1..]).to_owned());
+        }
+        Ok(Self { target, variables, args: arguments.collect() })
+    }
+
+    /// Returns the value of a variable. An empty value counts as unset.
+    pub(crate) fn get(&self, name: &str) -> Option<&OsStr> {
+        self.variables.get(name).map(OsString::as_os_str).filter(|value| !value.is_empty())
+    }
+
+    /// Returns the value of a variable as text, which is empty if the variable is unset.
+    pub(crate) fn text(&self, name: &str) -> String {
+        self.get(name).unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Returns whether a switch such as `CHECK=1` is on.
+    pub(crate) fn is_on(&self, name: &str) -> bool {
+        self.get(name).is_some_and(|value| value != "0")
+    }
+
+    /// Returns whether `ARGS` contains this option, with or without a value.
+    pub(crate) fn has_arg(&self, option: &str) -> bool {
+        self.args.iter().any(|arg| arg.to_string_lossy().split('=').next() == Some(option))
+    }
+
+    /// Returns the value of a variable, or fails with an example of the command.
+    pub(crate) fn require(&self, name: &str, example: &str) -> Result<&OsStr> {
+        self.get(name).ok_or_else(|| Failure::usage(format!("{name} is required: {example}")))
+    }
+
+    /// Fails if one of these variables names a missing file. A typo should not cost a build.
+    pub(crate) fn check_paths(&self, names: &[&str]) -> Result {
+        match names.iter().find(|name| self.get(name).is_some_and(|path| !Path::new(path).exists())) {
+            Some(name) => {
+                Err(Failure::usage(format!("{name}={}: there is no such file or folder", self.text(name))))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Turns each of these variables that is set into an option: `SEED=1` becomes `--seed=1`.
+    /// The program that gets the option checks its value.
+    pub(crate) fn options(&self, names: &[&str]) -> Vec<OsString> {
+        names.iter().filter_map(|name| Some(option(&name.to_lowercase(), self.get(name)?))).collect()
+    }
+
+    /// Returns the request with these `NAME=value` settings, which override the user's.
+    pub(crate) fn with(&self, settings: &[&str]) -> Self {
+        let mut request = self.clone();
+        for (name, value) in settings.iter().filter_map(|setting| setting.split_once('=')) {
+            if name == "ARGS" {
+                request.args = value.split_whitespace().map(OsString::from).collect();
+            } else {
+                request.variables.insert(name.to_owned(), value.into());
+            }
+        }
+        request
+    }
+
+    /// Returns the request with a value for `name`, unless the user has given one.
+    pub(crate) fn with_default(&self, name: &str, value: &str) -> Self {
+        if self.get(name).is_some() { self.clone() } else { self.with(&[&format!("{name}={value}")]) }
+    }
+
+    /// Runs other targets with the variables of this request, and stops at the first failure.
+    pub(crate) fn make(&self, targets: &[&str]) -> Result {
+        let driver = env::current_exe().map_err(|error| Failure::new(MACHINE_FAULT, error))?;
+        let setting = |(name, value): (&String, &OsString)| {
+            OsString::from_iter([name.as_ref(), "=".as_ref(), &**value])
+        };
+        targets.iter().try_for_each(|target| {
+            let mut command = Command::new(&driver);
+            command.arg(target).args(self.variables.iter().map(setting)).arg("--").args(&self.args);
+            // Like make, export the variables: `lab` repeats RAFT and others in its replay commands.
+            command.envs(&self.variables).env_remove("ARGS").run()
+        })
+    }
+}
+
+/// Returns `--name=value`.
+pub(crate) fn option(name: &str, value: impl AsRef<OsStr>) -> OsString {
+    let mut option = OsString::from(format!("--{name}="));
+    option.push(value);
+    option
+}

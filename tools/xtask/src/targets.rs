@@ -1,0 +1,296 @@
+//! The targets of `make`, with the text of `make help`.
+
+use std::path::Path;
+
+/// A target of `make`.
+#[derive(Debug)]
+pub struct Target {
+    /// Its name. `PART` stands for the name of a part.
+    pub name: &'static str,
+    /// What it does, in one line.
+    pub summary: &'static str,
+    /// An example and an explanation for each of its variables.
+    pub variables: Variables,
+    /// A path that the target needs and that handouts may lack.
+    pub needs: Option<&'static str>,
+}
+
+/// Pairs of an example and its explanation.
+pub type Variables = &'static [(&'static str, &'static str)];
+
+impl Target {
+    const fn new(name: &'static str, summary: &'static str) -> Self {
+        Self { name, summary, variables: &[], needs: None }
+    }
+
+    const fn with(self, variables: Variables) -> Self {
+        Self { variables, ..self }
+    }
+
+    const fn needs(self, path: &'static str) -> Self {
+        Self { needs: Some(path), ..self }
+    }
+
+    /// Returns whether the workspace in the current folder has this target.
+    pub fn is_present(&self) -> bool {
+        self.needs.is_none_or(|path| Path::new(path).exists())
+    }
+}
+
+/// Returns all targets of the full workspace.
+pub fn all() -> impl Iterator<Item = &'static Target> {
+    GROUPS.iter().flat_map(|(_, targets)| *targets)
+}
+
+/// The headings of `make help`, and the targets below each.
+pub const GROUPS: [(&str, &[Target]); 4] = [
+    ("Do a lab", DO_A_LAB),
+    ("When a test fails", WHEN_A_TEST_FAILS),
+    ("Teach", TEACH),
+    ("Work on this project", WORK_ON_THIS_PROJECT),
+];
+
+/// The targets that `make test-all` runs after `check-workspace`.
+pub const SLOW_CHECKS: [&str; 5] =
+    ["check-grade", "check-zoo", "test-cluster", "check-disks", "check-explore"];
+
+/// The folder of the tests of the real servers. Handouts have no real servers.
+pub const REAL_SERVERS: &str = "tests/real-servers";
+const STAFF: &str = "tests/teaching/staff";
+const OTHER_SOLUTIONS: &str = "tests/solutions/classic-raft";
+
+const RUN_VARIABLES: Variables = &[
+    ("TEST=TestBackup2B", "only the tests that match this name or regular expression"),
+    ("SEED=12345", "replay this seed"),
+    ("RUNS=100", "runs per test, with consecutive seeds"),
+    ("JOBS=1", "how many runs at the same time"),
+    ("CLOCK=real", "run in real time instead of virtual time"),
+    ("CHECK=1", "do every run twice and compare all events"),
+    ("TRACE=file.jsonl", "write all events of one run to a file"),
+    ("ARGS=--extra", "more options; see `lab test --help`"),
+    ("ISOLATE=1", "give every server and clerk its own process (Linux; Labs 2 to 4)"),
+    ("DISK=1", "save to simulated disks (Labs 2 to 4; not in handouts)"),
+    ("RAFT=folder", "test this crate instead of raft/; also KVRAFT, SHARDCTRLER, SHARDKV"),
+    ("RAFT=NAME", "use tests/solutions/NAME-raft; `stand-in` runs Lab 3 or 4A without a Raft"),
+];
+
+#[rustfmt::skip]
+const DO_A_LAB: &[Target] = &[
+    Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
+        .with(RUN_VARIABLES),
+    Target::new("watch-PART", "Build and test whenever you save a file, starting with the last failure")
+        .with(&[
+            ("SEED=4711", "the seed of the run"),
+            ("TEST=TestBackup2B", "watch only this test"),
+            ("CLOCK=real", "run in real time"),
+            ("ARGS=--extra", "more options for `lab watch`"),
+        ]),
+    Target::new("soak-PART", "Run the tests of a part with 1,000 seeds each (Lab 1: 20 times)")
+        .with(RUN_VARIABLES),
+    Target::new("play-PART", "Watch your servers in the browser, crash them and drop messages")
+        .with(&[
+            ("SEED=4711", "the seed of the run"),
+            ("SCHEDULE=file", "start from this schedule of faults"),
+            ("ARGS=--no-browser", "print the address without opening it"),
+        ]),
+    Target::new("figure2", "List the rules of the paper's Figure 2 that your Raft obeyed, violated or never exercised")
+        .needs("raft")
+        .with(&[
+            ("PART=2A", "one part of Lab 2 (default: all)"),
+            ("...", "the variables of test-PART"),
+        ]),
+    Target::new("help", "List the targets, or explain one of them")
+        .with(&[("TARGET=test-2A", "the target to explain")]),
+    Target::new("doctor", "Check this machine, and show how to install what is missing"),
+    Target::new("wc", "Count words with a MapReduce coordinator and two workers")
+        .with(&[("CORPUS=folder", "count your own *.txt files (default: sample texts)")]),
+    Target::new("cluster", "Start real servers on this machine, for redis-cli and kvctl")
+        .needs(REAL_SERVERS)
+        .with(&[
+            ("LAB=3", "3 or 4"),
+            ("DATA=folder", "where the servers store their data"),
+        ]),
+    Target::new("hand-in", "Create the archive to hand in, and show the points that it will get")
+        .with(&[
+            ("LAB=2", "the lab (default: the highest one here)"),
+            ("POLICY=file.toml", "the course's points and rules"),
+            ("OUT=folder", "where to write the archive"),
+            ("JOBS=1", "how many runs at the same time"),
+            ("ARGS=--only-archive", "skip the tests"),
+        ]),
+    Target::new("reuse", "Copy compiled third-party crates from another workspace, to shorten the first build")
+        .with(&[("FROM=folder", "a workspace that has run a test (required)")]),
+];
+
+#[rustfmt::skip]
+const WHEN_A_TEST_FAILS: &[Target] = &[
+    Target::new("hint", "Explain what a test checks and what is usually wrong, without showing code")
+        .with(&[
+            ("TEST=TestBackup2B", "the test (required)"),
+            ("LEVEL=2", "how much to reveal: 1, 2, 3 or all"),
+        ]),
+    Target::new("logs", "Print a trace as text, with a column for each server")
+        .with(&[
+            ("FILE=trace.jsonl", "the trace (required)"),
+            ("ARGS=--first-bad", "show the first wrong event"),
+            ("ARGS='--topic VOTE'", "show some events only; see `lab logs --help`"),
+        ]),
+    Target::new("view", "Draw a trace as a page for the browser")
+        .with(&[
+            ("FILE=trace.jsonl", "the trace (required)"),
+            ("OUT=page.html", "the page (default: next to FILE)"),
+        ]),
+    Target::new("why", "Explain why a server is not the leader, or has not committed an entry")
+        .with(&[
+            ("SERVER=2", "the server (required)"),
+            ("TEST=TestBackup2B", "the test to run, together with SEED"),
+            ("SEED=4711", "the seed of the run"),
+            ("FILE=trace.jsonl", "a trace, instead of TEST and SEED"),
+            ("AT=3.2", "the time in seconds (default: the end of the run)"),
+            ("NOT=committed INDEX=5", "ask why entry 5 is not committed"),
+        ]),
+    Target::new("shrink", "Reduce a failed run to the fewest faults that still make it fail")
+        .with(&[
+            ("TEST=TestBackup2B", "the test (required)"),
+            ("SEED=4711", "the seed of the failed run (required)"),
+            ("SECONDS=30", "the time limit of the search"),
+            ("JOBS=1", "how many runs at the same time"),
+        ]),
+    Target::new("explore-PART", "Try every schedule with a few faults in small scenarios")
+        .with(&[
+            ("FAULTS=2", "the most faults in one schedule"),
+            ("SECONDS=60", "the time limit of the search"),
+            ("SEED=4711", "the seed of the run"),
+            ("JOBS=1", "how many runs at the same time"),
+        ]),
+    Target::new("play", "Replay the run of a test in the browser")
+        .with(&[
+            ("TEST=TestBackup2B", "the test (required)"),
+            ("SEED=4711", "the seed of the run"),
+            ("SCHEDULE=file", "start from this schedule of faults"),
+        ]),
+    Target::new("debug", "Replay a run in rust-gdb or rust-lldb")
+        .with(&[
+            ("TEST=TestBackup2B", "the test (required)"),
+            ("SEED=4711", "the seed of the run"),
+            ("ARGS=--build-only", "print the command instead of starting a debugger"),
+        ]),
+    Target::new("debug-build", "Build all suites for a debugger, and print how to start them"),
+    Target::new("scenario", "Play and draw a question from the lectures")
+        .with(&[
+            ("NAME=two-leaders", "the question (default: list all questions)"),
+            ("SEED=4711", "the seed of the run"),
+            ("OUT=page.html", "where to write the drawing"),
+        ]),
+];
+
+#[rustfmt::skip]
+const TEACH: &[Target] = &[
+    Target::new("handout", "Create a workspace in which students write one lab")
+        .needs(STAFF)
+        .with(&[
+            ("LAB=2", "1, 2, 3, 4a or 4b (required)"),
+            ("OUT=folder", "a new or empty folder (required)"),
+            ("STYLE=blank", "guided (our functions without bodies) or blank (only the interface)"),
+            ("PART=2B", "leave the earlier parts solved (guided only)"),
+            ("POLICY=file.toml", "the course's points and rules"),
+            ("KVRAFT=course", "for a blank Lab 4: include a Lab 3 without reusable layers"),
+        ]),
+    Target::new("grade", "Grade a submission, or this workspace")
+        .needs(STAFF)
+        .with(&[
+            ("OUT=folder", "where to write the reports (required)"),
+            ("SUBMISSION=folder", "the submission (default: this workspace)"),
+            ("LAB=2,3", "the labs to grade"),
+            ("POLICY=file.toml", "the course's points and rules"),
+            ("JOBS=1", "how many runs at the same time"),
+        ]),
+    Target::new("grade-all", "Grade a folder of submissions; repeat the command to resume after a crash")
+        .needs(STAFF)
+        .with(&[
+            ("SUBMISSIONS=folder", "the submissions (required)"),
+            ("OUT=folder", "where to write the reports (required)"),
+            ("CLASS=list.csv", "the class list"),
+            ("SHARD=1/4", "grade only the first quarter, to use several machines"),
+            ("LAB=2,3", "the labs to grade"),
+            ("POLICY=file.toml", "the course's points and rules"),
+            ("JOBS=1", "how many runs at the same time"),
+        ]),
+    Target::new("statistics", "Compare the figures of the official tests with the course's")
+        .needs(STAFF)
+        .with(&[("ARGS='--markdown FILE'", "write the result as a page")]),
+    Target::new("zoo", "Run the mutation tests: add classic bugs and see which tests detect them")
+        .needs(STAFF)
+        .with(&[
+            ("ARGS=name", "only the mutants with this name"),
+            ("ARGS=--resume", "continue an interrupted run"),
+        ]),
+];
+
+#[rustfmt::skip]
+const WORK_ON_THIS_PROJECT: &[Target] = &[
+    Target::new("test", "Run the unit tests, then the official and quick extra tests of every lab")
+        .with(RUN_VARIABLES),
+    Target::new("test-all", "Run check-workspace and the slow checks of grading, mutants, real servers and disks")
+        .with(RUN_VARIABLES),
+    Target::new("verify", "Check formatting, lints and documentation without changing anything"),
+    Target::new("fix", "Apply the fixes of clippy and rustfmt"),
+    Target::new("test-3-extra", "Run the extra tests of Lab 3")
+        .needs("kvraft")
+        .with(RUN_VARIABLES),
+    Target::new("test-4-extra", "Run the extra tests of Lab 4")
+        .needs("shardctrler")
+        .with(RUN_VARIABLES),
+    Target::new("test-cluster", "Test the real servers and their storage, with half a minute of torture per lab")
+        .needs(REAL_SERVERS)
+        .with(&[("TEST=clients", "only the tests with this in their names")]),
+    Target::new("test-disk", "Test storage on disk against truncated logs and power failures")
+        .needs(REAL_SERVERS),
+    Target::new("test-fixtures", "Run the labs' tests on the alternative solutions in tests/solutions")
+        .needs(OTHER_SOLUTIONS)
+        .with(&[("RUNS=2", "runs per test")]),
+    Target::new("lint-others", "Check formatting, lints and unit tests of the alternative solutions")
+        .needs(OTHER_SOLUTIONS)
+        .with(&[("RAFT=folder", "check this crate instead; also KVRAFT, SHARDCTRLER, SHARDKV")]),
+    Target::new("check-workspace", "Run every test that `cargo test` finds, then all tests of all labs with the extra ones")
+        .with(RUN_VARIABLES),
+    Target::new("check-grade", "Test grading with good, broken and malicious submissions")
+        .needs(STAFF),
+    Target::new("check-zoo", "Test that the trace tools find the first wrong event in some mutants")
+        .needs(STAFF),
+    Target::new("check-disks", "Run the tests of Labs 2 to 4 on simulated disks that lose unsynced data")
+        .needs(REAL_SERVERS)
+        .with(&[("RUNS=3", "runs per test")]),
+    Target::new("check-explore", "Explore every small scenario of every lab with one fault")
+        .needs(OTHER_SOLUTIONS),
+    Target::new("check-handout", "Build every handout, and check that its tests fail with a helpful message")
+        .needs(STAFF)
+        .with(&[("PARTS='2A blank-3'", "only these handouts")]),
+    Target::new("check-compat", "Compare the public interfaces with an earlier commit, using cargo-semver-checks")
+        .needs(REAL_SERVERS)
+        .with(&[("BASE=commit", "the commit (default: the latest release)")]),
+    Target::new("torture", "Kill and disconnect real servers, then check that all answers were linearizable")
+        .needs(REAL_SERVERS)
+        .with(&[
+            ("LAB=3", "3 or 4"),
+            ("MINUTES=5", "how long to run"),
+            ("SEED=4711", "the seed of the run"),
+        ]),
+    Target::new("docs", "Build the documentation as a book with interactive pages (needs python3)")
+        .needs("docs/book.toml"),
+    Target::new("bench", "Measure RPCs, commits per second, and the cost of long logs"),
+    Target::new("bench-build", "Compare build times with an earlier commit")
+        .needs(".ci/bench-build")
+        .with(&[
+            ("BASE=commit", "the commit (required)"),
+            ("ROUNDS=3", "how often to measure"),
+        ]),
+    Target::new("bench-cluster", "Compare the real servers with etcd on the same disk (needs etcd)")
+        .needs(REAL_SERVERS),
+    Target::new("bench-peers", "Compare puts per second with openraft")
+        .needs(REAL_SERVERS)
+        .with(&[("ARGS='64 256'", "the numbers of clients")]),
+    Target::new("bench-engines", "Compare our log with general storage engines")
+        .needs(REAL_SERVERS)
+        .with(&[("ARGS=folder", "a folder on the disk to measure")]),
+];

@@ -1,0 +1,229 @@
+//! Runs the real Makefile, driver and cargo in a tiny workspace whose `lab` prints what it knows.
+
+use std::{
+    env,
+    fs::{self, Permissions},
+    os::unix::{
+        fs::{MetadataExt, PermissionsExt, symlink},
+        process::CommandExt,
+    },
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use tempfile::TempDir;
+use xtask::{labs::LABS, targets};
+
+const MANIFEST: &str = r#"[workspace]
+members = ["raft"]
+exclude = ["mine", "tests", "tools"]
+[workspace.package]
+version = "0.1.0"
+[package]
+name = "lab"
+version.workspace = true
+edition = "2024"
+[dependencies]
+raft = { path = "raft", version = "0.1.0" }
+"#;
+const LAB: &str = r#"fn main() {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    println!("{} in {}: {}", raft::NAME, env!("CARGO_MANIFEST_DIR"), arguments.join("|"));
+    std::process::exit(if arguments.contains(&"--fail".into()) { 4 } else { 0 });
+}"#;
+const NEW_LAYOUT: &str = "RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT=true";
+
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+struct Workspace {
+    root: PathBuf,
+    _folder: TempDir,
+}
+
+impl Workspace {
+    fn new() -> Self {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let root = folder.path().canonicalize().expect("it exists").join("last  year's ü");
+        let workspace = Self { root, _folder: folder };
+        workspace.write("Cargo.toml", MANIFEST);
+        workspace.write("src/main.rs", LAB);
+        workspace.write("src/bin/raft-suite.rs", "fn main() {}");
+        workspace.write("tests/suites/lab2-raft/README.md", "");
+        workspace.add_raft("raft", "reference");
+        for name in ["Makefile", "tools"] {
+            symlink(repository().join(name), workspace.root.join(name)).expect("a link can be made");
+        }
+        workspace
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        let file = self.root.join(file);
+        fs::create_dir_all(file.parent().expect("it is in a folder")).expect("it can be made");
+        fs::write(file, text).expect("it can be written");
+    }
+
+    fn add_raft(&self, folder: &str, name: &str) {
+        let manifest = "[package]\nname = \"raft\"\nversion.workspace = true\nedition = \"2024\"\n";
+        self.write(&format!("{folder}/Cargo.toml"), manifest);
+        self.write(&format!("{folder}/src/lib.rs"), &format!("pub const NAME: &str = {name:?};"));
+    }
+
+    /// Runs a shell command, checks its exit code, and returns everything that it printed.
+    #[track_caller]
+    fn shell(&self, code: i32, line: &str) -> String {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", line]).current_dir(&self.root).env_clear();
+        shell.envs(env::vars_os().filter(|(name, _)| {
+            ["PATH", "HOME", "TMPDIR", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"].iter().any(|kept| name == kept)
+        }));
+        // The user's own cargo configuration must not redirect these builds.
+        shell.env("CARGO_HOME", self.root.with_file_name("cargo"));
+        let output = shell.output().expect("there is a shell");
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{line}\n{text}");
+        text
+    }
+
+    #[track_caller]
+    fn expect(&self, code: i32, line: &str, expected: &str) {
+        let text = self.shell(code, line);
+        assert!(text.contains(expected), "{line}: `{expected}` is missing in:\n{text}");
+    }
+}
+
+#[test]
+fn variables_and_exit_codes_pass_through() {
+    let workspace = Workspace::new();
+    let line = r#"SEED=7 make test-2B TEST='Test.*$ it"s' CHECK=1 RUNS= ARGS="--a 'b c'""#;
+    workspace.expect(0, line, r#": test|--seed=7|--check-determinism|--a|b c|--|2B/Test.*$|2B/it"s"#);
+    workspace.expect(0, "make soak-2 RUNS=3 --dry-run", "'RUNS=3'");
+    workspace.expect(2, "make test-2A ARGS=--fail", "Error 4");
+    workspace.expect(2, "make play-2", "there is no part 2 to play: the parts are 2A 2B 2C 2D\n");
+    workspace.expect(2, "make test-3A", "there is no part 3A to test");
+    workspace.expect(2, "make grade", "not part of this handout");
+    workspace.expect(2, "make tset", "there is no target tset");
+    workspace.expect(2, "make watch-2A RAFT=raft", "RAFT=folder cannot be used with `make watch-2A`");
+    workspace.write("raft/src/lib.rs", "broken");
+    workspace.expect(2, "make test-2A", "Error 3");
+    workspace.write("raft/Cargo.toml", "broken");
+    workspace.expect(2, "make test-2A", "Error 3");
+    workspace.expect(0, "make help TARGET=test-2A", "SEED=12345");
+}
+
+#[test]
+fn a_target_dir_in_a_config_file_never_runs_stale_programs() {
+    let workspace = Workspace::new();
+    workspace.expect(0, "make test-2A", "reference in");
+    workspace.write(".cargo/config.toml", "[build]\ntarget-dir = \"elsewhere\"\n");
+    workspace.add_raft("raft", "edited");
+    workspace.expect(0, "make test-2A", "edited in");
+    workspace.add_raft("mine", "mine");
+    workspace.expect(0, "make test-2A RAFT=mine", "mine in");
+    assert!(!workspace.root.join("elsewhere/with-labs/mine/workspace/elsewhere").exists());
+}
+
+#[test]
+fn a_moved_or_copied_workspace_is_rebuilt_once() {
+    let workspace = Workspace::new();
+    workspace.shell(0, "make test-2A && cp -Rp . ../copied && cp -Rp . ../other && mv ../other ../moved");
+    for name in ["copied", "moved"] {
+        let line = format!("cd ../{name} && make test-2A");
+        workspace.expect(0, &line, &format!("in {}:", workspace.root.with_file_name(name).display()));
+        assert!(!workspace.shell(0, &line).contains("first build"));
+    }
+}
+
+#[test]
+fn another_crate_is_found_by_folder_or_by_name() {
+    let workspace = Workspace::new();
+    workspace.add_raft("tests/solutions/minimal-raft", "by name");
+    workspace.add_raft("mine", "first");
+    workspace.expect(0, "make test-2A RAFT=minimal", "by name in");
+    workspace.expect(0, "make test-2A RAFT=mine", "first in");
+    // Cargo would miss a change that comes with an old modification time.
+    workspace.add_raft("mine", "restored");
+    workspace.expect(0, "touch -t 200001010000 mine/src/lib.rs && make test-2A RAFT=mine", "restored in");
+    workspace.expect(0, "make test-2A", "reference in");
+    workspace.expect(2, "make test-2A RAFT=src", "a crate named raft, nor one of these names: minimal");
+}
+
+#[test]
+fn debris_stays_out_of_the_copy() {
+    let workspace = Workspace::new();
+    workspace.add_raft("mine", "mine");
+    let debris = "ln -s nowhere gone.rs && ln -s itself itself && ln -s .. up && ln -s ../.. top && \
+        ln -s me@here:1 '.#lib.rs' && touch lib.rs~ lib.rs.orig '#lib.rs#' && mkfifo pipe";
+    workspace.shell(0, &format!("cd mine/src && {debris} && ln -s ../../src/main.rs linked.rs"));
+    assert!(!workspace.shell(0, "make test-2A RAFT=mine").contains("note:"));
+    assert_eq!(workspace.shell(0, "ls -A target/with-labs/mine/workspace/raft/src"), "lib.rs\nlinked.rs\n");
+}
+
+#[test]
+fn unreadable_files_are_left_out_with_a_note() {
+    const NOBODY: u32 = 65534;
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let workspace = Workspace { root: folder.path().to_owned(), _folder: folder };
+    workspace.write("tests/suites/lab2-raft/README.md", "");
+    workspace.add_raft("mine", "mine");
+    workspace.write("mine/closed/secret.rs", "");
+    workspace.write("mine/private.rs", "");
+    // Another user may be unable to reach the real cargo and driver.
+    workspace.write("cargo", "#!/bin/sh\necho \"{\\\"workspace_root\\\":\\\"$PWD\\\",\\\"target_directory\\\":\\\"$PWD/target\\\"}\"");
+    symlink(env!("CARGO_BIN_EXE_xtask"), workspace.root.join("link")).expect("a link can be made");
+    workspace
+        .shell(0, "cp link driver && rm link && chmod -R a+rwx . && chmod 0 mine/closed mine/private.rs");
+    let mut driver = Command::new(workspace.root.join("driver"));
+    driver.args(["test-2A", "RAFT=mine"]).current_dir(&workspace.root).env("CARGO", "./cargo");
+    if fs::metadata(&workspace.root).expect("it exists").uid() == 0 {
+        driver.uid(NOBODY);
+    }
+    let notes = String::from_utf8_lossy(&driver.output().expect("it can be started").stderr).into_owned();
+    fs::set_permissions(workspace.root.join("mine/closed"), Permissions::from_mode(0o700))
+        .expect("it is ours");
+    for name in ["mine/closed", "mine/private.rs"] {
+        assert!(notes.contains(&format!("{name} is left out: no permission to read it")), "{notes}");
+    }
+    assert!(workspace.root.join("target/with-labs/mine/workspace/raft/src/lib.rs").is_file(), "{notes}");
+}
+
+/// The third-party crate comes from a local folder, so the test needs no network.
+#[test]
+fn reuse_copies_only_third_party_crates_in_both_layouts() {
+    let workspace = Workspace::new();
+    workspace.write(
+        "../vendor/third-party/Cargo.toml",
+        "[package]\nname = \"third-party\"\nversion = \"1.0.0\"\n",
+    );
+    workspace.write("../vendor/third-party/src/lib.rs", "");
+    workspace.write("../vendor/third-party/.cargo-checksum.json", r#"{"files":{}}"#);
+    let config = "[source.crates-io]\nreplace-with = \"local\"\n[source.local]\ndirectory = \"vendor\"\n";
+    workspace.write("../.cargo/config.toml", config);
+    workspace.write("Cargo.toml", &format!("{MANIFEST}third-party = \"1\"\n"));
+    // The copy's sources are older than the original's artifacts, so cargo would accept those.
+    workspace
+        .shell(0, "cp -R . ../copy && echo 'pub const NAME: &str = \"copy\";' > ../copy/raft/src/lib.rs");
+    workspace.shell(0, &format!("make test-2A && {NEW_LAYOUT} make test-2A"));
+    workspace.expect(2, "make reuse FROM=.", "must be another copy");
+    for layout in ["", NEW_LAYOUT] {
+        let line = format!(
+            "from=$PWD && cd ../copy && {layout} make reuse \"FROM=$from\" && {layout} cargo run --bin lab"
+        );
+        let text = workspace.shell(0, &line);
+        assert!(text.contains("copy in") && !text.contains("Compiling third-party"), "{layout}\n{text}");
+    }
+}
+
+#[test]
+fn the_makefile_lists_every_target_and_variable() {
+    let makefile = fs::read_to_string(repository().join("Makefile")).expect("it exists");
+    let words = makefile.split(|c: char| !c.is_ascii_alphanumeric() && c != '-');
+    let words: Vec<&str> = words.map(|word| word.trim_end_matches('-')).collect();
+    let examples = targets::all().flat_map(|target| target.variables).map(|(example, _)| *example);
+    let variables = examples.filter_map(|example| Some(example.split_once('=')?.0));
+    let names = targets::all().map(|target| target.name.trim_end_matches("-PART"));
+    for name in names.chain(variables).chain(LABS.iter().flat_map(|lab| lab.parts).copied()) {
+        assert!(words.contains(&name), "the Makefile lacks {name}");
+    }
+}
