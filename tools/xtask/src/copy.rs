@@ -86,15 +86,15 @@ impl WorkspaceCopy {
 
     fn adapt_manifest(&self, name: &Path, manifest: &str, tag: &str) -> String {
         let is_in = |folder: &str| name.parent() == Some(Path::new(folder));
-        // The white-box tests of a service's suite rely on the design of that service and of the
-        // services below it. No test relies on the design of Raft.
-        let mut services =
-            LABS.iter().skip_while(|lab| lab.solution == "raft" || !self.replaced.contains(&lab.solution));
+        // The white-box tests of Labs 3 and 4 rely on the design of the reference's key/value
+        // service, and those of Lab 4 also on the design of its controller.
+        let is_relied_on = |name| ["kvraft", "shardctrler"].contains(&name) && self.replaced.contains(&name);
+        let mut affected = LABS.iter().skip_while(|lab| !is_relied_on(lab.solution));
         if is_in("") {
             with_version_tag(manifest, tag)
         } else if self.replaced.iter().any(|folder| is_in(folder)) {
             with_features_of(&fs::read_to_string(self.root.join(name)).unwrap_or_default(), manifest)
-        } else if services.any(|lab| is_in(lab.suite_folder)) {
+        } else if affected.any(|lab| is_in(lab.suite_folder)) {
             without_white_box_tests(manifest)
         } else {
             manifest.to_owned()

@@ -97,7 +97,7 @@ impl<'a> Scratch<'a> {
                 submission.write(file, &self.read(original, &changes)?)?;
             }
         }
-        Ok(submission.finish().map(drop)?)
+        Ok(())
     }
 
     /// Returns a file of the reference with the changes applied.
