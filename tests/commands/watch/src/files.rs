@@ -1,188 +1,144 @@
-//! Which files were saved.
+//! Notices when a source file is saved.
+//!
+//! This compares modification times, because the kernel sends no change events for folders that are
+//! shared with a host, such as `/mnt/c` in WSL or a bind mount of Docker Desktop.
 
 use std::{
-    collections::HashMap,
-    ffi::OsStr,
+    collections::{BTreeMap, HashSet},
     fs, io,
-    path::{Component, Path, PathBuf},
-    time::{Duration, SystemTime},
+    path::{Path, PathBuf},
+    time::{Duration, Instant, SystemTime},
 };
 
-use notify_debouncer_full::{
-    DebounceEventResult, Debouncer, RecommendedCache, new_debouncer,
-    notify::{
-        self, EventKind, RecommendedWatcher, RecursiveMode,
-        event::{AccessKind, AccessMode, ModifyKind},
-    },
-};
-use runner::workspace::sources;
-use tokio::sync::mpsc;
+use tokio::{task::spawn_blocking, time::sleep};
+use xtask::files::{is_build_folder, is_debris};
 
-/// An editor saves a file in several steps, and "save all" saves several files: they count as one.
-const PAUSE: Duration = Duration::from_millis(200);
+/// The shortest pause between two scans. Saves that are closer together count as one.
+const PAUSE: Duration = Duration::from_millis(150);
+/// On a slow file system, the pause grows to this many times the duration of a scan,
+const PAUSE_PER_SCAN: u32 = 10;
+/// but no further than this.
+const PAUSE_MAX: Duration = Duration::from_secs(2);
 
-/// What a build reads.
+/// The kinds of file that a build reads.
 const EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
+
+/// The modification time and length of every source file.
+type Snapshot = BTreeMap<PathBuf, (SystemTime, u64)>;
 
 /// Watches the sources of a workspace.
 pub struct Saved {
-    files: mpsc::UnboundedReceiver<PathBuf>,
-    /// When each file was last written and how long it was then, when it was last reported; `None`: it was gone.
-    known: HashMap<PathBuf, Option<(SystemTime, u64)>>,
-    /// Stops watching when dropped.
-    _watcher: Watcher,
+    root: PathBuf,
+    known: Snapshot,
 }
 
 impl Saved {
-    /// Begins to watch.
+    /// Starts to watch the files below `root`.
     ///
     /// # Errors
-    /// If the system cannot watch them.
+    /// Fails if `root` cannot be listed.
     pub fn below(root: &Path) -> io::Result<Self> {
-        let (sender, files) = mpsc::unbounded_channel();
-        let base = root.to_owned();
-        let on_change = move |result: DebounceEventResult| {
-            for event in result.unwrap_or_default().iter().filter(|event| is_change(event.kind)) {
-                for path in event.paths.iter().filter(|path| is_source(&base, path)) {
-                    // Nobody listens any more: the command is about to end.
-                    sender.send(path.clone()).ok();
-                }
-            }
-        };
-        let mut watcher = new_debouncer(PAUSE, None, on_change).map_err(io_error)?;
-        watcher.watch(root, RecursiveMode::NonRecursive).map_err(io_error)?;
-        for folder in source_folders(root)? {
-            watch_all(&mut watcher, &folder)?;
-        }
-        Ok(Self { files, known: HashMap::new(), _watcher: watcher })
+        fs::read_dir(root).map_err(|error| io::Error::other(format!("cannot watch the sources: {error}")))?;
+        Ok(Self { root: root.to_owned(), known: scan(root) })
     }
 
-    /// Waits until a source file is saved, and names it.
+    /// Waits until a source file is saved, added or removed, and returns its path.
+    /// If the future is dropped, the next call still reports the change.
     pub async fn next(&mut self) -> PathBuf {
+        let (mut previous, mut pause) = (self.known.clone(), PAUSE);
         loop {
-            let Some(file) = self.files.recv().await else { std::future::pending().await };
-            if self.is_news(&file) {
-                self.forget();
+            sleep(pause).await;
+            let (root, start) = (self.root.clone(), Instant::now());
+            let Ok(current) = spawn_blocking(move || scan(&root)).await else { continue };
+            pause = (start.elapsed() * PAUSE_PER_SCAN).clamp(PAUSE, PAUSE_MAX);
+            if current != previous {
+                // An editor saves in several steps, so wait until two scans agree.
+                (previous, pause) = (current, PAUSE);
+            } else if let Some(file) = first_difference(&self.known, &current) {
+                self.known = current;
                 return file;
             }
         }
     }
 
-    /// What was saved until now counts no more.
+    /// Ignores everything that has been saved so far.
     pub fn forget(&mut self) {
-        while let Ok(file) = self.files.try_recv() {
-            self.is_news(&file);
+        self.known = scan(&self.root);
+    }
+}
+
+fn first_difference(old: &Snapshot, new: &Snapshot) -> Option<PathBuf> {
+    new.keys().chain(old.keys()).find(|file| old.get(*file) != new.get(*file)).cloned()
+}
+
+/// Finds the source files below `root`. Cargo cannot build what is unreadable, so that is skipped.
+fn scan(root: &Path) -> Snapshot {
+    let (mut files, mut links) = (Snapshot::new(), HashSet::new());
+    let mut folders = vec![root.to_owned()];
+    let real_root = root.canonicalize().unwrap_or_default();
+    // A link to a folder is followed once, and only if it leaves the workspace.
+    let mut is_new = |link: &Path| {
+        let is_outside = |target: &Path| !target.starts_with(&real_root) && !real_root.starts_with(target);
+        link.canonicalize().is_ok_and(|target| is_outside(&target) && links.insert(target))
+    };
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+            let (path, Ok(kind)) = (entry.path(), entry.file_type()) else { continue };
+            if is_debris(&entry.file_name()) {
+                continue;
+            }
+            if kind.is_dir() || (kind.is_symlink() && path.is_dir() && is_new(&path)) {
+                folders.extend((!is_build_folder(&path)).then_some(path));
+            } else if path
+                .extension()
+                .is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
+                && let Ok(file) = fs::metadata(&path)
+                && let Ok(modified) = file.modified()
+            {
+                files.insert(path, (modified, file.len()));
+            }
         }
     }
-
-    /// Whether this file changed since it was last reported. One save is several events (written, closed), and the pause can end
-    /// between two of them: the second one must not start a round of its own.
-    fn is_news(&mut self, file: &Path) -> bool {
-        let state = fs::metadata(file).ok().and_then(|found| Some((found.modified().ok()?, found.len())));
-        self.known.insert(file.to_owned(), state) != Some(state)
-    }
-}
-
-fn io_error(error: notify::Error) -> io::Error {
-    io::Error::other(format!("cannot watch the sources: {error}"))
-}
-
-type Watcher = Debouncer<RecommendedWatcher, RecommendedCache>;
-
-/// Watches a folder with all that is in it. Where somebody may not look, there is nothing that cargo could build: so if the watcher takes
-/// offence at an inner folder, this goes folder by folder, and around that one.
-fn watch_all(watcher: &mut Watcher, folder: &Path) -> io::Result<()> {
-    if watcher.watch(folder, RecursiveMode::Recursive).is_ok() {
-        return Ok(());
-    }
-    watcher.watch(folder, RecursiveMode::NonRecursive).map_err(io_error)?;
-    source_folders(folder)?.iter().try_for_each(|folder| watch_all(watcher, folder))
-}
-
-/// Not the whole tree: a build writes thousands of files below `target`.
-fn source_folders(root: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut folders = sources(root)?;
-    folders.retain(|path| path.is_dir() && !is_ignored(path.file_name().unwrap_or_default()));
-    Ok(folders)
-}
-
-/// The build's own output, and what tools hide.
-fn is_ignored(name: &OsStr) -> bool {
-    name == "target" || name.as_encoded_bytes().starts_with(b".")
-}
-
-fn is_source(root: &Path, path: &Path) -> bool {
-    let Ok(inside) = path.strip_prefix(root) else { return false };
-    let hidden = inside.components().any(|part| matches!(part, Component::Normal(name) if is_ignored(name)));
-    !hidden && path.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
-}
-
-/// Cargo reads every source file in every build: if that counted, a build would start the next one.
-fn is_change(kind: EventKind) -> bool {
-    match kind {
-        EventKind::Create(_) | EventKind::Remove(_) => true,
-        EventKind::Modify(change) => !matches!(change, ModifyKind::Metadata(_)),
-        EventKind::Access(access) => access == AccessKind::Close(AccessMode::Write),
-        EventKind::Any | EventKind::Other => false,
-    }
+    files
 }
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::symlink;
+
     use super::*;
 
-    #[tokio::test]
-    async fn events_of_one_save_count_once() {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        let file = folder.path().join("rules.rs");
+    /// A write through a hard link in another folder sends no event to the watched folder.
+    #[tokio::test(start_paused = true)]
+    async fn a_save_without_an_event_is_reported_once() {
+        let [watched, other] = [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder can be made"));
+        let (file, link) = (watched.path().join("rules.rs"), other.path().join("link"));
         fs::write(&file, "one").expect("it can be written");
-        let (sender, mut saved) = by_hand(folder.path());
-        sender.send(file.clone()).expect("somebody listens");
-        assert_eq!(saved.next().await, file);
+        fs::hard_link(&file, &link).expect("a link can be made");
+        let mut saved = Saved::below(watched.path()).expect("it can be watched");
+        let mut next = async || tokio::time::timeout(Duration::from_secs(10), saved.next()).await.ok();
 
-        sender.send(file.clone()).expect("somebody listens");
-        let late = tokio::time::timeout(Duration::ZERO, saved.next()).await;
-        assert!(late.is_err(), "nothing was written since");
-
-        fs::write(&file, "twice").expect("it can be written");
-        sender.send(file.clone()).expect("somebody listens");
-        assert_eq!(saved.next().await, file);
-    }
-
-    /// A watch whose events the test sends.
-    fn by_hand(root: &Path) -> (mpsc::UnboundedSender<PathBuf>, Saved) {
-        let mut saved = Saved::below(root).expect("it can be watched");
-        let (sender, files) = mpsc::unbounded_channel();
-        saved.files = files;
-        (sender, saved)
+        fs::write(&link, "changed").expect("it can be written");
+        assert_eq!(next().await.as_ref(), Some(&file));
+        fs::read(&file).expect("it can be read");
+        assert_eq!(next().await, None);
+        fs::remove_file(&file).expect("it can be removed");
+        assert_eq!(next().await, Some(file));
     }
 
     #[test]
-    fn sources_are_distinguished_from_everything_else() {
-        let is = |path: &str| is_source(Path::new("/w"), Path::new(path));
-        for source in
-            ["/w/raft/src/rules.rs", "/w/Cargo.toml", "/w/tests/framework/linearizability/src/page.js"]
-        {
-            assert!(is(source), "{source}");
+    fn only_sources_are_watched() {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let sources = ["Cargo.toml", "raft/src/page.js", "raft/src/rules.rs"];
+        let others =
+            ["target/made.rs", ".git/config.toml", "raft/src/.#rules.rs", "raft/src/rules.rs~", "Cargo.lock"];
+        for name in sources.iter().chain(&others) {
+            let path = folder.path().join(name);
+            fs::create_dir_all(path.parent().expect("it is in a folder")).expect("it can be made");
+            fs::write(path, "").expect("it can be written");
         }
-        for other in [
-            "/w/target/debug/build/x/out/made.rs",
-            "/w/.git/config.toml",
-            "/w/raft/src/.rules.rs.swp",
-            "/w/raft/src/.#rules.rs",
-            "/w/raft/src/rules.rs~",
-            "/w/Cargo.lock",
-            "/elsewhere/a.rs",
-        ] {
-            assert!(!is(other), "{other}");
-        }
-    }
-
-    #[test]
-    fn reading_is_no_change() {
-        assert!(is_change(EventKind::Access(AccessKind::Close(AccessMode::Write))));
-        assert!(!is_change(EventKind::Access(AccessKind::Open(AccessMode::Any))));
-        assert!(!is_change(EventKind::Access(AccessKind::Close(AccessMode::Read))));
-        assert!(is_change(EventKind::Modify(ModifyKind::Any)));
+        symlink("..", folder.path().join("raft/up")).expect("a link can be made");
+        let found: Vec<_> = scan(folder.path()).into_keys().collect();
+        assert_eq!(found, sources.map(|name| folder.path().join(name)));
     }
 }

@@ -8,8 +8,8 @@
 //! | `keyboard` | does anybody want a hint? |
 //! | `round` | which test comes next, with which seed? |
 //!
-//! A program of its own, next to `lab`: what detects that a file was saved takes as long to compile as the half of `lab`. It must not know how
-//! a run is done or reported; that it asks of `lab`. Start reading at `Watch::go_on`.
+//! This is a separate program so that the first `make test-2A` need not compile it. It leaves running
+//! and reporting to `lab`. Start reading at `Watch::go_on`.
 
 mod cli;
 mod keyboard;
