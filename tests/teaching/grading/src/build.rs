@@ -20,7 +20,7 @@ use tokio::{
 };
 
 use super::{
-    confine::{Confinement, Limits, Means, variable, variables},
+    confine::{Confinement, GAP, Limits, Means, variable, variables},
     scratch::Scratch,
     text::{Keep, shorten},
 };
@@ -33,7 +33,9 @@ const MEMORY_MB: u64 = 3072;
 const FILE_MB: u64 = 512;
 const PROCESSES: u64 = 4096;
 /// What the system, cargo and the compiler say when the machine lacks something.
-const NEEDS: [(&str, Need); 4] = [
+const NEEDS: [(&str, Need); 6] = [
+    ("Permission denied (os error", Need::Access),
+    ("Read-only file system (os error", Need::Access),
     ("No space left on device", Need::Room),
     ("Disk quota exceeded", Need::Room),
     // In each of its complaints that a crate is not there.
@@ -67,6 +69,8 @@ pub(super) enum BuildError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Need {
     Room,
+    /// Permission to read the workspace and to write the cache.
+    Access,
     /// The third-party crates: a build has no network.
     Crates,
     Linker,
@@ -77,6 +81,9 @@ impl Need {
     pub(super) fn describe(self, said: &str, scratch: &Scratch) -> String {
         let (what, fix) = match self {
             Need::Room => ("room on the disk", format!("rm -r {}", scratch.target.display())),
+            Need::Access => {
+                ("access to files", "--cache with a folder of your own on a local disk".to_owned())
+            }
             Need::Crates => (
                 "third-party crates",
                 format!("CARGO_HOME={} cargo fetch, in the workspace of the tests", cargo_home().display()),
@@ -165,17 +172,33 @@ impl Builder<'_> {
             // What the programs are made of is shared: most of it is the same.
             variable("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
-        // Not all of its home: tokens are kept there as well.
-        let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home.join(name));
-        let confinement = Confinement::new(self.means, &self.folder)
+        let mut confinement = self.confinement(&toolchain);
+        confinement.drop_broken_landlock()?;
+        confinement.command(&cargo_of(&toolchain), &environment)
+    }
+
+    fn confinement(&self, toolchain: &Path) -> Confinement {
+        // Not all of cargo's home, because it also holds tokens.
+        let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home().join(name));
+        Confinement::new(self.means, &self.folder)
             .starting_in(self.workspace)
-            .reading([&*toolchain, self.workspace])
+            .reading([toolchain, self.workspace])
             .reading(cargos)
             .writing([&self.scratch.target, self.target()])
             // Its lock file.
             .writing(self.is_judge().then_some(self.workspace))
-            .limited(self.limits());
-        confinement.command(&cargo_of(&toolchain), &environment)
+            .limited(self.limits())
+    }
+
+    /// Returns a note for staff if the build has to do without Landlock although the runs have it.
+    pub(super) fn isolation_gap(&self) -> io::Result<Option<String>> {
+        let is_dropped = self.confinement(&self.toolchain()?).drop_broken_landlock()?;
+        Ok(is_dropped.then(|| {
+            format!(
+                "{GAP}Landlock does not work on the file system of the build, so a submission can read your files \
+                 while it is compiled. Keep the cache (--cache) and Rust on a local disk"
+            )
+        }))
     }
 
     fn limits(&self) -> Limits {
@@ -202,11 +225,16 @@ impl Builder<'_> {
         }
     }
 
-    /// What this compiler says of where it is.
+    /// Asks a compiler for its folder. The version that the workspace pins comes first. If rustup
+    /// cannot provide it, the toolchain in `RUSTUP_TOOLCHAIN` is used.
     fn sysroot(&self, rustc: &Path) -> io::Result<Output> {
-        let mut rustc = std::process::Command::new(rustc);
-        rustc.args(["--print", "sysroot"]).current_dir(self.workspace).env_remove("RUSTUP_TOOLCHAIN");
-        rustc.stdin(Stdio::null()).output()
+        let command = || {
+            let mut command = std::process::Command::new(rustc);
+            command.args(["--print", "sysroot"]).current_dir(self.workspace).stdin(Stdio::null());
+            command
+        };
+        let pinned = command().env_remove("RUSTUP_TOOLCHAIN").output()?;
+        if pinned.status.success() { Ok(pinned) } else { command().output() }
     }
 }
 
@@ -326,6 +354,10 @@ mod tests {
             BuildError::Lacking(Need::Room, _)
         ));
         assert!(matches!(build_error(&[], full), BuildError::Lacking(Need::Room, _)));
+        let denied =
+            "error: failed to read `/mnt/c/Cargo.toml`\nCaused by:\n  Permission denied (os error 13)\n";
+        assert!(matches!(build_error(&[], denied), BuildError::Lacking(Need::Access, _)));
+        assert!(matches!(build_error(&[error(denied, serde_json::json!([{}]))], ""), BuildError::Broken(_)));
         let linker = error("error: linker `cc` not found\n", serde_json::json!([]));
         assert!(matches!(build_error(&[linker], ""), BuildError::Lacking(Need::Linker, _)));
         assert!(matches!(

@@ -84,7 +84,7 @@ impl Conductor {
             fs::create_dir(&programs)?;
             fs::set_permissions(&programs, fs::Permissions::from_mode(0o755))?;
         }
-        let means = Means::probe(folder.path())?;
+        let means = Means::probe(folder.path(), corpus().as_deref())?;
         Ok(Self {
             means,
             cache,

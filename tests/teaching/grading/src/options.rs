@@ -75,6 +75,9 @@ pub struct Options {
     /// End when standard input ends: the caller is gone
     #[arg(long, hide = true)]
     pub(super) tied: bool,
+    /// Set by `lab hand-in`, which must not print notes about missing isolation.
+    #[arg(skip)]
+    pub(super) by_student: bool,
 }
 
 /// Which runs of a test share nothing but the network.

@@ -21,6 +21,7 @@ use tokio::sync::oneshot;
 use crate::{
     CACHE, cases,
     conduct::Conductor,
+    confine::GAP,
     cores, duration, files, hidden_seeds,
     judge::Judge,
     manifest::Manifest,
@@ -211,6 +212,9 @@ impl<'a> Order<'a> {
 
     /// Prints the last lines, and returns the exit code.
     fn close(&self, grade: &Grade) -> io::Result<u8> {
+        if !self.options.by_student {
+            grade.notes.iter().filter(|text| text.starts_with(GAP)).for_each(|gap| note(gap));
+        }
         match &grade.build {
             Build::Refused(reason) => note(&format!("refused: {reason}")),
             Build::Failed(_) => note("it does not compile"),

@@ -34,7 +34,9 @@ impl Conductor {
         if self.judge.is_some() {
             wanted.extend(judge::hosts(&self.labs));
         }
-        let mut built = self.builder(&scratch, &scratch.workspace).build(&wanted, &self.programs()).await?;
+        let builder = self.builder(&scratch, &scratch.workspace);
+        sheet.borrow_mut().grade.notes.extend(builder.isolation_gap()?);
+        let mut built = builder.build(&wanted, &self.programs()).await?;
         if built.is_ok() {
             built = self.build_tests(&scratch).await?;
         }

@@ -1,14 +1,19 @@
-//! What this system offers: tried, not guessed. A kernel, a container and an administrator may each forbid it.
+//! Finds out by trial which kinds of isolation work here. The kernel, a container, an administrator
+//! or a file system may each rule one out.
 
 use std::{
-    io,
+    fs::{self, File},
+    io::{self, ErrorKind},
     path::Path,
     process::{Command, Stdio},
 };
 
 use nix::unistd::geteuid;
 
-use super::{CONFINE_ARGUMENT, Confinement, GAP, UID_FIRST, Users, own_program, stage::PROBE};
+use super::{CONFINE_ARGUMENT, Confinement, GAP, SYSTEM, UID_FIRST, Users, own_program, stage::PROBE};
+
+/// The answer of a probe that was denied access to a path that its confinement allows.
+pub(super) const LOCKED_OUT: &str = "locked out";
 
 /// The means that work here.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -24,21 +29,26 @@ pub(crate) struct Means {
 }
 
 impl Means {
-    /// Tries everything once, each in a process of its own.
-    pub(crate) fn probe(folder: &Path) -> io::Result<Self> {
+    /// Tries each kind of isolation in its own process, for runs that write below `folder` and read
+    /// `inputs`.
+    pub(crate) fn probe(folder: &Path, inputs: Option<&Path>) -> io::Result<Self> {
+        let plain = Confinement::new(&Self::default(), folder).reading(inputs);
         let with = |change: fn(&mut Confinement)| {
-            let mut confinement = Confinement::new(&Self::default(), folder);
+            let mut confinement = plain.clone();
             change(&mut confinement);
             answer(&confinement)
         };
-        let landlock = with(|confinement| confinement.landlock = true)?;
+        let mut landlock = with(|confinement| confinement.landlock = true)?;
+        if landlock.as_deref() == Some(LOCKED_OUT) && !is_denied(&plain)? {
+            landlock = None;
+        }
         let namespaces = with(|confinement| confinement.namespaces = true)?.is_some();
         let users = geteuid().is_root() && with(|confinement| confinement.uid = Some(UID_FIRST))?.is_some();
         Ok(Self {
             namespaces,
             counted: users || namespaces && !geteuid().is_root(),
             landlock: landlock.as_deref().is_some_and(|answer| answer != "none"),
-            whole_landlock: landlock.as_deref() == Some("whole"),
+            whole_landlock: landlock.as_deref() != Some("part"),
             users,
         })
     }
@@ -83,11 +93,44 @@ impl Means {
                 "no namespaces here: runs see each other, and processes that leave their group are killed only after the run{more}"
             ));
         }
+        if !cfg!(target_os = "linux") {
+            gap("the memory of a run is not limited on this system");
+        }
         if !self.counted {
             gap("the number of processes is not limited here");
         }
         gaps
     }
+}
+
+impl Confinement {
+    /// Turns Landlock off if it denies access to paths that this confinement allows, and returns
+    /// whether it did. That happens on folders shared with a host, such as `/mnt/c` in WSL and the
+    /// bind mounts of Docker Desktop.
+    pub(crate) fn drop_broken_landlock(&mut self) -> io::Result<bool> {
+        let without = Self { landlock: false, ..self.clone() };
+        let is_broken = self.landlock && is_denied(self)? && !is_denied(&without)?;
+        self.landlock &= !is_broken;
+        Ok(is_broken)
+    }
+}
+
+fn is_denied(confinement: &Confinement) -> io::Result<bool> {
+    Ok(answer(confinement)?.as_deref() == Some(LOCKED_OUT))
+}
+
+/// Runs in the confined process: opens every readable path, and writes and reads a file in every
+/// writable folder. Only a denial counts. A full disk, for example, is reported when it matters.
+pub(super) fn is_locked_out(confinement: &Confinement) -> bool {
+    let write_and_read = |folder: &Path| {
+        let file = tempfile::Builder::new().prefix(".probe").tempfile_in(folder)?;
+        fs::write(&file, "probe")?;
+        fs::read(&file).map(drop)
+    };
+    let own = confinement.read.iter().filter(|path| !SYSTEM.iter().any(|system| path == &Path::new(system)));
+    let reads = own.map(|path| File::open(path).map(drop));
+    let mut trials = reads.chain(confinement.write.iter().map(|folder| write_and_read(folder)));
+    trials.any(|trial| trial.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied))
 }
 
 /// What the guard of a run says of itself, if it came through.

@@ -19,9 +19,9 @@ use nix::{
     unistd::Pid,
 };
 
-use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Confinement, limits, own_program};
+use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Confinement, limits, own_program, probe};
 
-/// In place of a program: say what works, and end.
+/// In place of a program: try the allowed folders, print how much of Landlock is enforced, and exit.
 pub(super) const PROBE: &str = "__probe";
 /// The guard itself failed; what a shell says of a program that it could not start.
 const NOT_STARTED: i32 = 126;
@@ -65,7 +65,7 @@ fn guard() -> io::Result<i32> {
     let landlock = system::give_up_rights(&confinement)?;
     match rest.split_first() {
         Some((program, _)) if program == PROBE => {
-            println!("{landlock}");
+            println!("{}", if probe::is_locked_out(&confinement) { probe::LOCKED_OUT } else { landlock });
             Ok(0)
         }
         Some((program, arguments)) => run(&confinement, program, arguments),

@@ -121,6 +121,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         out: Some(out.clone()),
         jobs: options.jobs,
         fail_under: Some(100.0),
+        by_student: true,
         workspace: Some(given.folder().to_owned()),
         cache: Some(workspace.join(CACHE)),
         ..options::Options::default()

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use protocol::Failure;
 
 use crate::{
+    confine::GAP,
     result::{Build, Grade, RunGrade, TestGrade, Visibility},
     text::{self, Keep, shorten},
 };
@@ -25,7 +26,8 @@ pub(super) fn copy(grade: &Grade) -> Grade {
     shown.look_at.clear();
     shown.findings.clear();
     shown.own_lines.clear();
-    shown.notes = grade.notes.iter().map(|note| clean(note)).collect();
+    // Missing isolation is for staff to know. To a student it would be an invitation.
+    shown.notes = grade.notes.iter().filter(|note| !note.starts_with(GAP)).map(|note| clean(note)).collect();
     shown.build = match &grade.build {
         Build::Refused(reason) => Build::Refused(clean(reason)),
         Build::Failed(errors) => Build::Failed(shorten(&clean(errors), Keep::Lines(COMPILER_LINES_MAX))),

@@ -86,6 +86,17 @@ impl Machine {
     }
 }
 
+/// Runs `command` where Landlock accepts every rule but applies none, and so denies everything.
+/// It behaves like that on folders shared with a host.
+pub(crate) fn with_useless_landlock_rules(mut command: Command) -> Output {
+    let there = move || {
+        let filter = refusing(0, &[(libc::SYS_landlock_add_rule, Vec::new())]);
+        apply_filter(&filter).expect("a process may give up rights");
+        command.output().expect("lab can be started")
+    };
+    thread::spawn(there).join().expect("it was started")
+}
+
 /// A filter that lets everything through but these calls.
 fn refusing(error: i32, calls: &[(i64, Vec<SeccompRule>)]) -> BpfProgram {
     let answer = SeccompAction::Errno(error.cast_unsigned());

@@ -15,7 +15,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::{
-    machine::Machine,
+    machine::{Machine, with_useless_landlock_rules},
     rig::{POLICY, Rig, all_failed, all_passed, gaps, is_alive, message, notes, tests, text, word},
 };
 
@@ -131,6 +131,17 @@ fn a_user_with_limits_only() {
         "read open, change open, read own, change own, memory, network, signal",
         &["whatever the user can who grades", "can kill whatever the user can", "the number of processes"],
     );
+}
+
+#[test]
+fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
+    let rig = Rig::reference();
+    let output = with_useless_landlock_rules(rig.command());
+    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+    all_passed(&rig.report());
+    assert!(text(&output).contains("isolation: no Landlock here"), "{}", text(&output));
+    let for_students = fs::read_to_string(rig.out().join("results.json")).expect("it was written");
+    assert!(!for_students.contains("Landlock"), "{for_students}");
 }
 
 /// What `command` does where temporary files have room for so many names, the folder itself among them.

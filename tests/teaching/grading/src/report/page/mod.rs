@@ -12,7 +12,6 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::redact;
 use crate::{
     batch::Standing,
-    confine::GAP,
     result::{Build, Grade},
     text::{clean, days, points},
 };
@@ -23,9 +22,7 @@ const LOADS_NOTHING: &str =
 
 /// The page. `standings`: of the students who have handed this in; `out`: where the diagrams are.
 pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8> {
-    let mut grade = redact::public(&redact::copy(grade));
-    // What the machine lacks is the staff's business.
-    grade.notes.retain(|note| !note.starts_with(GAP));
+    let grade = redact::public(&redact::copy(grade));
     // If the members of a team differ in the end, the points of the tests are at the top.
     let of_all = standings.iter().map(|standing| standing.points).all_equal_value().ok().flatten();
     let (got, of) = (points(of_all.unwrap_or(grade.totals().points)), points(grade.totals().points_max));

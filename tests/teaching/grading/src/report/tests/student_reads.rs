@@ -50,7 +50,9 @@ fn tests_that_failed_alike_share_a_card() {
 fn what_the_machine_lacks_is_the_staffs_business() {
     let mut grade = mixed();
     grade.notes.push("isolation: no Landlock here".to_owned());
-    assert!(report(&grade, "summary.md").contains("Landlock"));
+    for (name, bytes) in crate::report::for_students(&grade) {
+        assert!(!String::from_utf8_lossy(&bytes).contains("Landlock"), "{name}");
+    }
     assert!(!page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
 }
 
