@@ -1,11 +1,11 @@
 //! Signals that ask a coordinator to end.
 
-use std::{fs, future::poll_fn, task::Poll};
+use std::{fs, future::poll_fn, process::Command, task::Poll};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// The signals by which people, terminals and systems end programs. From its making on they are waited for, so that
-/// everything is put away first. Those for which the system gives no handler end the process the usual way.
+/// Catches termination signals so that cleanup runs before exit. A signal for which no handler can
+/// be installed ends the process as usual.
 pub(crate) struct Interruption(Vec<Signal>);
 
 impl Interruption {
@@ -27,11 +27,16 @@ impl Interruption {
     }
 }
 
-/// Whether we were started by `nohup`, and are to go on when the terminal closes. A system that does not say so keeps
-/// its own way.
+/// Returns whether SIGHUP is ignored, as it is under `nohup`. A handler would undo that.
 fn hang_up_is_ignored() -> bool {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    // The first bit is signal 1.
-    ignored.is_none_or(|signals| signals.trim_end().ends_with(['1', '3', '5', '7', '9', 'b', 'd', 'f']))
+    match status.lines().find_map(|line| line.strip_prefix("SigIgn:")) {
+        // The lowest bit of this hexadecimal mask is signal 1.
+        Some(signals) => signals.trim_end().ends_with(['1', '3', '5', '7', '9', 'b', 'd', 'f']),
+        // Without `/proc`, ask a child: it inherits ignored signals, and survives only those.
+        None => {
+            let mut child = Command::new("/bin/sh");
+            child.args(["-c", "kill -HUP $$"]).output().map_or(true, |output| output.status.success())
+        }
+    }
 }

@@ -28,6 +28,7 @@ impl Traces {
     ///
     /// # Errors
     /// If it cannot be made: the folder is somebody else's, or the disk is full.
+    #[allow(deprecated, reason = "the successor of `fetch_update` needs Rust 1.95")]
     pub(super) fn reserve(&self, job: &Job, suffix: &str) -> Result<Option<PathBuf>, String> {
         let take = |left: usize| left.checked_sub(1);
         if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() {

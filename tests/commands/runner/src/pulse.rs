@@ -1,6 +1,6 @@
 //! Whether a process that does not end does something, or only never has its turn: on a busy machine, both take time on the wall.
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, path::Path, process::Command, time::Duration};
 
 use nix::unistd::{Pid, SysconfVar, sysconf};
 
@@ -13,8 +13,32 @@ pub(crate) struct Pulse {
     pub(crate) used: Duration,
 }
 
-/// The pulse of this group; none where the system has no `/proc`.
+/// Returns the pulse of a process group.
 pub(crate) fn of(group: Pid) -> Pulse {
+    if Path::new("/proc/self").exists() { from_proc(group) } else { from_ps(group) }
+}
+
+/// Asks `ps`, for systems without `/proc` such as macOS.
+fn from_ps(group: Pid) -> Pulse {
+    let mut pulse = Pulse::default();
+    let Ok(table) = Command::new("ps").args(["-A", "-o", "pgid=", "-o", "state=", "-o", "time="]).output()
+    else {
+        return pulse;
+    };
+    for line in String::from_utf8_lossy(&table.stdout).lines() {
+        if let [pgid, state, time] = line.split_whitespace().collect::<Vec<_>>()[..]
+            && pgid.parse() == Ok(group.as_raw())
+        {
+            pulse.is_awake |= state.starts_with('R');
+            // The time is `M:SS.cc` or `HH:MM:SS`.
+            let seconds = time.split(':').fold(0.0, |sum, part| sum * 60.0 + part.parse().unwrap_or(0.0));
+            pulse.used += Duration::try_from_secs_f64(seconds).unwrap_or_default();
+        }
+    }
+    pulse
+}
+
+fn from_proc(group: Pid) -> Pulse {
     let (mut pulse, mut ticks) = (Pulse::default(), 0);
     for process in folders(Path::new("/proc")) {
         let Some(stat) = stat(&process).filter(|stat| stat.group == group.as_raw()) else { continue };

@@ -7,10 +7,13 @@ use std::{
     env,
     fs::{self, File},
     io,
-    os::{fd::AsRawFd, unix::process::CommandExt},
+    os::{
+        fd::AsRawFd,
+        unix::{fs::MetadataExt, process::CommandExt},
+    },
     path::{Path, PathBuf},
     process::{Command, Stdio},
-    sync::OnceLock,
+    sync::{Once, OnceLock},
 };
 
 use protocol::{
@@ -64,6 +67,7 @@ impl Suite {
     /// The program as it was when it was asked for its tests. A build may replace its file while a soak goes on; all runs of one call are
     /// runs of the same code.
     pub fn command(&self) -> Command {
+        self.image.note_if_replaced();
         let mut command = Command::new(&self.image.path);
         command.arg0(&self.place);
         command
@@ -78,7 +82,7 @@ impl Suite {
 /// A program's file, kept open.
 struct Image {
     path: PathBuf,
-    _file: File,
+    file: File,
 }
 
 impl Image {
@@ -87,7 +91,17 @@ impl Image {
         // Linux has a name for an open file, whatever becomes of the one in the folder.
         let open = PathBuf::from(format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd()));
         let path = if open.exists() { open } else { place.to_owned() };
-        Ok(Image { path, _file: file })
+        Ok(Image { path, file })
+    }
+
+    /// Without `/proc`, a rebuild replaces the program for all later runs. Says so once.
+    fn note_if_replaced(&self) {
+        static NOTED: Once = Once::new();
+        if let (Ok(opened), Ok(current)) = (self.file.metadata(), fs::metadata(&self.path))
+            && (opened.len(), opened.mtime()) != (current.len(), current.mtime())
+        {
+            NOTED.call_once(|| note("note: the tests were rebuilt; the remaining runs use the new code"));
+        }
     }
 }
 

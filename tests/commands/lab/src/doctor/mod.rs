@@ -1,6 +1,7 @@
 //! `lab doctor`: can this machine build and run the labs, and if not, which one command fixes it?
 
 mod machine;
+mod platform;
 mod programs;
 mod trial;
 
@@ -68,7 +69,7 @@ impl Finding {
 
 /// Checks everything, one line each as it is found, and says in the end whether one can begin.
 pub(super) fn examine() -> io::Result<u8> {
-    let checks: [fn() -> Vec<Finding>; 3] = [programs::all, machine::all, trial::all];
+    let checks: [fn() -> Vec<Finding>; 4] = [programs::all, machine::all, platform::all, trial::all];
     let mut missing = 0;
     let mut out = io::stdout();
     for finding in checks.into_iter().flat_map(|check| check()) {

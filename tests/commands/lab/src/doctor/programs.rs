@@ -20,14 +20,20 @@ pub(super) fn all() -> Vec<Finding> {
         linker(),
         make(),
         tool("git", "git", "to keep your steps", &install("git")).or_optional(),
+        tool("python3", "python3", "for make docs", &install("python3")).or_optional(),
         chromium(),
     ]
 }
 
 const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
+/// Returns the first line of `rustc --version`.
+pub(super) fn rustc_version() -> Option<String> {
+    said(Path::new("rustc"))
+}
+
 fn rust() -> Finding {
-    let Some(version) = said(Path::new("rustc")) else {
+    let Some(version) = rustc_version() else {
         return Finding::missing("rust", format!("rustc not found; {RUST_MIN} or later is needed"), RUSTUP);
     };
     if is_at_least(&version, RUST_MIN) {
@@ -38,9 +44,10 @@ fn rust() -> Finding {
 
 fn linker() -> Finding {
     let wanted = env::var_os("CC").map_or_else(|| PathBuf::from("cc"), PathBuf::from);
+    let fix = if cfg!(target_os = "macos") { "xcode-select --install".to_owned() } else { install("gcc") };
     match said(&wanted) {
         Some(version) => Finding::ok("cc", version),
-        None => Finding::missing("cc", "no C linker: nothing can be linked", install("gcc")),
+        None => Finding::missing("cc", "no C linker: nothing can be linked", fix),
     }
 }
 

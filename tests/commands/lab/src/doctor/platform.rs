@@ -1,0 +1,99 @@
+//! Setups in which the labs work, but with limits that would otherwise be hard to explain.
+
+use std::{fs, path::Path};
+
+use protocol::course::LABS;
+use runner::workspace;
+
+use super::{Finding, programs::rustc_version};
+
+/// File systems through which WSL, Docker Desktop and virtual machines show the host's folders.
+const SHARED_FILE_SYSTEMS: [&str; 7] =
+    ["9p", "drvfs", "virtiofs", "fakeowner", "fuse.grpcfuse", "fuse.sshfs", "vboxsf"];
+
+pub(super) fn all() -> Vec<Finding> {
+    let mut findings = Vec::from_iter(operating_system());
+    if let Some(root) = workspace::find() {
+        let read = |file: &Path| fs::read_to_string(root.join(file)).unwrap_or_default();
+        findings.extend(shared_folder(&root, &read("/proc/self/mounts".as_ref())));
+        findings.extend(
+            rustc_version().and_then(|rustc| toolchain(&read("rust-toolchain.toml".as_ref()), &rustc)),
+        );
+        let manifests =
+            LABS.iter().map(|lab| (lab.solution, read(&Path::new(lab.solution).join("Cargo.toml"))));
+        findings.extend(manifests.filter_map(|(name, manifest)| plain_tokio(name, &manifest)));
+    }
+    findings
+}
+
+fn operating_system() -> Option<Finding> {
+    let limits = "not Linux: no ISOLATE=1, no stack for a looping test, and the preemption tests are skipped";
+    (!cfg!(target_os = "linux"))
+        .then(|| Finding::optional("system", limits, "use a Linux virtual machine for these"))
+}
+
+/// Reports a workspace that is on a folder of the host. `mounts` is the kernel's mount table.
+fn shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
+    let mounts = mounts.lines().filter_map(|line| {
+        let mut fields = line.split(' ').skip(1);
+        Some((fields.next()?.replace(r"\040", " "), fields.next()?))
+    });
+    let (_, kind) =
+        mounts.filter(|(point, _)| root.starts_with(point)).max_by_key(|(point, _)| point.len())?;
+    let note = format!(
+        "the workspace is shared with the host ({kind}): builds are slow, `make watch` reacts late, \
+         and the sandbox of grading may not work in it"
+    );
+    SHARED_FILE_SYSTEMS
+        .contains(&kind)
+        .then(|| Finding::optional("file system", note, "cp -R . ~/labs && cd ~/labs"))
+}
+
+/// Reports a compiler that is not the one in `rust-toolchain.toml`.
+fn toolchain(file: &str, rustc: &str) -> Option<Finding> {
+    let pinned = file.lines().find(|line| line.starts_with("channel"))?.split('"').nth(1)?;
+    let is_other = pinned.starts_with("1.") && rustc.split(' ').nth(1) != Some(pinned);
+    let note = format!("this is not Rust {pinned}, which the workspace pins; lints may differ");
+    is_other.then(|| Finding::optional("toolchain", note, format!("rustup toolchain install {pinned}")))
+}
+
+/// Reports a lab in which `cargo add tokio@1` has replaced the workspace's wrapper around tokio.
+fn plain_tokio(name: &str, manifest: &str) -> Option<Finding> {
+    let is_plain = |line: &str| {
+        line.starts_with("tokio =") && !line.contains("workspace") && !line.contains("known-tokio")
+    };
+    let note = format!("{name} uses tokio directly, so the report of a hang cannot list its tasks");
+    let fix = format!("write `tokio.workspace = true` in {name}/Cargo.toml");
+    manifest.lines().any(is_plain).then(|| Finding::optional("tokio", note, fix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_innermost_mount_decides() {
+        let mounts =
+            "/dev/sdc / ext4 rw 0 0\nC: /mnt/my\\040c 9p rw 0 0\ntmpfs /mnt/my\\040c/ram tmpfs rw 0 0\n";
+        let is_shared = |root: &str| shared_folder(Path::new(root), mounts).is_some();
+        assert_eq!(
+            ["/home/labs", "/mnt/my c/labs", "/mnt/my c/ram/labs"].map(is_shared),
+            [false, true, false]
+        );
+    }
+
+    #[test]
+    fn another_compiler_than_the_pinned_one_is_reported() {
+        let file = "[toolchain]\nchannel = \"1.95.0\"\n";
+        assert!(toolchain(file, "rustc 1.95.0 (59807616e 2026-04-14)").is_none());
+        assert!(toolchain(file, "rustc 1.96.0").is_some());
+        assert!(toolchain("channel = \"stable\"", "rustc 1.96.0").is_none());
+    }
+
+    #[test]
+    fn tokio_without_the_wrapper_is_reported() {
+        let manifests =
+            ["tokio.workspace = true", "tokio = { workspace = true, features = [] }", "tokio = \"1\""];
+        assert_eq!(manifests.map(|manifest| plain_tokio("raft", manifest).is_some()), [false, false, true]);
+    }
+}
