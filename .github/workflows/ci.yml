@@ -1,4 +1,5 @@
-# What decides whether a change lands, and the book.
+# Runs the checks of .ci/run in parallel, tries the students' commands on macOS, and publishes the
+# documentation. To publish it from a fork, choose "GitHub Actions" under Settings > Pages.
 name: ci
 on:
   push:
@@ -6,19 +7,57 @@ on:
 permissions:
   contents: read
 jobs:
-  ci:
+  linux:
+    name: ${{ matrix.name }}
     runs-on: ubuntu-latest
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: new-user, checks: new-user }
+          - { name: lint, checks: verify apple check-compat }
+          - { name: tests, checks: check-workspace check-explore }
+          - { name: grading, checks: check-grade check-zoo }
+          - { name: servers, checks: test-cluster check-disks }
+          - { name: handouts, checks: check-handout test-fixtures }
+    env:
+      # Ubuntu does not let the runner's chromium start its sandbox.
+      CHROMIUM: google-chrome
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
-      - run: bash .ci/run
-        env:
-          CI: "true"
+      - uses: actions/cache@v4
+        if: matrix.name != 'new-user'
+        with:
+          path: |
+            ~/.cargo/registry
+            target
+          key: ${{ matrix.name }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install
+      - run: bash .ci/run ${{ matrix.checks }}
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cargo/registry
+            target
+          key: macos-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml') }}
+      - run: rustup toolchain install
+      - run: make doctor
+      - run: make test-1 test-2 test-3 test-4
+      - run: make play-2A ARGS=--save=target/play.html
+      - run: make hand-in LAB=2
+      - run: make handout LAB=3 OUT="$RUNNER_TEMP/handout" && make -C "$RUNNER_TEMP/handout" test-2A
+      - run: make test
   book:
     if: github.ref == 'refs/heads/main'
-    needs: ci
+    needs: linux
     runs-on: ubuntu-latest
     timeout-minutes: 30
     permissions:
@@ -30,6 +69,7 @@ jobs:
       url: ${{ steps.published.outputs.page_url }}lab-2a.html
     steps:
       - uses: actions/checkout@v5
+      - run: rustup toolchain install
       - run: make docs
       - run: cargo doc --workspace --no-deps --locked && cp -r target/doc docs/book/api
       - uses: actions/upload-pages-artifact@v5

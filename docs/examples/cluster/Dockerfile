@@ -1,5 +1,5 @@
 # The programs of Labs 3 and 4. Built from the root of the workspace; compose.yaml does it.
-FROM rust:1-slim AS build
+FROM rust:1.95.0-slim AS build
 COPY . /labs
 WORKDIR /labs
 RUN cargo build --locked --release --workspace --features shardkv/programs,kvraft/read-index \

@@ -6,7 +6,7 @@ stages:
   - summary
 
 default:
-  image: rust:1-bookworm
+  image: rust:1.95.0-bookworm
   cache:
     key:
       files:

@@ -9,7 +9,7 @@ labs=$root/source/labs
 apt-get update
 apt-get install -y --no-install-recommends build-essential ca-certificates curl
 if ! command -v cargo >/dev/null 2>&1; then
-    curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain stable
+    curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain 1.95.0
 fi
 export PATH="${CARGO_HOME:-$HOME/.cargo}/bin:$PATH"
 
