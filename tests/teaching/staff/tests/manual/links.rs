@@ -44,9 +44,7 @@ fn links_lead_somewhere() {
     let is_page = |path: &String| path.ends_with(".md") && !is_source(path);
     for page in files().into_iter().filter(is_page).map(|path| page(&path)) {
         let links = link.captures_iter(&page.text).map(|found| found[1].to_owned());
-        // What is above the workspace is a page of GitHub's.
-        let is_above = |link: &str| link.matches("../").count() > page.path.matches('/').count();
-        for link in links.filter(|link| !link.contains("://") && !is_above(link)) {
+        for link in links.filter(|link| !link.contains("://")) {
             followed += 1;
             dead.extend(complaint(&page, &link));
         }
