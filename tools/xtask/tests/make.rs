@@ -98,7 +98,8 @@ fn variables_and_exit_codes_pass_through() {
     let workspace = Workspace::new();
     let line = r#"SEED=7 make test-2B TEST='Test.*$ it"s' CHECK=1 RUNS= ARGS="--a 'b c'""#;
     workspace.expect(0, line, r#": test|--seed=7|--check-determinism|--a|b c|--|2B/Test.*$|2B/it"s"#);
-    workspace.expect(0, "make soak-2 RUNS=3 --dry-run", "'RUNS=3'");
+    workspace.write("src/bin/lab-search.rs", "fn main() {}");
+    workspace.expect(0, "make soak-2", ": test|--runs=1000|--strict|--|2\n");
     workspace.expect(2, "make test-2A ARGS=--fail", "Error 4");
     workspace.expect(2, "make play-2", "there is no part 2 to play: the parts are 2A 2B 2C 2D\n");
     workspace.expect(2, "make test-3A", "there is no part 3A to test");

@@ -92,7 +92,10 @@ pub(crate) fn soak(request: &Request, part: &str) -> Result {
     // Lab 1 runs in real time, so it gets far fewer runs.
     let usual = if part == "1" { "20" } else { "1000" };
     let runs = env::var("LAB_RUNS").ok().filter(|runs| !runs.is_empty());
-    let request = request.with_default("RUNS", runs.as_deref().unwrap_or(usual));
+    let mut request = request.with_default("RUNS", runs.as_deref().unwrap_or(usual));
+    if !request.has_arg("--strict") {
+        request.args.insert(0, "--strict".into());
+    }
     let search: &[&str] = if labs_of(part).any(Lab::has_servers) { &["lab-search"] } else { &[] };
     test_command(&request, part, search)?.args(patterns(&request, Some(part), Some(part))).replace_process()
 }
