@@ -16,6 +16,7 @@ use super::{
     OWN_SUITE, all_suites_and,
     lab::{needs_own_suite, patterns, test_options},
     real_servers::REAL_FEATURES,
+    teaching::slow_test,
 };
 use crate::{
     build::{Build, DISK_FEATURES, refuse_replacements, replacements},
@@ -120,9 +121,11 @@ const FIXTURES: &[Fixture] = &[
 
 pub(crate) fn test_fixtures(request: &Request) -> Result {
     request.with(CLASSIC_RAFT).with(CLASSIC_SERVICES).make(&["lint-others"])?;
-    FIXTURES.iter().try_for_each(|Fixture { targets, solutions, settings, runs }| {
-        request.with_default("RUNS", runs).with(solutions).with(settings).make(targets)
-    })
+    for Fixture { targets, solutions, settings, runs } in FIXTURES {
+        request.with_default("RUNS", runs).with(solutions).with(settings).make(targets)?;
+    }
+    // These tests call make themselves, and choose their own number of runs.
+    slow_test(&Build::of_workspace(request)?, "verdicts").env_remove("RUNS").replace_process()
 }
 
 pub(crate) fn lint_others(request: &Request) -> Result {

@@ -76,7 +76,7 @@ pub(crate) fn staff_command(request: &Request) -> Result {
 }
 
 /// Returns the command that runs one of the slow integration tests of the crate `staff`.
-fn slow_test(build: &Build, name: &str) -> Command {
+pub(super) fn slow_test(build: &Build, name: &str) -> Command {
     let mut cargo = build.cargo("test");
     cargo.args(["--quiet", "--workspace", "--test", name, "--"]);
     cargo
