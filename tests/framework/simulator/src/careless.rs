@@ -1,4 +1,4 @@
-//! Code as a student writes it: it draws on every source of randomness that Rust offers.
+//! A test that uses every source of randomness in Rust, as a student's code might.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -9,12 +9,12 @@ use rand::RngExt;
 
 use crate::{Case, Sim, case};
 
-/// In every suite: so a machine can be tried with whichever is there.
+/// Every suite includes this test, so a machine can be checked with any suite.
 pub(crate) const CASE: Case = case!("sim", Extra, "TestCarelessCode", careless_code, "");
 
-/// Goal: the run is a function of its seed even if the code under test is not careful. Method: iterate hash maps, let an
-/// unbiased `select!` choose, call `rand::rng()`, and put every outcome into the trace; the determinism check
-/// compares two traces of the same seed.
+/// The seed determines the run even if the code under test makes no effort to be deterministic. The
+/// test iterates over hash maps, uses an unbiased `select!`, calls `rand::rng()`, and records every
+/// outcome in the trace. The determinism check then compares two traces of the same seed.
 async fn careless_code(sim: Sim) {
     for round in 0..50 {
         let order = hash_order();
@@ -23,20 +23,20 @@ async fn careless_code(sim: Sim) {
         let finished = finishing_order().await;
         tracing::trace!(target: "tests", topic = "TEST", round, order, winner, drawn, finished, "careless");
     }
-    // Within one run, the sources must still vary: a constant would be no randomness at all.
+    // The sources must still vary within one run, because a constant would not be random at all.
     let varied: HashSet<String> = (0..20).map(|_| hash_order()).collect();
     sim.check(varied.len() > 10, format!("only {} different hash orders in 20 maps", varied.len()));
     let drawn: HashSet<u64> = (0..20).map(|_| rand::random()).collect();
     sim.check(drawn.len() == 20, "the system's randomness repeats itself");
 }
 
-/// The order in which a fresh map happens to iterate.
+/// Returns the iteration order of a new map.
 fn hash_order() -> String {
     let map: HashMap<u32, u32> = (0..20).map(|n| (n, n)).collect();
     map.keys().map(u32::to_string).collect::<Vec<_>>().join(" ")
 }
 
-/// Which of several ready branches tokio picks.
+/// Returns which of several ready branches tokio picks.
 async fn select_winner() -> u32 {
     tokio::select! {
         () = std::future::ready(()) => 0,
@@ -46,7 +46,7 @@ async fn select_winner() -> u32 {
     }
 }
 
-/// The order in which tasks with random sleeps end.
+/// Returns the order in which tasks with random sleeps finish.
 async fn finishing_order() -> String {
     let (sender, mut receiver) = tokio::sync::mpsc::unbounded_channel();
     for task in 0..10 {

@@ -1,4 +1,4 @@
-//! A test with its body, as a suite's tables have it.
+//! A test and its body, as listed in a suite's tables.
 
 use std::{future::Future, pin::Pin};
 
@@ -12,34 +12,38 @@ pub type Body = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// One test of a suite.
 #[derive(Clone, Copy, Debug)]
 pub struct Case {
-    /// What everybody may know of it.
+    /// The test's public description.
     pub about: TestCase,
     /// Starts the body.
     pub start: fn(Sim) -> Body,
-    /// What happens in the place of chance, as a file of a schedule has it, unless a run says otherwise.
+    /// A schedule, in the file format, that replaces random faults unless the run specifies
+    /// otherwise.
     pub schedule: Option<&'static str>,
 }
 
 impl Case {
-    /// The same test, always on the real clock.
+    /// Makes the test always run on the real clock.
     pub const fn on_real_clock(self) -> Self {
         Self { about: TestCase { real_clock: true, early: false, ..self.about }, ..self }
     }
 
-    /// The same test under another name, played by a schedule: what `lab play` saves as a test.
+    /// Returns the test under another name, with a fixed schedule. Tests that `lab play` saves use
+    /// this.
     #[must_use]
     pub fn played(self, name: &'static str, schedule: &'static str) -> Self {
         let about = TestCase { name, early: false, ..self.about };
         Self { about, schedule: Some(schedule), ..self }
     }
 
-    /// The same test, which takes more than a tenth of a second: it is run when it is asked for, and not after each green part.
+    /// Marks the test as taking more than a tenth of a second. It then runs only on request, and
+    /// not automatically after its part has passed.
     pub const fn slow(self) -> Self {
         Self { about: TestCase { early: false, ..self.about }, ..self }
     }
 }
 
-/// Builds a [`Case`] from an async function, so that its Rust name is written once: part, kind, official name, function, title.
+/// Builds a [`Case`] from an async function, so that the function's name is written only once. The
+/// arguments are the part, the kind, the official name, the function and the title.
 #[macro_export]
 macro_rules! case {
     ($part:literal, $kind:ident, $name:literal, $function:ident, $title:literal) => {
@@ -59,8 +63,8 @@ macro_rules! case {
     };
 }
 
-/// The tests of a file, one a line: part, kind, official name, function and title, as for [`case!`]. What else is to be said of a test, as in
-/// [`Case::slow`], follows its kind.
+/// Lists the tests of a file, one per line: part, kind, official name, function and title, as for
+/// [`case!`]. Modifiers such as [`Case::slow`] follow the kind.
 #[macro_export]
 macro_rules! cases {
     ($($part:literal $kind:ident $($more:ident)* $name:literal $function:ident $title:literal;)*) => {

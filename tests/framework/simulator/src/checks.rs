@@ -5,8 +5,8 @@
 //! * A *proven* safety violation, seen through the required interface alone: two leaders in one
 //!   term, or a read that is not linearizable. It fails every test.
 //! * A *warning*: anything that is inferred from messages, events or optional methods, and anything
-//!   else that the course's tests accept. It fails a strict run. Any other run continues, and reports
-//!   the first warning with its result.
+//!   else that the course's tests accept. It fails a strict run. Any other run continues, and
+//!   reports the first warning with its result.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
@@ -20,27 +20,27 @@ use trace::{
     invariants::{Invariants, Saves, Seen, Violation},
 };
 
-/// The checks of one run. Clones are the same checks.
+/// The checks of one run. Clones share the same state.
 ///
-/// An event may come while its server holds its lock, so nothing is reported from here: the first violation is kept, and the run is
-/// woken up.
+/// An event may arrive while its server holds a lock, so failures are not reported from here.
+/// Instead the first violation is stored and the run is woken.
 #[derive(Clone, Default)]
 pub struct Checks {
     shared: Arc<Shared>,
 }
 
-/// What is known of a storm of messages.
+/// A description of a message storm.
 pub(crate) struct Storm {
-    /// How many, and their sender.
+    /// How many messages were sent, and by whom.
     pub(crate) whose: String,
-    /// Lines of code that say more.
+    /// Source locations that help to explain the storm.
     pub(crate) places: Vec<String>,
 }
 
 /// A broken rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Broken {
-    /// Which.
+    /// The name of the rule.
     pub(crate) rule: &'static str,
     /// The failure message: one line.
     pub(crate) message: String,
@@ -52,10 +52,11 @@ impl From<Violation> for Broken {
     }
 }
 
-/// Says how often each sentence of the paper's figures was kept.
+/// Returns how often each rule of the paper's figures was obeyed.
 type Counter = Arc<dyn Fn() -> Vec<Sentence> + Send + Sync>;
 
-/// Says what looks wrong at this time, if anything does, in the words of a failure message. Must not block.
+/// Describes what looks wrong at the given time, if anything, for a failure message. Must not
+/// block.
 type Explainer = Arc<dyn Fn(Duration) -> Option<String> + Send + Sync>;
 
 /// Returns which checks could not be made, and the remedy. Must not block.
@@ -109,7 +110,8 @@ impl Checks {
         }
     }
 
-    /// Where `server` keeps its state from now on: `saves` returns what that storage has seen.
+    /// Registers the storage that `server` uses from now on. `saves` returns what that storage has
+    /// observed.
     pub fn storage(&self, server: &str, saves: impl Fn() -> Seen + Send + Sync + 'static) {
         let saves: Saves = Arc::new(saves);
         lock(&self.shared.invariants).storage(server, saves);
@@ -131,7 +133,7 @@ impl Checks {
         self.shared.warning.get().map(String::as_str)
     }
 
-    /// Adds a function that may know why a test fails, though nobody can prove it.
+    /// Adds a function that suggests a possible, unproven cause when a test fails.
     pub fn explain_by(&self, explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static) {
         lock(&self.shared.explainers).push(Arc::new(explainer));
     }
@@ -147,12 +149,13 @@ impl Checks {
         advisers.iter().find_map(|advise| advise())
     }
 
-    /// Adds a function that counts how often the paper's sentences are kept, in one group of servers. All groups have the same sentences.
+    /// Adds a function that counts how often one group of servers obeyed each of the paper's rules.
+    /// All groups must report the same list of rules.
     pub fn count_by(&self, counter: impl Fn() -> Vec<Sentence> + Send + Sync + 'static) {
         lock(&self.shared.counters).push(Arc::new(counter));
     }
 
-    /// How often they were kept, in all groups together.
+    /// Returns how often each rule was obeyed, summed over all groups.
     pub(crate) fn sentences(&self) -> Vec<Sentence> {
         let counters = lock(&self.shared.counters).clone();
         let groups = counters.iter().map(|count| count());
@@ -166,19 +169,19 @@ impl Checks {
         sum.unwrap_or_default()
     }
 
-    /// What looks wrong at this time.
+    /// Returns a description of what looks wrong at this time, if anything.
     pub(crate) fn explanation(&self, now: Duration) -> Option<String> {
         let explainers = lock(&self.shared.explainers).clone();
         explainers.iter().find_map(|explain| explain(now))
     }
 
-    /// The network has noticed a storm of messages.
+    /// Records a message storm that the network has detected.
     pub(crate) fn storm(&self, storm: Storm) {
         lock(&self.shared.storm).get_or_insert(storm);
         self.shared.violated.notify_one();
     }
 
-    /// The first storm, once.
+    /// Takes the first storm that was recorded.
     pub(crate) fn take_storm(&self) -> Option<Storm> {
         lock(&self.shared.storm).take()
     }
@@ -188,12 +191,12 @@ impl Checks {
         self.shared.violated.notified().await;
     }
 
-    /// Whether a broken rule waits to be reported.
+    /// Returns whether a violation is waiting to be reported.
     pub(crate) fn is_broken(&self) -> bool {
         lock(&self.shared.broken).is_some()
     }
 
-    /// The first broken rule, once.
+    /// Takes the first violation that was recorded.
     pub(crate) fn take(&self) -> Option<Broken> {
         lock(&self.shared.broken).take()
     }
@@ -280,7 +283,8 @@ mod tests {
         }
     }
 
-    /// Goal: a run ends when an invariant is broken, and storage is a witness of that. Method: a server that has never saved anything crashes.
+    /// A violated invariant ends the run, and storage serves as evidence. Here a server crashes
+    /// without ever having saved its term.
     #[tokio::test(start_paused = true)]
     async fn a_violation_wakes_the_run() {
         let checks = Checks::new(true);

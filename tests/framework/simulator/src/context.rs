@@ -1,4 +1,4 @@
-//! What a test body gets: the run's clock, its random streams, and the ways to fail.
+//! The context that a test body receives: the run's clock, its random streams, and methods to fail.
 
 use std::{
     fmt::Display,
@@ -25,7 +25,7 @@ use crate::{
     wire::Wire,
 };
 
-/// One run, as its test body sees it. Cheap to clone; all clones are the same run.
+/// A test body's handle to its run. Clones are cheap and refer to the same run.
 #[derive(Clone)]
 pub struct Sim {
     pub(crate) shared: Arc<Shared>,
@@ -36,7 +36,7 @@ pub(crate) struct Shared {
     title: &'static str,
     wire: Wire,
     checks: Checks,
-    /// The schedule or search that decides in place of chance, if there is one.
+    /// The schedule or search that replaces random decisions, if there is one.
     pub(crate) scheduler: Option<Arc<Scheduler>>,
     start: Instant,
     wall_start: std::time::Instant,
@@ -46,16 +46,16 @@ pub(crate) struct Shared {
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
     pub(crate) reported: Once,
-    /// How many works of the test framework itself are going on.
+    /// The number of live `OwnWork` guards.
     own_works: AtomicUsize,
 }
 
-/// What is known of the run so far.
+/// What has been recorded about the run so far.
 #[derive(Default)]
 struct Notes {
     failure: Option<Failure>,
     sections: Vec<Section>,
-    /// Steps under way, oldest first: more than one only if the test runs several tasks.
+    /// The steps in progress, oldest first. There are several only if the test runs several tasks.
     steps: Vec<(u64, String)>,
     next_step: u64,
     reporter: Option<Reporter>,
@@ -65,7 +65,7 @@ struct Notes {
 type Counter = Arc<dyn Fn() -> String + Send + Sync>;
 type Reporter = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
-/// A step of the test that is under way; it ends when this is dropped.
+/// A step of the test that is in progress. The step ends when this guard is dropped.
 pub struct Step {
     sim: Sim,
     id: u64,
@@ -77,7 +77,7 @@ impl Drop for Step {
     }
 }
 
-/// Long work of the test framework itself; it ends when this is dropped.
+/// Marks lengthy work by the test framework itself. The work ends when this guard is dropped.
 pub struct OwnWork {
     sim: Sim,
 }
@@ -88,7 +88,7 @@ impl Drop for OwnWork {
     }
 }
 
-/// Seed, test and stream name make the stream.
+/// Derives a stream's seed from the run's seed, the test's name and the stream's name.
 fn stream_seed(seed: u64, test: &str, stream: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write_u64(seed);
@@ -98,7 +98,7 @@ fn stream_seed(seed: u64, test: &str, stream: &str) -> u64 {
 }
 
 impl Sim {
-    /// To be made inside the run's runtime: its clock starts now.
+    /// Must be called inside the run's runtime. The run's clock starts now.
     pub(crate) fn new(
         spec: RunSpec,
         title: &'static str,
@@ -125,12 +125,12 @@ impl Sim {
         Sim { shared: Arc::new(shared) }
     }
 
-    /// The clock of this run.
+    /// Returns the clock of this run.
     pub fn clock(&self) -> Clock {
         self.shared.spec.clock
     }
 
-    /// Time since the start of the run, on its own clock.
+    /// Returns the time since the start of the run, on its own clock.
     pub fn now(&self) -> Duration {
         self.shared.start.elapsed()
     }
@@ -139,20 +139,21 @@ impl Sim {
         self.shared.wall_start.elapsed().as_secs_f64()
     }
 
-    /// A seed for the stream of this name. Every user of randomness has a stream of its own, or a change in one would
-    /// reshuffle the others.
+    /// Returns the seed for the named stream. Every consumer of randomness has its own stream, so
+    /// that a change in one consumer does not affect the others.
     pub fn seed(&self, stream: &str) -> u64 {
         let RunSpec { seed, test, .. } = &self.shared.spec;
         stream_seed(*seed, test, stream)
     }
 
-    /// The random stream of this name.
+    /// Returns a generator for the named random stream.
     pub fn rng(&self, stream: &str) -> SmallRng {
         SmallRng::seed_from_u64(self.seed(stream))
     }
 
-    /// To be awaited at the start of a task that should race with others: on the virtual clock, tasks would
-    /// otherwise always start in the order in which they were spawned.
+    /// Yields a random number of times. Await this at the start of a task that should race with
+    /// others, because on the virtual clock tasks would otherwise always start in the order in
+    /// which they were spawned.
     pub async fn scatter(&self) {
         if self.clock() == Clock::Virtual {
             let rounds = rand::RngExt::random_range(&mut *self.shared.scatter.lock(), 0..8);
@@ -162,13 +163,13 @@ impl Sim {
         }
     }
 
-    /// Notes what the test is doing, for the report of a hang.
+    /// Records what the test is doing, for the report of a hang.
     #[track_caller]
     pub fn step(&self, what: impl Display) -> Step {
         self.step_at(what, Location::caller())
     }
 
-    /// The same, for a helper that knows its caller's place.
+    /// Like `step`, for a helper that passes on its caller's location.
     pub fn step_at(&self, what: impl Display, at: &Location<'_>) -> Step {
         let mut notes = self.shared.notes.lock();
         let id = notes.next_step;
@@ -177,21 +178,21 @@ impl Sim {
         Step { sim: self.clone(), id }
     }
 
-    /// Fails the run: a check of the test failed. Ends the calling task.
+    /// Fails the run because one of the test's checks failed, and ends the calling task.
     #[track_caller]
     pub fn fail(&self, message: impl Display) -> ! {
         self.fail_at(FailureKind::Check, message, Location::caller())
     }
 
-    /// The same, with the kind of failure and the place to name.
+    /// Like `fail`, with the given kind of failure and source location.
     pub fn fail_at(&self, kind: FailureKind, message: impl Display, at: &Location<'_>) -> ! {
         self.note_failure(kind, message.to_string(), at.file(), at.line());
-        // Not `panic!`: the failure is noted already, and the panic hook would note it again.
+        // Avoid `panic!`, because the panic hook would record the failure a second time.
         std::panic::resume_unwind(Box::new("the run has failed"))
     }
 
-    /// Ends the run, which has neither passed nor failed: the solution lacks something that it need not have. The output says so, and the exit
-    /// code is that of a pass.
+    /// Ends the run as skipped, because the solution lacks an optional feature. The output says so,
+    /// and the exit status is the same as for a pass.
     pub fn skip(&self, reason: impl Display) -> ! {
         self.passed(Section::skipped(self.shared.spec.test.clone(), reason, self.now().as_secs_f64()));
         self.shared.skipped.store(true, Ordering::Release);
@@ -199,7 +200,7 @@ impl Sim {
         std::panic::resume_unwind(Box::new("the run was skipped"))
     }
 
-    /// Whether [`Sim::skip`] has ended the run.
+    /// Returns whether [`Sim::skip`] has ended the run.
     pub(crate) fn is_skipped(&self) -> bool {
         self.shared.skipped.load(Ordering::Acquire)
     }
@@ -212,29 +213,33 @@ impl Sim {
         }
     }
 
-    /// Sets the function that describes what every server is doing, for the report of a failure. It must not block.
+    /// Sets the function that describes what every server is doing, for the report of a failure. It
+    /// must not block.
     pub fn report_servers_by(&self, reporter: impl Fn() -> Vec<String> + Send + Sync + 'static) {
         self.shared.notes.lock().reporter = Some(Arc::new(reporter));
     }
 
-    /// Sets the function that reports how much is done, e.g. `300 operations`, for the report of a run that is too slow. It must not block.
+    /// Sets the function that reports how much is done, e.g. `300 operations`, for the report of a
+    /// run that is too slow. It must not block.
     pub fn count_by(&self, counter: impl Fn() -> String + Send + Sync + 'static) {
         self.shared.notes.lock().counter = Some(Arc::new(counter));
     }
 
-    /// How much is done; empty if it is not counted.
+    /// Returns how much work is done, or an empty string if the test does not count it.
     pub(crate) fn done(&self) -> String {
         let counter = self.shared.notes.lock().counter.clone();
         counter.map(|count| count()).unwrap_or_default()
     }
 
-    /// Processor time that the run has used so far. The virtual clock does not count it.
+    /// Returns the CPU time that the run has used so far. CPU time does not advance the virtual
+    /// clock.
     pub fn processor_time(&self) -> Duration {
         cpu::time()
     }
 
-    /// From now on, until the value is dropped, the test framework itself is at work, and has a budget of its own for it: processor time is not the
-    /// run's, and a clock that stands still is no sign of anything.
+    /// Marks the time until the guard is dropped as the test framework's own work, which has a
+    /// separate budget. Its CPU time is not charged to the run, and a stopped clock is not treated
+    /// as a hang.
     pub fn own_work(&self) -> OwnWork {
         self.shared.own_works.fetch_add(1, Ordering::AcqRel);
         OwnWork { sim: self.clone() }
@@ -244,7 +249,7 @@ impl Sim {
         self.shared.own_works.load(Ordering::Acquire) > 0
     }
 
-    /// The test's title, as its row in `CASES` has it.
+    /// Returns the test's title from its row in `CASES`.
     pub fn title(&self) -> &'static str {
         self.shared.title
     }
@@ -255,12 +260,13 @@ impl Sim {
         self.announce(&Message::Begin(title.into()));
     }
 
-    /// Says what is being played, for the reader of the trace: `lab scenario` prints it, with the time.
+    /// Describes the current scene for readers of the trace. `lab scenario` prints it with the
+    /// time.
     pub fn scene(&self, text: impl Display) {
         tracing::trace!(target: "tests", topic = "TEST", text = %text, "scene");
     }
 
-    /// Announces that a section has ended well, unless its last step has broken a rule.
+    /// Announces that a section has passed, unless its last step violated a rule.
     pub fn passed(&self, section: Section) {
         if self.shared.checks.is_broken() {
             return;
@@ -269,19 +275,21 @@ impl Sim {
         self.shared.notes.lock().sections.push(section);
     }
 
-    /// Says how far the run is. Of a search nobody wants to hear it a thousand times a second.
+    /// Reports the run's progress, except in a search, which would report it a thousand times a
+    /// second.
     fn announce(&self, message: &Message) {
         if !matches!(self.shared.spec.play, Play::Search(_)) {
             self.shared.wire.send(message);
         }
     }
 
-    /// The checks that are always on.
+    /// Returns the checks that run alongside every test.
     pub fn checks(&self) -> &Checks {
         &self.shared.checks
     }
 
-    /// If a check has found an invariant broken, that is the failure.
+    /// Records a violated invariant or a message storm as the run's failure, if the checks found
+    /// one.
     pub(crate) fn note_violation(&self) {
         if let Some(broken) = self.shared.checks.take() {
             self.keep_failure(FailureKind::Check, broken.message, "", 0, Vec::new());
@@ -291,12 +299,13 @@ impl Sim {
         }
     }
 
-    /// Keeps the first failure of the run; later ones are its echoes. A broken invariant was there before what came of it.
+    /// Records the run's first failure. Later failures are only its consequences. A pending
+    /// violation of an invariant takes precedence, because it happened first.
     pub fn note_failure(&self, kind: FailureKind, message: String, file: &str, line: u32) {
         self.note_failure_with(kind, message, file, line, Vec::new());
     }
 
-    /// The same, with lines of code that say more.
+    /// Like `note_failure`, with source locations that help to explain the failure.
     pub(crate) fn note_failure_with(
         &self,
         kind: FailureKind,
@@ -338,7 +347,8 @@ impl Sim {
         Some(format!("{}{}", Failure::GUESS, self.shared.checks.explanation(self.now())?))
     }
 
-    /// Fails the run because it does not go on. Its place is that of the test.
+    /// Fails the run because it makes no progress. The failure's location is the test's current
+    /// line.
     pub(crate) fn note_standing(&self, kind: FailureKind, message: String, standing: Standing) {
         let Standing { test, places } = standing;
         let (file, line) = test.map_or_else(Default::default, |test| (test.file, test.line));
@@ -349,7 +359,8 @@ impl Sim {
         let seconds = self.now().as_secs_f64();
         let mut notes = self.shared.notes.lock();
         if notes.failure.is_none() {
-            // Not `message`: that is what tracing calls the words at the end.
+            // The field cannot be named `message`, because `tracing` uses that name for the event's
+            // text.
             tracing::trace!(target: "tests", topic = "TEST", why = message, file, line, "failure");
             let step = notes.steps.iter().map(|(_, step)| step.as_str()).collect::<Vec<_>>().join("; ");
             let file = file.to_owned();
@@ -357,7 +368,8 @@ impl Sim {
                 Some(Failure { file, line, step, seconds, places, ..record::failure(kind, message) });
             let reporter = notes.reporter.clone();
             drop(notes);
-            // Now, and not when the run is reported: by then, the harness may be gone with the task that has failed.
+            // Describe the servers now. By the time the run is reported, the harness may have been
+            // dropped along with the failed task.
             let servers = reporter.map(|report| report()).unwrap_or_default();
             self.shared
                 .notes
@@ -371,7 +383,7 @@ impl Sim {
         self.shared.failed.notify_one();
     }
 
-    /// The failure so far, with what every server was doing then.
+    /// Returns the failure, if there is one yet, with what every server was doing at that time.
     pub(crate) fn failure(&self) -> Option<Failure> {
         self.shared.notes.lock().failure.clone()
     }

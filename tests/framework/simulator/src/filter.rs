@@ -1,8 +1,9 @@
-//! Which events, and which of their fields, a run has a use for. There are hundreds of thousands, so the others are not even formatted.
+//! Selects the events and fields that a run needs. A run has hundreds of thousands of events, so
+//! the rest are not even formatted.
 
 use trace::invariants::is_checked;
 
-/// Decides for one event while its fields are visited, in the run's process or in a server's own.
+/// Filters one event while its fields are visited, in the run's process or in an isolated server's.
 #[derive(Clone, Copy, Debug)]
 pub struct Filter {
     wants_all: bool,
@@ -11,29 +12,31 @@ pub struct Filter {
 }
 
 impl Filter {
-    /// Unless it `wants_all`, as a trace does, it lets through only what the checks look at.
+    /// Creates a filter. It passes everything if `wants_all` is true, as for a trace. Otherwise it
+    /// passes only what the checks need.
     #[inline]
     pub fn new(wants_all: bool) -> Self {
         Filter { wants_all, is_wanted: true, omits_log: false }
     }
 
-    /// Looks at a field with a text. The topic is the first field of an event, and decides about the others.
+    /// Inspects a text field. The topic is an event's first field, and determines which of the
+    /// others are needed.
     #[inline]
     pub fn see(&mut self, field: &str, text: &str) {
         if field == "topic" && !self.wants_all {
             self.is_wanted = is_checked(text);
-            // There is a save for nearly every entry, and its check needs the last index only.
+            // Nearly every entry causes a save, and the check of a save needs only the last index.
             self.omits_log = text == "PERSIST";
         }
     }
 
-    /// Whether the event is wanted.
+    /// Returns whether the event is needed.
     #[inline]
     pub fn wants_event(&self) -> bool {
         self.is_wanted
     }
 
-    /// Whether this field of it is worth formatting.
+    /// Returns whether this field of the event needs to be formatted.
     #[inline]
     pub fn wants_field(&self, field: &str) -> bool {
         self.is_wanted && !(self.omits_log && field == "log")
@@ -44,7 +47,8 @@ impl Filter {
 mod tests {
     use super::*;
 
-    /// Goal: a trace gets everything, and the checks what they look at. Method: the event, its log and its term, for three topics.
+    /// Tracing records all fields. Otherwise only those that the checks need are recorded. The test
+    /// looks at the event, its log and its term, for three topics.
     #[test]
     fn only_a_trace_wants_everything() {
         let wanted = |wants_all, topic| {

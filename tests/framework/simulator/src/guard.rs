@@ -1,7 +1,9 @@
-//! Ends a run that would never end: the test's thread may be stuck, so another thread must.
+//! A watchdog that ends a run that would never end. It has its own thread, because the test's
+//! thread may be stuck.
 //!
-//! On the virtual clock it judges by progress, by processor time, and by whether the run sleeps ([`Progress`]): how long that takes on the
-//! wall is a matter of how busy the machine is. On the real clock a run has its wall time.
+//! On the virtual clock, it looks at progress, CPU time and whether the run is asleep
+//! ([`Progress`]), because wall time depends on how busy the machine is. On the real clock, it
+//! enforces a limit on wall time.
 
 use std::{
     sync::{
@@ -23,25 +25,26 @@ use crate::{
     waits::{self, Standing},
 };
 
-/// How often it looks.
+/// The time between two samples.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// It says that it is awake at every so many looks: a second.
+/// The guard sends a heartbeat after this many samples, which is once a second.
 const LOOKS_PER_SIGN: u32 = 4;
-/// How long a run may take to report a failure by itself, in looks.
+/// How many samples a failed run has to report its failure by itself.
 const LOOKS_TO_REPORT: u32 = 8;
-/// More tasks than this, most of which have never had their turn, fill the memory before anything else ends the run.
+/// More tasks than this, most of which have never run, would exhaust memory before any other limit
+/// ends the run.
 const TASKS_MAX: usize = 200_000;
-/// So often it looks where slow code is.
+/// How many stack samples are taken to locate slow code.
 const PLACES: usize = 15;
-/// Processor time after which a task would have had its turn, if there were turns.
+/// The CPU time within which a new task would run, if the other tasks yielded at all.
 const TURN: Duration = Duration::from_millis(500);
 
-/// Ends the run when nothing gets on, or when it has used up its time.
+/// Starts the guard, which ends the run when it stops making progress or exceeds its time limit.
 ///
-/// Without a limit it watches nothing: somebody may be thinking at a breakpoint.
+/// If the run has no limit, no guard is started, because the run may be paused in a debugger.
 ///
 /// # Errors
-/// If no thread can be started.
+/// Fails if the thread cannot be started.
 pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()> {
     let Ok(limit) = Duration::try_from_secs_f64(sim.shared.spec.wall_limit_seconds) else { return Ok(()) };
     let sim = sim.clone();
@@ -63,7 +66,8 @@ pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()
     std::thread::Builder::new().name("guard".into()).spawn(guard).map(drop)
 }
 
-/// Looks until there is something to object to, and returns what. `None`: the run has failed, but is not able to say so.
+/// Samples the run until it finds a problem, and returns the problem. Returns `None` if the run has
+/// already failed but is unable to report it.
 fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(FailureKind, String)> {
     let mut progress = Progress::new(limit);
     let mut look = Look::default();
@@ -99,8 +103,9 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
     None
 }
 
-/// Whether the run's tasks take turns: if they do while time stands still, one of them wakes itself again and again. The task that finds
-/// out comes between the others, so this is asked only when nothing is left to be replayed.
+/// Returns whether the run's tasks still yield to each other. If they do while the clock is
+/// stopped, one of them keeps waking itself. The probe task changes the scheduling order, so call
+/// this only when there is nothing left to replay.
 fn take_turns(sim: &Sim, runtime: &Handle) -> bool {
     let came = Arc::new(AtomicBool::new(false));
     let come = Arc::clone(&came);
@@ -113,7 +118,7 @@ fn take_turns(sim: &Sim, runtime: &Handle) -> bool {
     came.load(Ordering::Acquire)
 }
 
-/// Where the test's thread stands, or spends most of its time.
+/// Finds where the test's thread is stuck, or where it spends most of its time.
 fn standing(sim: &Sim, kind: FailureKind) -> Standing {
     let look = || {
         sim.wire().send(&Message::Alive);
@@ -149,7 +154,7 @@ fn describe(objection: Objection, sim: &Sim, look: Look, runtime: &Handle) -> (F
     }
 }
 
-/// Waits until the wall time is over.
+/// Waits until the limit on wall time is reached.
 fn on_real_clock(sim: &Sim, limit: Duration) -> (FailureKind, String) {
     let start = Instant::now();
     loop {

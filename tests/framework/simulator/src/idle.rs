@@ -1,4 +1,4 @@
-//! Detects that a run on the virtual clock has come to a standstill: no event is left but the time limit.
+//! Detects a deadlock on the virtual clock, where the only remaining event is the time limit.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -6,18 +6,20 @@ use tokio::time::Instant;
 
 use crate::lock::Lock;
 
-/// Live servers have timers that fire several times a second: if time passes faster than this, nothing is alive.
+/// Live servers have timers that fire several times a second. If the clock skips this much time,
+/// nothing is alive.
 const STANDSTILL: Duration = Duration::from_secs(5);
 
-/// On its way to a far timer, tokio's clock stops this often at most, once per level of its timer wheel.
+/// The maximum number of intermediate stops of tokio's clock on its way to a distant timer, one per
+/// level of its timer wheel.
 const STOPS_MAX: usize = 3;
 
-/// The moments at which time last jumped, because no task could go on. Clones share them.
+/// The latest instants at which the clock jumped because no task could run. Clones share them.
 #[derive(Clone, Default)]
 pub(super) struct Jumps(Arc<Lock<VecDeque<Instant>>>);
 
 impl Jumps {
-    /// To be called whenever no task can go on, before time jumps to the next timer.
+    /// Must be called whenever no task can run, before the clock jumps to the next timer.
     pub(super) fn note(&self) {
         let mut jumps = self.0.lock();
         if jumps.len() > STOPS_MAX {
@@ -26,7 +28,7 @@ impl Jumps {
         jumps.push_back(Instant::now());
     }
 
-    /// When the last event was, if that was long ago.
+    /// Returns the time of the last event, if it was long ago.
     pub(super) fn standstill_since(&self) -> Option<Instant> {
         let jumps = self.0.lock();
         let is_recent = |jump: &&Instant| jump.elapsed() < STANDSTILL;
@@ -41,7 +43,8 @@ impl Jumps {
 mod tests {
     use super::*;
 
-    /// Goal: a run of which nothing is left but its time limit is distinguished from one that goes on. Method: jumps of the clock, some of them long ago.
+    /// A run with nothing left but its time limit is distinguished from an active run. The test
+    /// records one old clock jump and a varying number of recent ones.
     #[tokio::test(start_paused = true)]
     async fn a_few_jumps_in_five_seconds_are_a_standstill() {
         for (recent, is_still) in [(0, true), (STOPS_MAX, true), (STOPS_MAX + 1, false)] {

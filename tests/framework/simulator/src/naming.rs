@@ -1,4 +1,4 @@
-//! What a run is called: in a page's head, on a command line, on disk.
+//! How a run is identified in page headers, on the command line and on disk.
 
 use std::path::PathBuf;
 
@@ -7,13 +7,13 @@ use protocol::{Clock, RunSpec, TraceMode, shell};
 use crate::context::Sim;
 
 impl Sim {
-    /// Which run this is, in one line: test, part, seed and clock.
+    /// Describes the run in one line: test, part, seed and clock.
     pub fn run_in_words(&self) -> String {
         let RunSpec { part, test, seed, clock, .. } = &self.shared.spec;
         format!("{test} ({part}) · seed {seed} · {} clock", clock.name())
     }
 
-    /// The command that does this run again.
+    /// Returns the command that replays this run.
     pub fn replay_line(&self) -> String {
         let RunSpec { part, test, seed, clock, .. } = &self.shared.spec;
         let clock = if *clock == Clock::Real { " CLOCK=real" } else { "" };
@@ -21,7 +21,7 @@ impl Sim {
         format!("make test-{part} TEST={part}/{} SEED={seed}{clock}{raft}", test.replace(' ', "."))
     }
 
-    /// The file into which this run's events are written, if they are.
+    /// Returns the file to which this run's events are written, if there is one.
     pub fn trace_file(&self) -> Option<PathBuf> {
         match &self.shared.spec.trace {
             TraceMode::File(file) | TraceMode::Picture(file) => Some(file.clone()),
@@ -29,7 +29,8 @@ impl Sim {
         }
     }
 
-    /// Where the page of this run's history belongs: next to its trace, or where that would be.
+    /// Returns the path of this run's history page. It is next to the trace, or to where the trace
+    /// would be.
     pub fn history_page(&self) -> PathBuf {
         let RunSpec { part, test, seed, .. } = &self.shared.spec;
         let usual = || trace::folder().join(trace::file_name(part, test, *seed, ""));
@@ -42,7 +43,8 @@ mod tests {
     use super::*;
     use crate::{Checks, wire::Wire};
 
-    /// Goal: the line that a report gives does the same run again, and its page lies next to its trace. Method: a run that is in everything unlike the usual one.
+    /// The command in a report replays the same run, and the history page is next to the trace. The
+    /// test uses a run in which every setting differs from the default.
     #[test]
     fn a_run_is_found_again() {
         let mut spec = Sim::unwatched(7).shared.spec.clone();

@@ -1,20 +1,20 @@
-//! Places in the code under test, taken from a stack.
+//! Extracts source locations in the code under test from a backtrace.
 //!
-//! A stack is mostly made of what nobody has to look at: the standard library, tokio, the framework. Shown is what is left: lines of the
-//! labs, or, where no line of a lab is on the stack, lines of the tests.
+//! Most frames are irrelevant, because they belong to the standard library, tokio or the framework.
+//! Only the labs' frames are shown or, if there are none, the tests' frames.
 
 use std::{backtrace::Backtrace, fmt, fs, path::Path, sync::OnceLock};
 
-/// More lines do not say more.
+/// More frames than this add no information.
 const SHOWN_MAX: usize = 6;
 
-/// Given crates that labs stand on: what they do is the doing of their caller.
+/// The provided crates that the labs build on. Their frames are attributed to the caller.
 const GIVEN: [&str; 2] = ["labgob/", "labrpc/"];
 
-/// The test framework, whose lines say nothing about a test.
+/// The test framework, whose frames say nothing about a test.
 const FRAMEWORK: &str = "tests/framework/";
 
-/// One function that has been entered, and the line that it is at.
+/// A stack frame: a function and its current line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) function: String,
@@ -31,12 +31,12 @@ impl fmt::Display for Place {
 }
 
 impl Place {
-    /// Whether it is this line.
+    /// Returns whether the frame is at this line.
     pub(crate) fn is_at(&self, file: &str, line: u32) -> bool {
         self.file == file && self.line == line
     }
 
-    /// Whether it is code that an attribute has made, such as a client of tarpc: nobody has written its line.
+    /// Returns whether an attribute macro generated the frame's code, as for a tarpc client.
     fn is_generated(&self) -> bool {
         let source = root().and_then(|root| fs::read_to_string(root.join(&self.file)).ok());
         let line =
@@ -53,20 +53,21 @@ impl Place {
     }
 }
 
-/// What is to be shown of a stack.
+/// The relevant part of a backtrace.
 pub(crate) struct Seen {
-    /// The lines of labs, innermost first, or else those of tests. None in a build without line tables.
+    /// The labs' frames or, if there are none, the tests' frames, innermost first. Empty in a build
+    /// without line tables.
     pub(crate) places: Vec<Place>,
-    /// The line of the test by which all this was entered, if it was.
+    /// The outermost frame that belongs to a test, if there is one.
     pub(crate) test: Option<Place>,
 }
 
-/// What is to be shown of this stack.
+/// Returns the relevant part of a backtrace.
 pub(crate) fn of(stack: &Backtrace) -> Seen {
     seen(read(&stack.to_string(), &std::env::current_dir().unwrap_or_default()))
 }
 
-/// The same of these places, innermost first.
+/// Selects the relevant frames from a list that is ordered innermost first.
 fn seen(all: Vec<Place>) -> Seen {
     let all: Vec<Place> = all.into_iter().filter(|place| !place.is_generated()).collect();
     let test = all.iter().rfind(|place| place.is_of_a_test()).cloned();
@@ -75,30 +76,32 @@ fn seen(all: Vec<Place>) -> Seen {
     Seen { places: all.into_iter().filter(shown).take(SHOWN_MAX).collect(), test }
 }
 
-/// Whether this thread was put to sleep, which no task may do.
+/// Returns whether the backtrace is inside `std::thread::sleep`, which no task may call.
 pub(crate) fn has_slept(stack: &Backtrace) -> bool {
     names_sleep(&stack.to_string())
 }
 
-/// The standard library has moved it about among its own modules.
+/// Matches the name loosely, because the standard library has moved `sleep` between its modules.
 fn names_sleep(stack: &str) -> bool {
     let functions = stack.lines().filter_map(|line| Some(line.trim_start().split_once(": ")?.1));
     functions.into_iter().any(|name| name.starts_with("std::thread::") && name.ends_with("::sleep"))
 }
 
-/// The whole stack, if `RUST_BACKTRACE=full` asks for it. Many have `1` set all the time, and a hundred frames would bury the report.
+/// Captures the whole backtrace if `RUST_BACKTRACE=full` is set. Many people always set it to `1`,
+/// and a hundred frames would bury the report.
 pub(crate) fn whole_stack() -> Option<Backtrace> {
     std::env::var_os("RUST_BACKTRACE").filter(|value| value == "full").map(|_| Backtrace::force_capture())
 }
 
-/// A line for the report, if `RUST_BACKTRACE` asks for a stack and gets only the lines of labs and tests.
+/// Returns a hint for the report if `RUST_BACKTRACE` requests a backtrace but only the frames of
+/// labs and tests are shown.
 pub(crate) fn how_to_see_more() -> Option<String> {
     let is_asked = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0" && value != "full");
     is_asked.then(|| "the whole stack: RUST_BACKTRACE=full".to_owned())
 }
 
-/// Reads what the standard library writes: the name of a function in one line, its place in the next. Frames outside the workspace are
-/// left out.
+/// Parses a backtrace as the standard library prints it, with a function's name on one line and its
+/// location on the next. Frames outside the workspace are omitted.
 fn read(stack: &str, working_folder: &Path) -> Vec<Place> {
     let (mut places, mut function) = (Vec::new(), "");
     for line in stack.lines().map(str::trim_start) {
@@ -120,24 +123,27 @@ fn is_number(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// File and line of `file:line:column`.
+/// Extracts the file and the line from `file:line:column`.
 fn position(at: &str) -> Option<(&str, u32)> {
     let (rest, _column) = at.rsplit_once(':')?;
     let (file, line) = rest.rsplit_once(':')?;
     Some((file, line.parse().ok()?))
 }
 
-/// The file as seen from the root of the workspace, if it is below. The standard library shortens what is below the working folder.
+/// Returns the file's path relative to the workspace root, if it is inside the workspace. The
+/// standard library prints paths below the working folder in relative form.
 fn in_workspace(file: &str, working_folder: &Path) -> Option<String> {
     let root = root()?;
     let whole = working_folder.join(file.strip_prefix("./").unwrap_or(file));
     let below = whole.strip_prefix(root).ok()?.to_str()?;
-    // Third-party crates may have been put below: cargo's own folder, or vendored ones. The C library's files seem to be below.
+    // Third-party crates may be inside the workspace, in cargo's own folder or vendored. The C
+    // library's files also appear to be inside it.
     let is_ours = below.ends_with(".rs") && !below.contains("registry/src/") && !below.starts_with("vendor/");
     is_ours.then(|| plain(below))
 }
 
-/// A path without the detour of a module that is in the folder next to `src`: `raft/src/../given/apply.rs`.
+/// Resolves `..` in the path of a module that is in a folder next to `src`, such as
+/// `raft/src/../given/apply.rs`.
 pub(crate) fn plain(path: &str) -> String {
     let mut folders: Vec<&str> = Vec::new();
     for folder in path.split('/') {
@@ -150,27 +156,27 @@ pub(crate) fn plain(path: &str) -> String {
     folders.join("/")
 }
 
-/// The root of the workspace that this was built in.
+/// Returns the root of the workspace in which this crate was built.
 fn root() -> Option<&'static Path> {
     static ROOT: OnceLock<Option<&Path>> = OnceLock::new();
     *ROOT.get_or_init(|| Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3))
 }
 
-/// A function's name without what the compiler has added to it: closures, and the types that it is compiled for. Empty for one that has
-/// none, which was inlined.
+/// Returns a function's name without the closures and type arguments that the compiler added.
+/// Returns an empty string for an inlined function that has no name.
 fn short(function: &str) -> String {
     if function.starts_with('{') {
         return String::new();
     }
     let (mut name, mut depth, mut before) = (String::new(), 0, ' ');
-    // What comes first is whose function it is: `<Raft as RaftService>::request_vote`.
+    // Keep a leading qualified type, as in `<Raft as RaftService>::request_vote`.
     let mut shown = i32::from(function.starts_with('<'));
     for c in function.chars() {
         depth += i32::from(c == '<');
         if depth <= shown {
             name.push(c);
         }
-        // Not the arrow of a function's type.
+        // Ignore the `->` in a function type.
         if c == '>' && before != '-' {
             depth -= 1;
             shown = shown.min(depth);
@@ -213,7 +219,8 @@ mod tests {
         assert_eq!(all.len(), 4, "{all:?}");
     }
 
-    /// Goal: a report names a line of the test itself, and not a helper's. Method: a helper that it has called, with and without a lab below.
+    /// A report shows the line in the test itself, and not a line in its helper. The test checks a
+    /// helper's frame both with and without a lab's frame inside it.
     #[test]
     fn the_line_by_which_a_test_was_entered_is_its_own() {
         let [lab, helper] = ["raft/src/a.rs", "tests/suites/lab2-raft/src/a_helper.rs"];
@@ -229,7 +236,8 @@ mod tests {
         }
     }
 
-    /// Goal: a hang in a client's call is shown in the test. Method: a stack with a line of each crate of the framework above the test's.
+    /// A hang in a client's call is reported at the test's line. The stack has a frame from each of
+    /// the framework's crates above the test's frame.
     #[test]
     fn no_line_of_the_framework_is_shown() {
         let place = |file: String| Place { function: String::new(), file, line: 1 };

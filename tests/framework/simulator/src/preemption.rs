@@ -1,11 +1,14 @@
-//! Preempts a call where it unlocks a mutex, and lets the rest of the run go on: a race between threads, on the virtual clock.
+//! Preempts a call when it unlocks a mutex and lets the rest of the run continue. This reproduces a
+//! race between threads on the virtual clock.
 //!
-//! On one thread nothing runs between two statements, so code that checks under one lock and acts under the next never fails there, and on the real
-//! clock it fails by luck. Here the call gets a second thread, and the two threads alternate: only one runs at any time. So the run stays a function
-//! of its seed, however busy the machine is, and what happens is something that the scheduler of an operating system could do.
+//! On a single thread, nothing runs between two statements. Code that checks a condition in one
+//! critical section and acts on it in the next therefore never fails there, and on the real clock
+//! it fails only by luck. Here the call gets a second thread, and the two threads take turns so
+//! that only one runs at a time. The seed still determines the run, however busy the machine is,
+//! and the interleaving is one that an operating system's scheduler could produce.
 //!
-//! A mutex reports an unlock only if its owner had to wait for it (`system/futex.rs`). So the second thread locks the mutex in advance, and unlocks it
-//! when the call begins to wait.
+//! An unlock is observable only if the mutex's owner had to wait for it (`system/futex.rs`). The
+//! second thread therefore locks the mutex in advance, and unlocks it when the call begins to wait.
 
 #![allow(clippy::disallowed_methods, reason = "a second thread is what this is about")]
 
@@ -39,7 +42,8 @@ use crate::{
     },
 };
 
-/// Two threads that have competed for so many rounds and never waited for each other share no mutex. A few rounds are the rule.
+/// Two threads that compete for this many rounds without waiting for each other share no mutex. A
+/// few rounds are usually enough.
 const ROUNDS_MAX: usize = 1000;
 /// Calls in one round.
 const CALLS: usize = 50;
@@ -53,17 +57,19 @@ pub struct Preemption {
     rng: Lock<SmallRng>,
 }
 
-/// What has come of [`Preemption::run`].
+/// The result of [`Preemption::run`].
 pub struct Preempted<T, M> {
-    /// What the call has returned.
+    /// The call's return value.
     pub output: T,
-    /// What was done while it stood still. `None`: it has not unlocked the mutex so often.
+    /// The output of the work that ran while the call was paused. `None` if the call did not unlock
+    /// the mutex often enough to be preempted.
     pub meanwhile: Option<M>,
 }
 
 impl Sim {
-    /// Finds the `std::sync::Mutex` that `locks` takes. It is called many times, must change nothing, and must own the mutex or a handle to it.
-    /// Skips the test if there is no such mutex, or no call can be preempted in this run.
+    /// Finds the `std::sync::Mutex` that `locks` acquires. `locks` is called many times, must not
+    /// change anything, and must own the mutex or a handle to it. Skips the test if there is no
+    /// such mutex, or if this run does not support preemption.
     pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preemption {
         if self.clock() == Clock::Real || processes::are_used() {
             self.skip("it preempts a thread, which needs the virtual clock and all servers in one process");
@@ -91,7 +97,8 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
         let mut rounds = 0;
         while found.get().is_none() && rounds < ROUNDS_MAX && !rival.is_finished() {
             let before = calls.load(Ordering::Relaxed);
-            // With one core, waking up is what interrupts the rival while it has the mutex.
+            // On a single core, this thread's wake-up is what interrupts the rival while it holds
+            // the mutex.
             thread::sleep(Duration::from_micros(20));
             let found = found.clone();
             let _observing = futex::observe(move |call| {
@@ -105,13 +112,14 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
         }
         is_over.store(true, Ordering::Relaxed);
     });
-    // Other things that a thread can wait for are counters, which do not go back to "unlocked".
+    // Anything else that a thread can wait for is a counter, which does not return to "unlocked".
     found.get().filter(|mutex| mutex.try_lock().is_some())
 }
 
 impl Preemption {
-    /// Carries out `call` on a second thread, which stands still after its `nth` unlock of the mutex (from 1) until `meanwhile` is done.
-    /// It goes on earlier if the run needs another lock that it holds. Tasks that the call spawns are not preempted.
+    /// Runs `call` on a second thread, which pauses after its `nth` unlock of the mutex (counting
+    /// from 1) until `meanwhile` completes. It resumes earlier if the run needs another lock that
+    /// it holds. Tasks that the call spawns are not preempted.
     pub async fn run<T: Send + 'static, M>(
         &self,
         nth: usize,
@@ -126,7 +134,7 @@ impl Preemption {
             let (_owner, _inside) = (owner, runtime.enter());
             let unlocks_left = Cell::new(nth);
             let second = Rc::new(Second { mutex, unlocks_left, turns: their_turns, stops: their_stops });
-            // The call's events, and the tasks that it spawns, are those of the same server as on the run's thread.
+            // Attribute the call's events and tasks to the same server as on the run's thread.
             match server {
                 Some(server) => tasks::on_behalf_of(server, || second.carry_out(call)),
                 None => second.carry_out(call),
@@ -151,7 +159,7 @@ impl Preemption {
     }
 }
 
-/// What the second thread is to do.
+/// An instruction to the second thread.
 enum Turn {
     Poll(Waker),
     Resume,
@@ -159,16 +167,16 @@ enum Turn {
     ResumeUntilBlocked,
 }
 
-/// Why the second thread has given the turn back.
+/// Why the second thread returned control.
 #[derive(Clone, Copy, PartialEq)]
 enum Stop {
     Pending,
-    /// In the middle of a poll.
+    /// It paused in the middle of a poll.
     Halted,
     Ended,
 }
 
-/// The side of the run's thread.
+/// The state of the run's thread in the handover.
 struct First {
     turns: Sender<Turn>,
     stops: Receiver<Stop>,
@@ -194,7 +202,7 @@ impl First {
     }
 }
 
-/// The side of the second thread.
+/// The state of the second thread in the handover.
 struct Second {
     mutex: ForeignMutex,
     unlocks_left: Cell<usize>,
@@ -203,7 +211,7 @@ struct Second {
 }
 
 impl Second {
-    /// `None` if the run has ended first.
+    /// Runs the call to completion. Returns `None` if the run ends first.
     fn carry_out<T>(self: Rc<Self>, call: impl Future<Output = T>) -> Option<T> {
         let mut call = pin!(call);
         while let Ok(Turn::Poll(waker)) = self.turns.recv() {
@@ -218,7 +226,8 @@ impl Second {
         None
     }
 
-    /// Counts the unlocks of one poll, and halts at the last.
+    /// Returns an observer that counts the unlocks during one poll, and pauses after the chosen
+    /// one.
     fn observer(self: Rc<Self>) -> impl FnMut(Call) {
         let mut in_advance = self.lock_in_advance();
         let mut until_blocked = false;
@@ -242,7 +251,7 @@ impl Second {
         if self.unlocks_left.get() > 0 { self.mutex.try_lock() } else { None }
     }
 
-    /// Waits for the next turn. Returns whether that lasts only until this thread blocks.
+    /// Waits for the next turn. Returns whether that turn lasts only until this thread blocks.
     fn halt(&self) -> bool {
         self.stops.send(Stop::Halted).ok();
         matches!(self.turns.recv(), Ok(Turn::ResumeUntilBlocked))
@@ -262,7 +271,8 @@ mod tests {
         Sim::unwatched(1).preemption(move || drop(list.lock()))
     }
 
-    /// Goal: the call stands still after exactly the unlock that was asked for, also behind an await. Method: it pushes three numbers, the run a zero.
+    /// The call pauses after exactly the requested unlock, even one that follows an await. The call
+    /// pushes three numbers, and the run pushes a zero.
     #[tokio::test(start_paused = true)]
     async fn a_call_is_preempted_after_each_of_its_unlocks() {
         let list = Shared::default();
@@ -286,8 +296,8 @@ mod tests {
         }
     }
 
-    /// Goal: correct code does not deadlock because it is preempted. Method: the run needs a lock that the halted call holds, and holds one that the
-    /// call needs afterwards.
+    /// Preemption does not make correct code deadlock. The run needs a lock that the paused call
+    /// holds, and holds a lock that the call needs afterwards.
     #[tokio::test(start_paused = true)]
     async fn the_threads_alternate_when_they_need_each_others_locks() {
         let [list, outer, later]: [Shared; 3] = Default::default();
@@ -309,7 +319,8 @@ mod tests {
         assert_eq!(*later.lock(), [1, 2, 3]);
     }
 
-    /// Goal: events of a preempted handler have their server. Method: the call asks whose it is, before and after it stands still.
+    /// A preempted handler's events are attributed to its server. The call checks its server before
+    /// and after it is paused.
     #[tokio::test(start_paused = true)]
     async fn a_preempted_call_is_still_its_servers() {
         let list = Shared::default();
@@ -325,7 +336,7 @@ mod tests {
         assert!(preempted.meanwhile.is_some());
     }
 
-    /// Goal: nothing else is taken for a mutex and written to.
+    /// No other kind of lock is mistaken for a mutex and written to.
     #[tokio::test]
     async fn other_locks_are_not_found() {
         let lock = RwLock::new(0);

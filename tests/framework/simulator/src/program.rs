@@ -1,4 +1,4 @@
-//! What the program of a suite does with its arguments.
+//! The command-line interface of a suite's program.
 
 use std::{env, process::ExitCode};
 
@@ -16,10 +16,11 @@ use crate::{
 const USAGE: u8 = 2;
 const NOTHING_MATCHED: u8 = 4;
 
-/// The whole program of a suite with these tests, in the course's order.
+/// The `main` function of a suite with these tests, given in the course's order.
 ///
-/// `lab` starts it for a list of them, and for every single run. A person starts it in a debugger, with `debug TEST [SEED]`: then the run
-/// happens in this very process, and nobody ends it for being slow.
+/// `lab` starts the program once to list the tests, and once for every run. In a debugger, start it
+/// with `debug TEST [SEED]`. The run then happens in the same process and has no limit on CPU or
+/// wall time.
 pub fn program(mut cases: Vec<Case>) -> ExitCode {
     cases.push(careless::CASE);
     let arguments: Vec<String> =
@@ -64,11 +65,12 @@ fn one_run(cases: &[Case]) -> ExitCode {
         Ok(()) => run::on_a_fresh_thread(*case, spec, wire),
         Err(error) => could_not_begin(&wire, &spec, &format!("no thread can be started: {error}")),
     }
-    // Not by returning: what the code under test has left for the end of the process must not run.
+    // Exit instead of returning, so that cleanup left by the code under test does not run.
     std::process::exit(0);
 }
 
-/// One run on the virtual clock, printed to the terminal. `test` is a name, or a part and a name as in `4A/TestBasic`.
+/// Performs one run on the virtual clock and prints it to the terminal. `test` is a name, or a part
+/// and a name as in `4A/TestBasic`.
 fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
     let Ok(seed) = seed.parse() else { return refuse(USAGE, &format!("`{seed}` is no seed: a number is")) };
     let is_meant = |case: &&Case| {
@@ -89,7 +91,7 @@ fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         seed,
         clock: case.about.clock(Clock::Virtual),
         trace: TraceMode::Off,
-        // Somebody is thinking at a breakpoint.
+        // The run may be paused at a breakpoint.
         wall_limit_seconds: f64::INFINITY,
         seconds_max: None,
         play: Play::Chance,

@@ -1,17 +1,19 @@
-//! What one look at a run's clocks says about it. Pure: the guard looks.
+//! Decides from samples of a run's clocks whether it is stuck or too slow. This module does no I/O.
+//! The guard takes the samples.
 
 use std::time::Duration;
 
-/// On the virtual clock, time passes only when every task waits. If it does not pass for so much processor time, and nothing else
-/// happens, no task ever will.
+/// On the virtual clock, time advances only when every task is waiting. If neither the clock nor
+/// the event count advances within this much CPU time, some task will never wait.
 const STUCK: Duration = Duration::from_secs(10);
 
-/// The state of a run at one moment.
+/// A sample of a run's state.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Look {
-    /// Processor time used so far, without that of the test framework's own long work.
+    /// The CPU time used so far, excluding the test framework's own lengthy work.
     pub(crate) cpu: Duration,
-    /// For how long it was seen asleep so far. A run that waits for the processor uses none either, but is not asleep.
+    /// How long the run has been seen asleep. A run that waits for a CPU also uses no CPU time, but
+    /// is not asleep.
     pub(crate) asleep: Duration,
     /// The run's own clock.
     pub(crate) now: Duration,
@@ -19,21 +21,22 @@ pub(crate) struct Look {
     pub(crate) events: u64,
 }
 
-/// Processor time of a run, apart from that of the test framework's own long work.
+/// Tracks a run's CPU time separately from that of the test framework's own lengthy work.
 pub(crate) struct Used {
     all: Duration,
     excused: Duration,
 }
 
 impl Used {
-    /// `all` is what has been used so far.
+    /// `all` is the total CPU time used so far.
     pub(crate) fn new(all: Duration) -> Self {
         Self { all, excused: Duration::ZERO }
     }
 
-    /// Takes in what has been used so far, and whether the test framework itself is at work. Returns what has come since the last time.
+    /// Records the total CPU time so far, and whether the framework is doing its own work. Returns
+    /// the CPU time used since the previous call.
     pub(crate) fn see(&mut self, all: Duration, is_excused: bool) -> Duration {
-        // Two clocks are read for it, so it may go back by a hair.
+        // The total comes from two clocks, so it may go back slightly.
         let spent = all.saturating_sub(self.all);
         self.all += spent;
         if is_excused {
@@ -42,7 +45,7 @@ impl Used {
         spent
     }
 
-    /// What counts as the run's.
+    /// Returns the CPU time that is charged to the run.
     pub(crate) fn by_the_run(&self) -> Duration {
         self.all - self.excused
     }
@@ -51,29 +54,29 @@ impl Used {
 /// Why a run will not end, or not in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Objection {
-    /// Time stands still, nothing happens, and the processor is busy.
+    /// The clock is stopped, there are no events, and the run is using the CPU.
     Loops,
-    /// Time stands still, nothing happens, and the processor has nothing to do.
+    /// The clock is stopped, there are no events, and the run is asleep.
     Blocks,
-    /// It gets on, but has used up what it may use.
+    /// The run makes progress, but has exceeded its CPU time.
     TooSlow,
 }
 
-/// Compares the looks at a run on the virtual clock.
+/// Compares successive samples of a run on the virtual clock.
 pub(crate) struct Progress {
     limit: Duration,
     stuck: Duration,
-    /// When something last happened.
+    /// The last sample that showed progress.
     last: Look,
 }
 
 impl Progress {
-    /// For a run that may use `limit` of processor time.
+    /// Creates the tracker for a run that may use `limit` of CPU time.
     pub(crate) fn new(limit: Duration) -> Self {
         Self { limit, stuck: limit.min(STUCK), last: Look::default() }
     }
 
-    /// Takes in a look, and says what is wrong, if anything is.
+    /// Records a sample, and returns the problem that it shows, if any.
     pub(crate) fn see(&mut self, look: Look) -> Option<Objection> {
         let got_on = look.now != self.last.now || look.events != self.last.events;
         if got_on {
@@ -108,7 +111,8 @@ mod tests {
         looks.iter().filter_map(|look| progress.see(*look)).next()
     }
 
-    /// Goal: no code under test is too slow because the test framework checks a long history.
+    /// The time that the framework spends checking a long history is not charged to the code under
+    /// test.
     #[test]
     fn the_frameworks_own_work_is_not_the_runs() {
         let mut used = Used::new(seconds(1.0));
@@ -126,7 +130,7 @@ mod tests {
         assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(0.101, 10.2, 1.0, 5)]), Some(Objection::Blocks));
     }
 
-    /// Also if the limit is short.
+    /// A loop is reported as a loop even if the limit is short.
     #[test]
     fn a_loop_that_reaches_the_limit_is_a_loop() {
         let looks: Vec<Look> = (1..=8).map(|n| look(f64::from(n) / 4.0, 0.0, 0.0, 1)).collect();
@@ -135,7 +139,8 @@ mod tests {
         assert_eq!(found.first(), Some(&Objection::Loops));
     }
 
-    /// Among many others, a run may get nothing of the processor for minutes; and it may sleep, as long as it gets on.
+    /// On a busy machine, a run may get no CPU time for minutes. It may also sleep, as long as it
+    /// makes progress.
     #[test]
     fn on_a_busy_machine_nobody_is_blamed_for_waiting() {
         assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(0.1, 0.1, 1.0, 5)]), None);

@@ -1,11 +1,12 @@
-//! The last thing that a run says.
+//! Sends a run's final record.
 
 use protocol::{Failure, FailureKind, Message, RunRecord, RunSpec};
 
 use crate::{context::Sim, recorder::Recorder, wire::Wire};
 
-/// Sends the record of this run: the last thing it says. Two may want to, the test's thread and the guard: the first one does, and the
-/// other waits until it has, because both end the process afterwards.
+/// Sends this run's record, which is its last message. Both the test's thread and the guard may
+/// call this. The first caller sends the record and the other waits until it is sent, because both
+/// exit the process afterwards.
 pub(crate) fn report(sim: &Sim, recorder: Option<&Recorder>) {
     sim.shared.reported.call_once(|| send(sim, recorder));
 }
@@ -38,13 +39,14 @@ fn send(sim: &Sim, recorder: Option<&Recorder>) {
     sim.wire().send(&Message::Done(Box::new(record)));
 }
 
-/// A failure of which only kind and message are known: no place in the code, no time, nothing of the servers.
+/// Creates a failure that has only a kind and a message, without a location, a time or the servers'
+/// state.
 pub(crate) fn failure(kind: FailureKind, message: String) -> Failure {
     let (file, step) = (String::new(), String::new());
     Failure { kind, message, file, line: 0, step, seconds: 0.0, servers: Vec::new(), places: Vec::new() }
 }
 
-/// Sends the record of a run that could not begin, because the machine did not give what it needs.
+/// Sends the record of a run that could not start because the machine lacks a resource.
 pub(crate) fn could_not_begin(wire: &Wire, spec: &RunSpec, why: &str) {
     let failure = failure(FailureKind::Machine, format!("the run could not begin: {why}"));
     wire.send(&Message::Done(Box::new(RunRecord {
@@ -70,7 +72,8 @@ mod tests {
     use super::*;
     use crate::checks::Storm;
 
-    /// Goal: a failure in the last moment reaches the report, and the first failure is the one that counts. Method: runs whose body has ended well.
+    /// A last-moment failure reaches the report, and the first failure is the one that counts. The
+    /// test uses runs whose body has already succeeded.
     #[test]
     fn what_comes_last_is_reported() {
         let leaders: fn(&Sim) =

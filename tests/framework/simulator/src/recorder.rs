@@ -1,7 +1,8 @@
 //! Records the run's events: every `tracing` event of our own crates, stamped with the run's clock.
 //!
-//! One event is one JSON object in one line: `t` (microseconds since the start of the run), `target` (crate), then the
-//! event's own fields, `topic` first. The same line feeds the trace hash, so equal hashes mean equal traces.
+//! Each event is one JSON object on one line: `t` (microseconds since the start of the run),
+//! `target` (crate), and the event's own fields, starting with `topic`. The same line feeds the
+//! trace hash, so equal hashes mean equal traces.
 
 use std::{
     backtrace::Backtrace,
@@ -32,30 +33,32 @@ use crate::{
 
 /// The crates whose events belong to a run.
 const TARGETS: [&str; 6] = ["labrpc", "raft", "kvraft", "shardctrler", "shardkv", "tests"];
-/// The crate whose events the checks can do without. There are very many.
+/// The crate whose very numerous events the checks do not need.
 const UNCHECKED: &str = "labrpc";
-/// But this one of it ends a run.
+/// The only event of that crate that is always needed, because it ends the run.
 const STORM: &str = "labrpc::storm";
 
-/// Events heard so far, for the guard: while there are new ones, something is going on.
+/// The number of events so far. The guard treats new events as progress.
 static EVENTS: AtomicU64 = AtomicU64::new(0);
 
-/// Whether the solution says by itself in which state its servers are.
+/// Whether the solution's own events report its servers' state.
 static SAYS_ROLES: AtomicBool = AtomicBool::new(false);
 
 impl Sim {
-    /// Whether the state of servers must be written down for a solution that does not do so itself, because this run is recorded.
+    /// Returns whether the framework must record the servers' state, because this run is traced and
+    /// the solution does not record it.
     pub fn lacks_states(&self) -> bool {
         tracing::event_enabled!(target: "labrpc", Level::TRACE) && !SAYS_ROLES.load(Ordering::Relaxed)
     }
 }
 
-/// The number of events so far.
+/// Returns the number of events so far.
 pub(crate) fn events() -> u64 {
     EVENTS.load(Ordering::Relaxed)
 }
 
-/// Hears all events: passes them on to the checks, and writes them down if that is wanted. Clones share it.
+/// Receives all events, passes them to the checks, and records them if requested. Clones share the
+/// same state.
 #[derive(Clone)]
 pub(crate) struct Recorder {
     tape: Option<Arc<Lock<Tape>>>,
@@ -71,7 +74,7 @@ struct Tape {
 }
 
 impl Recorder {
-    /// Listens for the whole process. To be called inside the runtime.
+    /// Installs the recorder for the whole process. Must be called inside the runtime.
     pub(crate) fn install(
         spec: &RunSpec,
         schedule: Vec<String>,
@@ -92,7 +95,8 @@ impl Recorder {
         Ok(recorder)
     }
 
-    /// Hash and number of the events so far, if they are written down; flushes the file.
+    /// Flushes the file. Returns the hash and the number of the events so far, if they are
+    /// recorded.
     pub(crate) fn finish(&self) -> Option<(String, u64)> {
         let mut tape = self.tape.as_ref()?.lock();
         let flushed = tape.file.as_mut().map(BufWriter::flush);
@@ -100,19 +104,20 @@ impl Recorder {
         Some((format!("{:016x}", tape.hash.finish()), tape.events))
     }
 
-    /// Whether all events are written down, and not only looked at.
+    /// Returns whether all events are recorded, rather than only checked.
     pub(crate) fn is_taping(&self) -> bool {
         self.tape.is_some()
     }
 
-    /// Takes in an event of a crate that belongs to the run.
+    /// Processes an event from one of the run's crates.
     pub(crate) fn take(&self, target: &str, row: &Row) {
         EVENTS.fetch_add(1, Ordering::Relaxed);
         let krate = krate(target);
         if krate == "raft" && row.text(Name::Role).is_some() {
             SAYS_ROLES.store(true, Ordering::Relaxed);
         }
-        // A crashed server may still write events. Only one that says which incarnation it is can be held to them.
+        // A crashed server may still emit events, so only events that name their incarnation are
+        // checked.
         let is_vouched_for = krate != "raft" || row.number(Name::Incarnation).is_some();
         if krate != UNCHECKED && is_vouched_for && row.is_checked() {
             self.checks.observe(row);
@@ -122,7 +127,8 @@ impl Recorder {
         }
     }
 
-    /// An event that its author wants to read at once: `0.522 s  server 0: votes for 2, term = 3`.
+    /// Formats an event that is printed immediately, such as
+    /// `0.522 s  server 0: votes for 2, term = 3`.
     fn said(&self, row: &Row) -> String {
         let seconds = self.start.elapsed().as_secs_f64();
         let sender = match row.text(Name::Server) {
@@ -147,16 +153,17 @@ impl Recorder {
 }
 
 impl Tape {
-    /// A disk that is full is no fault of the run: its verdict stands without the rest of the trace.
+    /// Stops writing the trace after an error. A full disk does not fail the run, whose verdict is
+    /// valid without the rest of the trace.
     fn keep_up(&mut self, written: Option<std::io::Result<()>>) {
         if let Some(Err(error)) = written {
             eprintln!("{}{error}", trace::NOT_WHOLE);
-            // Not dropped: a buffer tries once more, and complains again.
+            // Discard the buffer, because dropping the writer would retry the write and fail again.
             drop(self.file.take().map(BufWriter::into_parts));
         }
     }
 
-    /// The fields in the order of their names.
+    /// Writes an event whose fields are sorted by name.
     fn write(&mut self, event: &[(&str, Value<'_>)]) {
         self.line.clear();
         let fields = event.iter().map(|(name, value)| (name, value));
@@ -197,7 +204,7 @@ impl Subscriber for Recorder {
         self.take(target, &row);
     }
 
-    // Spans carry nothing here.
+    // Spans are ignored.
     fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
         span::Id::from_u64(1)
     }
@@ -207,12 +214,13 @@ impl Subscriber for Recorder {
     fn exit(&self, _: &span::Id) {}
 }
 
-/// The crate of an event.
+/// Returns the crate name in an event's target.
 fn krate(target: &str) -> &str {
     target.split("::").next().unwrap_or_default()
 }
 
-/// What the author of a lab's event may leave out: a topic, and the server whose task it is.
+/// Adds the fields that a lab's event may omit: the topic, and the server that owns the current
+/// task.
 fn complete(row: &mut Row) {
     if row.text(Name::Topic).is_none() {
         row.add_text("topic", "NOTE");
@@ -224,7 +232,7 @@ fn complete(row: &mut Row) {
     }
 }
 
-/// A new file with its first line.
+/// Creates the trace file and writes its header.
 fn begin(path: &Path, spec: &RunSpec, schedule: Vec<String>) -> std::io::Result<BufWriter<File>> {
     let RunSpec { part, test, seed, clock, .. } = spec.clone();
     let mut file = BufWriter::new(File::create(path)?);
@@ -238,7 +246,8 @@ mod tests {
     use super::*;
     use crate::row::Cell;
 
-    /// Goal: a broken invariant ends a run at once, and where something happens, nothing hangs. Method: two servers say that they lead one term.
+    /// A violated invariant ends a run immediately, and events count as progress. Here two servers
+    /// claim to lead the same term.
     #[test]
     fn a_run_that_goes_on_is_checked() {
         let checks = Checks::new(true);
@@ -257,7 +266,8 @@ mod tests {
         assert_eq!(checks.take().map(|found| found.rule), Some("Election Safety (Figure 3, §5.2)"));
     }
 
-    /// Goal: a student's one-line event says when and where it happened. Method: the task of a server writes one without any field.
+    /// A student's one-line event shows when and on which server it happened. Here a server's task
+    /// emits an event that has neither field.
     #[tokio::test(start_paused = true)]
     async fn an_event_has_its_time_and_its_server() {
         let recorder = Recorder { tape: None, checks: Checks::default(), start: Instant::now() };
@@ -270,7 +280,8 @@ mod tests {
         assert_eq!(row.text(Name::Topic), Some("NOTE"));
     }
 
-    /// Goal: a correct Raft is not accused because its crashed server still writes events. Method: two leaders of a term, without incarnations.
+    /// A correct Raft is not blamed for events that its crashed server still emits. The test
+    /// reports two leaders of one term, without incarnations.
     #[test]
     fn events_without_an_incarnation_accuse_nobody() {
         let checks = Checks::new(true);
@@ -283,7 +294,8 @@ mod tests {
         assert!(checks.take().is_none());
     }
 
-    /// Hash and number of the events that are emitted, so many milliseconds after the start of the run.
+    /// Returns the hash and the number of the events that `emit` emits `ms` milliseconds into the
+    /// run.
     async fn hash(emit: fn(), ms: u64) -> (String, u64) {
         let tape = Tape { hash: DefaultHasher::new(), events: 0, file: None, line: Vec::new() };
         let tape = Some(Arc::new(Lock::new(tape)));
@@ -293,7 +305,7 @@ mod tests {
         recorder.finish().expect("there is a tape")
     }
 
-    /// Goal: an event may name its fields in any order, and the trace is the same, byte by byte.
+    /// The order of an event's fields does not change a single byte of the trace.
     #[tokio::test(start_paused = true)]
     async fn the_order_of_fields_does_not_count() {
         let [one, other] = [
@@ -303,7 +315,8 @@ mod tests {
         assert_eq!(hash(one, 0).await, hash(other, 0).await);
     }
 
-    /// Goal: whatever is not the same in two runs is noticed. Method: another time, another value, another crate, and one event more.
+    /// Every difference between two runs changes the hash. The test varies the time, a value, the
+    /// crate and the number of events.
     #[tokio::test(start_paused = true)]
     async fn each_difference_is_another_trace() {
         let emit = || tracing::trace!(target: "raft", topic = "X", a = 1, "event");

@@ -1,4 +1,4 @@
-//! One event of the run, while it is looked at and written down.
+//! Holds one event while it is checked and recorded.
 
 use std::{
     cell::RefCell,
@@ -16,12 +16,13 @@ use tracing::{
 
 use crate::filter::Filter;
 
-/// An event's fields; the message goes under `event`. There are hundreds of thousands in a run, so all texts share one allocation.
+/// An event's fields. The message is stored under `event`. A run has hundreds of thousands of
+/// events, so all strings share one allocation.
 pub(crate) struct Row {
     cells: Vec<(&'static str, Cell)>,
     /// The position of each known field's cell, counted from 1.
     places: [u8; Name::COUNT],
-    /// Which fields of the event are known, by their numbers in it.
+    /// The known name of each of the event's fields, by field index.
     known: Known,
     texts: String,
     filter: Filter,
@@ -30,9 +31,9 @@ pub(crate) struct Row {
 type Known = &'static [Option<Name>];
 
 thread_local! {
-    /// The fields of the events that a place in the code emits are always the same.
+    /// Caches the known fields for each call site, since a call site always emits the same fields.
     static PLACES: RefCell<FxHashMap<Identifier, Known>> = RefCell::default();
-    /// The buffers of the last row, for the next one.
+    /// The previous row's buffers, which the next row reuses.
     static SPARE: std::cell::Cell<Buffers> = const { std::cell::Cell::new((Vec::new(), String::new())) };
 }
 
@@ -43,7 +44,7 @@ impl Drop for Row {
         let (mut cells, mut texts) = (std::mem::take(&mut self.cells), std::mem::take(&mut self.texts));
         cells.clear();
         texts.clear();
-        // A thread that ends has no use for it any more.
+        // This fails only if the thread is exiting, and then the buffers are no longer needed.
         SPARE.try_with(|spare| spare.set((cells, texts))).ok();
     }
 }
@@ -52,11 +53,11 @@ pub(crate) enum Cell {
     Number(u64),
     Signed(i64),
     Flag(bool),
-    /// A range of the texts.
+    /// A byte range in the row's `texts`.
     Text(usize, usize),
 }
 
-/// A cell as it is written down.
+/// A cell in the form in which it is serialized.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub(crate) enum Value<'a> {
@@ -77,21 +78,22 @@ impl fmt::Display for Value<'_> {
     }
 }
 
-/// The last characters of a text.
+/// Returns the last `characters` characters of a text.
 fn last(text: &str, characters: usize) -> &str {
     let skipped = text.chars().count().saturating_sub(characters);
     text.char_indices().nth(skipped).map_or("", |(at, _)| &text[at..])
 }
 
 impl Row {
-    /// Unless it `wants_all`, it takes in only what the checks look at.
+    /// Creates an empty row. Unless `wants_all` is true, it stores only the fields that the checks
+    /// need.
     pub(crate) fn new(wants_all: bool) -> Self {
         let (cells, texts) = SPARE.try_with(std::cell::Cell::take).unwrap_or_default();
         let places = [0; Name::COUNT];
         Row { cells, places, known: &[], texts, filter: Filter::new(wants_all) }
     }
 
-    /// Takes in the fields of this event.
+    /// Stores the fields of this event.
     pub(crate) fn fill(&mut self, event: &Event<'_>) {
         self.known = PLACES.with_borrow_mut(|places| {
             let place = event.metadata().callsite();
@@ -103,17 +105,17 @@ impl Row {
         event.record(self);
     }
 
-    /// Whether somebody has a use for it.
+    /// Returns whether the filter accepted the event.
     pub(crate) fn is_checked(&self) -> bool {
         self.filter.wants_event()
     }
 
-    /// All fields, as they are written down.
+    /// Returns all fields in the form in which they are serialized.
     pub(crate) fn written(&self) -> impl Iterator<Item = (&'static str, Value<'_>)> {
         self.cells.iter().map(|(name, cell)| (*name, self.value(name, cell)))
     }
 
-    /// The network's words for a storm.
+    /// Describes the storm that this network event reports.
     pub(crate) fn storm(&self) -> String {
         let (text, number) = (
             |field: Name| self.text(field).unwrap_or_default(),
@@ -128,7 +130,7 @@ impl Row {
         self.place(on_tape(field.name()), self.known[field.index()], cell);
     }
 
-    /// One more field.
+    /// Adds a field.
     pub(crate) fn add(&mut self, name: &'static str, cell: Cell) {
         let name = on_tape(name);
         self.place(name, Name::of(name), cell);
@@ -141,7 +143,7 @@ impl Row {
         }
     }
 
-    /// One more field with a text.
+    /// Adds a text field.
     pub(crate) fn add_text(&mut self, name: &'static str, text: &str) {
         let cell = self.keep(text);
         self.add(name, cell);
@@ -166,7 +168,7 @@ impl Row {
     }
 }
 
-/// What `tracing` calls the message is the event.
+/// Returns a field's name in the trace, where `tracing`'s `message` is called `event`.
 fn on_tape(name: &'static str) -> &'static str {
     if name == "message" { "event" } else { name }
 }
@@ -204,7 +206,7 @@ impl Fields for Row {
 
 impl Visit for Row {
     fn record_u64(&mut self, field: &Field, value: u64) {
-        // `server = me` means the server's name.
+        // In `server = me`, the number is the server's name, so store it as text.
         if field.name() == "server" {
             return self.record_str(field, &value.to_string());
         }
@@ -236,7 +238,7 @@ impl Visit for Row {
 mod tests {
     use super::*;
 
-    /// Goal: an event may have a term as any type of number. Method: `term = 3` is a signed one.
+    /// An event's term may have any integer type. For example, `term = 3` is signed.
     #[test]
     fn a_number_is_a_number() {
         for (cell, number) in [

@@ -1,4 +1,4 @@
-//! From the order for a run to its record.
+//! Executes a run, from its specification to its record.
 
 use std::{
     backtrace::Backtrace,
@@ -27,10 +27,10 @@ use crate::{
 
 /// No test may take longer than this on its own clock.
 const TIME_LIMIT: Duration = Duration::from_secs(120);
-/// The course's script for Lab 1 gives each process this long instead.
+/// The limit for Lab 1, which is what the course's script allows each process.
 const LAB_1_TIME_LIMIT: Duration = Duration::from_secs(180);
 
-/// Runs one test on a thread of its own, because the thread-local random generators keep what they once drew.
+/// Runs one test on a new thread, because thread-local random generators keep their first seed.
 pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
     until_it_begins(&wire, &spec);
     let (sender, order) = (wire.clone(), spec.clone());
@@ -41,7 +41,8 @@ pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
     }
 }
 
-/// Before the body begins, whatever panics does so for want of something: tokio, if it cannot start its threads.
+/// Reports a panic before the body starts as a lack of resources. For example, tokio panics if it
+/// cannot start its threads.
 fn until_it_begins(wire: &Wire, spec: &RunSpec) {
     let (wire, spec) = (wire.clone(), spec.clone());
     std::panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
@@ -72,7 +73,7 @@ fn run(case: Case, spec: RunSpec, wire: Wire) {
     match runtime {
         Ok(runtime) => {
             runtime.block_on(run_body(case, spec, wire, &jumps));
-            // Tasks of the test may still run, and may never end: the process ends without waiting for them.
+            // The test's tasks may still be running and may never finish, so do not wait for them.
             runtime.shutdown_background();
         }
         Err(error) => could_not_begin(&wire, &spec, &format!("no runtime can be built: {error}")),
@@ -91,7 +92,8 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
             return could_not_begin(&wire, &spec, &format!("its schedule cannot be played: {error}"));
         }
     };
-    // A search splits this process, and threads stay behind: those that would ask where a task waits, and would end what loops, are not there.
+    // A search forks this process, and other threads do not survive a fork. It therefore has no
+    // threads to ask where tasks wait or to end a loop.
     let is_watched = !matches!(spec.play, Play::Search(_));
     if is_watched {
         tasks::know_all();
@@ -113,14 +115,14 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
     install_panic_hook(&sim);
     let usual_limit = if case.about.part == "1" { LAB_1_TIME_LIMIT } else { TIME_LIMIT };
     let limit = sim.shared.spec.seconds_max.map_or(usual_limit, Duration::from_secs_f64);
-    // Kept alive over the report, which asks it what it was doing.
+    // The body stays alive during the report, which asks it what it was doing.
     let mut body = tasks::watched(AssertUnwindSafe((case.start)(sim.clone())).catch_unwind());
     tokio::select! {
         biased;
         () = sim.shared.failed.notified() => {}
         () = sim.checks().violated() => {}
-        // A body that failed has noted it. So has one that panicked, unless the code under test has put another hook in place
-        // of ours.
+        // A failed body has already recorded its failure. So has a body that panicked, unless the
+        // code under test replaced our panic hook.
         ended = &mut body => if ended.is_err() && !sim.is_skipped() {
             sim.note_failure(FailureKind::Panic, "the test panicked".to_owned(), file!(), line!());
         },
@@ -129,7 +131,8 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
     report(&sim, recorder.as_ref());
 }
 
-/// The limit has passed. On the virtual clock it may have come in one jump, because no event was left.
+/// Records that the time limit has passed. The virtual clock may have jumped straight to the limit
+/// because no event was left, which is a deadlock.
 async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &Jumps, body: impl Future) {
     let standstill = jumps.standstill_since();
     let standing = waits::ask(body).await;
@@ -157,7 +160,7 @@ fn install_panic_hook(sim: &Sim) {
         let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
         let file = &*places::plain(file);
         let kind = kind_at(file);
-        // In a handout, every server's tasks run into what is to be written: once is enough.
+        // In a handout, every server's tasks hit the same `todo!()`, so print it only once.
         let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
         if !is_echo {
             eprintln!("panic at {file}:{line}: {message}");
@@ -168,8 +171,8 @@ fn install_panic_hook(sim: &Sim) {
     }));
 }
 
-/// The callers of this line, as far as they are code of a lab or of a test; and the sender of the request, if one was just being
-/// delivered.
+/// Returns the callers of this line that belong to a lab or a test. If a request was being
+/// delivered, also returns where it was sent.
 fn callers(file: &str, line: u32) -> Vec<String> {
     let callers = |verb: &str, stack: &Backtrace| -> Vec<String> {
         let places = places::of(stack).places;
@@ -187,7 +190,8 @@ fn callers(file: &str, line: u32) -> Vec<String> {
     all
 }
 
-/// A panic in a test's own file is what the test has found; any other is a bug of the code that it tests.
+/// Classifies a panic. In a test's own file it is a failed check. Anywhere else it is a bug in the
+/// code under test.
 fn kind_at(file: &str) -> FailureKind {
     if file.starts_with("tests/") { FailureKind::Check } else { FailureKind::Panic }
 }
@@ -204,8 +208,8 @@ mod tests {
         panic!("as it should be in this test");
     }
 
-    /// Goal: a test that panics has failed, though the code under test has taken our panic hook away. Method: such a run, in a process of its own, because a hook is
-    /// everybody's.
+    /// A test that panics fails even if the code under test has removed our panic hook. The run
+    /// gets its own process, because the hook is global.
     #[test]
     fn a_panic_that_no_hook_has_seen_fails_the_run() {
         const ALONE: &str = "SIMULATOR_TEST_ALONE";
@@ -220,7 +224,7 @@ mod tests {
         assert!(printed.contains("failed (seed 1, ") && printed.contains("the test panicked"), "{printed}");
     }
 
-    /// Goal: what the code under test asks of the system follows the whole seed.
+    /// The system randomness that the code under test receives depends on every bit of the seed.
     #[test]
     fn every_seed_has_a_stream_of_its_own() {
         let streams: std::collections::BTreeSet<u64> =

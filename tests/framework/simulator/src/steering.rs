@@ -1,4 +1,4 @@
-//! What a test's harness asks the schedule or search that decides in place of chance.
+//! The methods through which a test's harness consults the run's schedule or search.
 
 use std::time::Duration;
 
@@ -8,12 +8,12 @@ use protocol::Clock;
 use crate::{Act, AllowedFaults, Due, Fault, context::Sim};
 
 impl Sim {
-    /// A network on this run's clock.
+    /// Creates a network on this run's clock.
     pub fn network(&self) -> Network {
         self.network_with(Latency::Jitter)
     }
 
-    /// The same, with another latency in virtual time. On the real clock nothing is added.
+    /// Creates a network with this latency in virtual time. On the real clock it adds no latency.
     pub fn network_with(&self, latency: Latency) -> Network {
         self.network_always_with(match self.clock() {
             Clock::Virtual => latency,
@@ -21,7 +21,7 @@ impl Sim {
         })
     }
 
-    /// The same, with this latency on both clocks.
+    /// Creates a network with this latency on both clocks.
     pub fn network_always_with(&self, latency: Latency) -> Network {
         let net = Network::new(self.seed("network"), latency);
         if let Some(scheduler) = &self.shared.scheduler {
@@ -30,22 +30,24 @@ impl Sim {
         net
     }
 
-    /// Whether the run is fault-free but for what a schedule or a search decides.
+    /// Returns whether the run has no faults except those that a schedule or a search chooses.
     pub fn is_steered(&self) -> bool {
         self.shared.scheduler.as_ref().is_some_and(|scheduler| scheduler.steers())
     }
 
-    /// Whether somebody may still decide that something happens to a server.
+    /// Returns whether a schedule or a search may still inject a fault into a server.
     pub fn has_faults_left(&self) -> bool {
         self.shared.scheduler.as_ref().is_some_and(|scheduler| scheduler.has_faults_left())
     }
 
-    /// What happens to a server at this moment, if somebody decides. `moment` is what a schedule calls it, e.g. `1 after save 17`.
+    /// Returns the fault that a schedule or a search injects into a server at this point, if any.
+    /// `moment` is the point's name in a schedule, e.g. `1 after save 17`.
     pub fn fault_at(&self, moment: &str) -> Option<Fault> {
         self.shared.scheduler.as_ref()?.fault_at(moment)
     }
 
-    /// Says whether servers save to disks, which a schedule or a search can replace by empty ones. Ends the run if there are none, and its schedule needs one.
+    /// Declares whether servers save to disks, which a schedule or a search can replace with empty
+    /// ones. Skips the run if there are no disks and its schedule needs one.
     pub fn have_disks(&self, is_so: bool) {
         let Some(scheduler) = &self.shared.scheduler else { return };
         if is_so {
@@ -55,14 +57,14 @@ impl Sim {
         }
     }
 
-    /// What a schedule does to servers and links, or lets clients do, at moments of the run's clock. The caller does what concerns it: see
-    /// [`Sim::comes`].
+    /// Returns the schedule's timed actions for servers, links and clients. The caller performs
+    /// those that concern it. See [`Sim::comes`].
     pub fn timetable(&self) -> Vec<Due> {
         let played = self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.played());
         if let Some(played) = played { played.timetable() } else { Vec::new() }
     }
 
-    /// Waits until its time has come.
+    /// Waits until the action is due.
     pub async fn comes(&self, due: &Due) {
         tokio::time::sleep(due.at.saturating_sub(self.now())).await;
         if let Some(scheduler) = &self.shared.scheduler {
@@ -70,12 +72,13 @@ impl Sim {
         }
     }
 
-    /// The moment of the clock at which a search begins in the middle of a run: servers may have faults at once then.
+    /// Returns the start time of a search that begins in the middle of a run. Server faults are
+    /// possible immediately at that time.
     pub fn searches_from(&self) -> Option<Duration> {
         self.shared.scheduler.as_ref()?.searches_from()
     }
 
-    /// What clients are to ask for, and when: the client, and its calls in the order of time.
+    /// Returns each client with its scheduled calls, in order of time.
     pub fn calls(&self) -> Vec<(String, Vec<(Due, String)>)> {
         let mut clients: Vec<(String, Vec<(Due, String)>)> = Vec::new();
         let mut timetable = self.timetable();
@@ -91,40 +94,47 @@ impl Sim {
         clients
     }
 
-    /// How long a test goes on that has nothing to do but what a schedule says: long enough to see what comes of the last thing.
+    /// Returns the duration of a test that only follows a schedule. It is long enough to show the
+    /// effects of the last action.
     pub fn stage_time(&self) -> Duration {
         const AT_LEAST: Duration = Duration::from_millis(2500);
         const AFTER_THE_LAST: Duration = Duration::from_millis(1500);
         let last = self.timetable().iter().map(|due| due.at).max().unwrap_or_default();
-        // To the next half of a second: a run that grows with each act would have another end each time.
+        // Round up to half a second, so that the end of the run does not move with every added
+        // action.
         AT_LEAST.max(Duration::from_secs_f64(((last + AFTER_THE_LAST).as_secs_f64() * 2.0).ceil() / 2.0))
     }
 
-    /// How many servers a test has that leaves it open, if a schedule says so.
+    /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
+    /// the number.
     pub fn servers(&self) -> Option<usize> {
         self.shared.scheduler.as_ref()?.played()?.servers()
     }
 
-    /// Whether the test may do this to a server, e.g. `crash`: a schedule can keep it from that.
+    /// Returns whether the test may inject this fault, e.g. `crash`, into the server. A schedule
+    /// can forbid it.
     pub fn may_inject(&self, kind: &str, server: &str) -> bool {
         self.shared.scheduler.as_ref().is_none_or(|scheduler| scheduler.may_inject(kind, server))
     }
 
-    /// From here on a search may inject these faults. After [`AllowedFaults::None`] the test may ask for progress.
+    /// Lets a search inject these faults from now on. After [`AllowedFaults::None`], the test may
+    /// require progress.
     ///
-    /// Returns how long it takes from now on until every message has arrived that is late: it must do no harm then either.
+    /// Returns how long it takes from now for every delayed message to arrive. Those messages must
+    /// also be harmless when they do.
     pub fn allow_faults(&self, allowed: AllowedFaults) -> Duration {
         self.shared.scheduler.as_ref().map_or(Duration::ZERO, |scheduler| scheduler.open(allowed))
     }
 
-    /// The released name of [`Sim::allow_faults`].
+    /// An alias of [`Sim::allow_faults`], kept for compatibility.
     #[doc(hidden)]
     pub fn may_go_wrong(&self, allowed: AllowedFaults) -> Duration {
         self.allow_faults(allowed)
     }
 
-    /// What the test does from here on, it has done before: a search injects faults only into runs that have had one already. A first fault here
-    /// would be one of before, a little later.
+    /// Declares that the rest of the test repeats earlier steps. From now on, a search injects
+    /// faults only into runs that have already had one, because a first fault here would only
+    /// repeat an earlier one slightly later.
     pub fn nothing_new(&self) {
         if let Some(scheduler) = &self.shared.scheduler {
             scheduler.nothing_new();
@@ -136,8 +146,8 @@ impl Sim {
 mod tests {
     use super::*;
 
-    /// Goal: a schedule is played whole, each client's calls in their order. Method: one that lists them in another, with a second client in
-    /// between.
+    /// The whole schedule is played, with each client's calls in order of time. The schedule lists
+    /// them out of order, with a second client in between.
     #[tokio::test(start_paused = true)]
     async fn calls_come_in_their_order_and_come_about() {
         let schedule = "x 1 from 0 to 1: lost\nclient 0 at 20 ms: calls get k\nclient 1 at 15 ms: calls get l\nclient 0 at 10 ms: calls put k v\n";

@@ -1,4 +1,4 @@
-//! Where the tasks of a run wait, once it has come to a standstill.
+//! Reports where a run's tasks are waiting once the run has stopped making progress.
 
 use std::{backtrace::Backtrace, collections::BTreeMap, future::Future, iter};
 
@@ -9,42 +9,43 @@ use crate::{
     system::stuck,
 };
 
-/// Instead of a place.
+/// Printed instead of a location for a task that nothing can wake.
 const NOWHERE: &str = "something that never wakes anybody";
 
-/// Below the places of a thread that has been asleep.
+/// Printed below the locations of a thread that was sleeping.
 const SLEPT: &str = "it sleeps in std::thread::sleep: no other task of the thread goes on, and virtual time stands still; \
                      tokio::time::sleep(…).await waits";
 
-/// More names than this in a line say no more.
+/// The maximum number of names on one line.
 const NAMES_MAX: usize = 5;
 
-/// More lines than this are not read.
+/// The maximum number of lines, since nobody would read more.
 const LINES_MAX: usize = 16;
 
-/// What is known of a run that does not go on.
+/// A description of a run that makes no progress.
 #[derive(Default)]
 pub(crate) struct Standing {
-    /// Where the test itself stands, if that was seen.
+    /// The test's own current line, if it is known.
     pub(crate) test: Option<Place>,
-    /// A sentence for each line that matters.
+    /// A sentence for each relevant source line.
     pub(crate) places: Vec<String>,
 }
 
-/// Asks all known tasks where they wait; `body`, the test itself, must be polled for that.
+/// Asks all tracked tasks where they are waiting. `body`, the test itself, must be polled so that
+/// it can answer.
 pub(crate) async fn ask(body: impl Future) -> Standing {
     let waiting = tokio::select! {
         biased;
         waiting = tasks::waits() => waiting,
         _ = body => tasks::waits().await,
     };
-    // The test itself has begun to wait before all others.
+    // The test itself began to wait before all other tasks.
     let test =
         waiting.iter().find(|task| task.owner.is_none() && !task.nested).and_then(|task| task.stacks.first());
     Standing { test: test.and_then(|stack| places::of(stack).test), places: sentences(&waiting) }
 }
 
-/// What the test's thread is busy with, or where it is held up.
+/// Returns where the test's thread is running or blocked.
 pub(crate) fn of_the_thread() -> Standing {
     let Some(stack) = stuck::stack() else { return Standing::default() };
     let Seen { places, test } = places::of(&stack);
@@ -57,12 +58,12 @@ pub(crate) fn of_the_thread() -> Standing {
     Standing { test, places }
 }
 
-/// The innermost line of a lab or of the test that its thread is busy with.
+/// Returns the innermost line of a lab or a test that the test's thread is executing.
 pub(crate) fn place_of_the_thread() -> Option<Place> {
     places::of(&stuck::stack()?).places.into_iter().next()
 }
 
-/// The function in which the thread was most often, of those looks that saw anything.
+/// Returns the location that occurs most often among the successful samples.
 pub(crate) fn most_often(looks: impl Iterator<Item = Place>) -> Standing {
     let (mut by_place, mut count) = (BTreeMap::<String, usize>::new(), 0);
     for place in looks {
@@ -75,14 +76,14 @@ pub(crate) fn most_often(looks: impl Iterator<Item = Place>) -> Standing {
     Standing { test: None, places: sentence.into_iter().collect() }
 }
 
-/// A sentence for each place: the tasks that wait there.
+/// Returns a sentence for each location, listing the tasks that wait there.
 fn sentences(waiting: &[Waiting]) -> Vec<String> {
     let mut by_place: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
     for task in waiting.iter().filter(|task| !task.nested) {
         let owner = task.owner.as_deref().map_or_else(|| "the test".to_owned(), name);
         let mut seen: Vec<String> = task.stacks.iter().filter_map(place).collect();
         if task.stacks.is_empty() {
-            // What has not asked for its waker cannot wake it.
+            // Nothing has cloned the task's waker, so nothing can wake it.
             seen.push(NOWHERE.to_owned());
         }
         seen.sort_unstable();
@@ -93,7 +94,7 @@ fn sentences(waiting: &[Waiting]) -> Vec<String> {
     }
     let hidden = by_place.len().saturating_sub(LINES_MAX);
     let mut lines: Vec<String> = by_place.into_iter().take(LINES_MAX).map(sentence).collect();
-    // The test first, which comes from another folder than the labs.
+    // List the test first, although its folder sorts differently from the labs'.
     lines.sort_by_key(|line| !line.starts_with("the test"));
     if hidden > 0 {
         lines.push(format!("and at {hidden} places more"));
@@ -101,13 +102,13 @@ fn sentences(waiting: &[Waiting]) -> Vec<String> {
     lines
 }
 
-/// Most servers are called by a number.
+/// Returns an owner's display name. Most servers are identified by a number.
 fn name(owner: &str) -> String {
     let is_number = owner.bytes().all(|byte| byte.is_ascii_digit());
     if is_number { format!("server {owner}") } else { owner.to_owned() }
 }
 
-/// The innermost line, and the test's own if that is another one.
+/// Returns the innermost line, followed by the test's line if that is different.
 fn place(stack: &Backtrace) -> Option<String> {
     let Seen { places, test } = places::of(stack);
     let innermost = places.into_iter().next()?;
@@ -134,7 +135,7 @@ fn sentence((place, owners): (String, BTreeMap<String, usize>)) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: the report on slow code names the line at which it is most of the time.
+    /// The report on slow code shows the line at which it spends most of its time.
     #[test]
     fn slow_code_is_where_it_was_seen_most_often() {
         let looks =

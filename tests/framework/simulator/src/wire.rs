@@ -1,4 +1,4 @@
-//! Where a run's messages go: to its parent over a socket, or to a person at a debugger.
+//! Sends a run's messages to its parent over a socket, or prints them in a debugging session.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -16,7 +16,7 @@ use protocol::{Failure, Line, Message, RunSpec};
 
 use crate::lock::Lock;
 
-/// Where a run's messages go. Clones go there too.
+/// The destination of a run's messages. Clones share it.
 #[derive(Clone)]
 pub(crate) struct Wire {
     end: Arc<End>,
@@ -24,13 +24,13 @@ pub(crate) struct Wire {
 
 enum End {
     Parent(Lock<UnixStream>),
-    /// Whether the run has failed.
+    /// Holds whether the run has failed.
     Terminal(AtomicBool),
 }
 
 impl Wire {
-    /// Takes the socket away from standard input, so that the code under test cannot read or write it unintentionally, and
-    /// reads the order for this run.
+    /// Moves the socket off standard input, so that the code under test cannot use it by accident,
+    /// and reads the run's specification.
     pub(crate) fn accept() -> std::io::Result<(Wire, RunSpec)> {
         let socket = UnixStream::from(std::io::stdin().as_fd().try_clone_to_owned()?);
         take_standard_input()?;
@@ -40,10 +40,10 @@ impl Wire {
         Ok((Wire { end: Arc::new(End::Parent(Lock::new(socket))) }, spec))
     }
 
-    /// Ends this process when its parent does, whatever the test is doing.
+    /// Makes this process exit when its parent does, whatever the test is doing.
     ///
     /// # Errors
-    /// If no thread can be started.
+    /// Fails if the thread cannot be started.
     pub(crate) fn end_with_parent(&self) -> std::io::Result<()> {
         let End::Parent(socket) = &*self.end else { return Ok(()) };
         let mut socket = socket.lock().try_clone()?;
@@ -55,17 +55,17 @@ impl Wire {
         std::thread::Builder::new().name("parent".into()).spawn(wait).map(drop)
     }
 
-    /// To standard output.
+    /// Creates a wire that prints to standard output.
     pub(crate) fn terminal() -> Wire {
         Wire { end: Arc::new(End::Terminal(AtomicBool::new(false))) }
     }
 
-    /// Whether a failure was printed to a terminal.
+    /// Returns whether a failure was printed to the terminal.
     pub(crate) fn has_failed(&self) -> bool {
         matches!(&*self.end, End::Terminal(failed) if failed.load(Ordering::Acquire))
     }
 
-    /// Sends one message. If the parent is gone, there is nobody left to run for.
+    /// Sends one message. Exits if the parent is gone, because the result is no longer needed.
     pub(crate) fn send(&self, message: &Message) {
         match &*self.end {
             End::Terminal(failed) => {
@@ -83,12 +83,12 @@ impl Wire {
     }
 }
 
-/// A message for a person.
+/// Formats a message for the terminal.
 fn describe(message: &Message) -> String {
     match message {
         Message::Begin(title) => format!("{title} ...\n"),
         Message::Passed(section) => format!("{}\n", section.line),
-        // Nobody watches a run in a debugger.
+        // A run in a debugger has no guard.
         Message::Alive => String::new(),
         Message::Done(record) => match &record.failure {
             None => {
@@ -113,11 +113,11 @@ fn place(failure: &Failure) -> String {
     format!("{file}:{line}: {message}\nduring: {step}{rest}")
 }
 
-/// From now on standard input is empty.
+/// Redirects standard input to `/dev/null`.
 #[allow(unsafe_code)]
 fn take_standard_input() -> std::io::Result<()> {
     let nothing = std::fs::File::open("/dev/null")?;
-    // SAFETY: both descriptors are open, and nobody has borrowed that of standard input.
+    // SAFETY: both descriptors are open, and nothing has borrowed standard input's descriptor.
     let copied = unsafe { libc::dup2(nothing.as_raw_fd(), libc::STDIN_FILENO) };
     if copied < 0 { Err(std::io::Error::last_os_error()) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! Where the randomness of a run comes from, and what it knows of itself when it fails.
+//! Tests of a run's random streams and of what it records when it fails.
 
 use std::collections::BTreeSet;
 
@@ -6,14 +6,14 @@ use rand::Rng;
 
 use super::{FailureKind, Sim, stream_seed};
 
-/// Goal: no two tests or users share a stream.
+/// No two tests or consumers share a stream.
 #[test]
 fn streams_differ_by_test_and_name() {
     let of = |test, stream| stream_seed(0, test, stream);
     assert_eq!(BTreeSet::from([of("A", "net"), of("B", "net"), of("A", "choices")]).len(), 3);
 }
 
-/// Goal: every bit of the seed counts, in every stream: the test, the network, and the order of tasks.
+/// Every bit of the seed affects every stream: the test's, the network's and the task order's.
 #[test]
 fn every_bit_of_the_seed_counts() {
     let draws: [fn(&Sim) -> u64; 3] = [
@@ -28,7 +28,8 @@ fn every_bit_of_the_seed_counts() {
     }
 }
 
-/// Goal: what comes at one moment comes in any order, or every race would have one outcome. Method: two tasks, again and again.
+/// Tasks that start at the same instant run in any order. Otherwise every race would have only one
+/// outcome. The test races two tasks repeatedly.
 #[tokio::test(start_paused = true)]
 async fn tasks_of_one_moment_run_in_any_order() {
     let (sim, mut firsts) = (Sim::unwatched(1), BTreeSet::new());
@@ -43,7 +44,7 @@ async fn tasks_of_one_moment_run_in_any_order() {
     assert_eq!(firsts, BTreeSet::from([1, 2]));
 }
 
-/// Goal: a report says what the test was doing, not what it had done.
+/// A report lists the steps in progress, and not those that have finished.
 #[tokio::test(start_paused = true)]
 async fn a_failure_names_the_steps_that_are_under_way() {
     let sim = Sim::unwatched(1);
@@ -56,7 +57,7 @@ async fn a_failure_names_the_steps_that_are_under_way() {
     assert_eq!(steps, ["round 1", "wait"]);
 }
 
-/// Goal: a run that hangs is ended, also after the test has had long work of its own.
+/// A hanging run is still ended after the framework has finished lengthy work of its own.
 #[tokio::test(start_paused = true)]
 async fn only_work_that_goes_on_excuses_a_run() {
     let sim = Sim::unwatched(1);

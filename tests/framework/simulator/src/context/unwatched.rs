@@ -1,4 +1,4 @@
-//! Runs for unit tests, also of the crates that stand on this one.
+//! Constructors for unit tests, including those of the crates that depend on this one.
 
 use std::sync::Arc;
 
@@ -9,19 +9,19 @@ use crate::{checks::Checks, scheduler::Scheduler, wire::Wire};
 
 #[doc(hidden)]
 impl Sim {
-    /// A run that nobody watches.
+    /// Creates a run that has no guard and no parent process.
     pub fn unwatched(seed: u64) -> Sim {
         Sim::unwatched_by(seed, None)
     }
 
-    /// The same, in which a schedule is played.
+    /// Like `unwatched`, but the run follows a schedule.
     pub fn playing(schedule: &str) -> Sim {
         let sim = Sim::unwatched(1);
         let scheduler = Scheduler::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
         Sim::unwatched_by(1, scheduler)
     }
 
-    /// The invariant that servers of this run have broken, if they have.
+    /// Takes the name of the invariant that this run's servers violated, if any.
     pub fn broken(&self) -> Option<&'static str> {
         Some(self.shared.checks.take()?.rule)
     }

@@ -1,6 +1,7 @@
-//! What decides in a run in place of chance: a schedule, or a search through all schedules.
+//! Replaces a run's random decisions with a schedule, or with a search through all schedules.
 //!
-//! Chance draws as ever, and is overruled after that: so a run in which nobody decides is what it always was.
+//! Random values are drawn as usual and overridden afterwards, so a run without overrides is
+//! unchanged.
 
 mod played;
 mod repeated;
@@ -22,43 +23,44 @@ use crate::lock::Lock;
 pub use self::timetable::{Act, Due};
 use self::{played::Played, search::Search};
 
-/// What happens to a server, by a schedule.
+/// A fault that a schedule applies to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// It crashes, and starts again after this time, if there is one.
+    /// The server crashes, and restarts after this time if one is given.
     Crash(Option<Duration>),
-    /// It crashes, and starts again after this time on a disk that is empty.
+    /// The server crashes, and restarts after this time with an empty disk.
     NewDisk(Duration),
-    /// It is cut off from all others for this time, or until further notice.
+    /// The server is cut off from all others for this time, or until it is reconnected.
     Cut(Option<Duration>),
-    /// It starts again from its storage.
+    /// The server restarts from its storage.
     Restart,
-    /// It is not cut off any more.
+    /// The server is reconnected.
     Reconnect,
 }
 
 /// The faults that a search may inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AllowedFaults {
-    /// None: the run is fault-free.
+    /// No faults.
     None,
-    /// Messages are lost, late and doubled; servers are cut off.
+    /// Messages may be lost, delayed or duplicated, and servers may be cut off.
     Network,
-    /// Besides, servers crash between two saves: for solutions that save (2C).
+    /// In addition, servers may crash between two saves. Use this for solutions that persist their
+    /// state (2C).
     All,
 }
 
-/// Decides for one run.
+/// Makes the decisions for one run.
 #[derive(Debug)]
 pub(crate) struct Scheduler {
-    /// How often each kind of message, and each kind of fault, has come.
+    /// How often each kind of message and each kind of fault has occurred.
     numbers: Lock<HashMap<String, u64>>,
     way: Way,
 }
 
 #[derive(Debug)]
 enum Way {
-    /// Chance decides; every fault is written down.
+    /// Decisions are random, and every fault is recorded.
     Noted {
         file: PathBuf,
         decisions: Lock<Vec<Decision>>,
@@ -67,7 +69,7 @@ enum Way {
     Searched(Box<Search>),
 }
 
-/// The longest time by which any of these messages is late.
+/// Returns the longest message delay among these decisions.
 fn latest(decisions: &[Decision]) -> Duration {
     let late = decisions.iter().filter(|decision| matches!(decision.verb, Verb::Waits | Verb::Again));
     late.map(|decision| decision.time).max().unwrap_or_default()
@@ -79,20 +81,21 @@ fn played(text: &str) -> io::Result<Played> {
 }
 
 impl Scheduler {
-    /// The one that this run asks for, or else the one that plays the test's own schedule; none if chance decides.
+    /// Returns the scheduler that the run requests, or else one for the test's own schedule.
+    /// Returns `None` if decisions are random.
     ///
     /// # Errors
-    /// If its schedule cannot be read, or the system does not give what a search needs.
+    /// Fails if the schedule cannot be read, or if the system lacks a resource that a search needs.
     pub(crate) fn for_run(spec: &RunSpec, own: Option<&str>) -> io::Result<Option<Arc<Scheduler>>> {
         let way = match &spec.play {
-            // On the real clock the same decisions are not the same run.
+            // On the real clock, the same decisions do not reproduce the same run.
             _ if spec.clock == Clock::Real => return Ok(None),
             Play::Chance => match own {
                 Some(text) => Way::Played(played(text)?),
                 None => return Ok(None),
             },
             Play::Noted(file) => match own {
-                // It says already all that there is to note.
+                // The test's own schedule already lists everything that would be recorded.
                 Some(text) => {
                     fs::write(file, text)?;
                     Way::Played(played(text)?)
@@ -105,7 +108,7 @@ impl Scheduler {
         Ok(Some(Arc::new(Scheduler { numbers: Lock::default(), way })))
     }
 
-    /// How often this has come, this time included.
+    /// Counts an occurrence of `what`, and returns the count including this one.
     fn number(&self, what: String) -> u64 {
         let mut numbers = self.numbers.lock();
         let number = numbers.entry(what).or_default();
@@ -113,7 +116,8 @@ impl Scheduler {
         *number
     }
 
-    /// What every message is called in a search that has done all it wants to do: most of its time goes by there, and names take a tenth of it.
+    /// Returns the placeholder name for all messages once a search has injected all its faults. A
+    /// search spends most of its time in that phase, and naming messages would take a tenth of it.
     fn nameless(&self) -> Option<Arc<str>> {
         match &self.way {
             Way::Searched(search) if search.is_spent() => Some(search.nameless.clone()),
@@ -121,17 +125,17 @@ impl Scheduler {
         }
     }
 
-    /// Whether a server may still have a fault.
+    /// Returns whether a fault may still be injected into a server.
     pub(crate) fn has_faults_left(&self) -> bool {
         self.steers() && self.nameless().is_none()
     }
 
-    /// Whether the run is fault-free but for what is decided.
+    /// Returns whether the run has no faults except those that this scheduler chooses.
     pub(crate) fn steers(&self) -> bool {
         !matches!(self.way, Way::Noted { .. })
     }
 
-    /// What happens to a server at this moment.
+    /// Returns the fault that hits a server at this point, if any.
     pub(crate) fn fault_at(&self, moment: &str) -> Option<Fault> {
         if let Way::Searched(search) = &self.way {
             search.changed();
@@ -147,19 +151,19 @@ impl Scheduler {
         crash.or_else(|| listed(Verb::Cut).map(|time| Fault::Cut(Some(time))))
     }
 
-    /// Servers save to disks, which can be replaced.
+    /// Records that servers save to disks, which can be replaced.
     pub(crate) fn have_disks(&self) {
         if let Way::Searched(search) = &self.way {
             search.have_disks();
         }
     }
 
-    /// Whether a schedule needs such disks.
+    /// Returns whether the schedule needs replaceable disks.
     pub(crate) fn needs_disks(&self) -> bool {
         self.played().is_some_and(Played::needs_disks)
     }
 
-    /// The schedule that is played, if one is.
+    /// Returns the schedule that the run follows, if any.
     pub(crate) fn played(&self) -> Option<&Played> {
         match &self.way {
             Way::Played(played) => Some(played),
@@ -168,7 +172,7 @@ impl Scheduler {
         }
     }
 
-    /// The moment of the clock at which a search begins, if it does not begin where the test says so.
+    /// Returns the time at which a search begins, or `None` if the test determines it.
     pub(crate) fn searches_from(&self) -> Option<Duration> {
         match &self.way {
             Way::Searched(search) => search.start(),
@@ -176,7 +180,7 @@ impl Scheduler {
         }
     }
 
-    /// Something of the timetable happens now.
+    /// Records that an entry of the timetable happens now.
     pub(crate) fn begins(&self, due: &Due) {
         if let Way::Searched(search) = &self.way {
             search.changed();
@@ -186,7 +190,7 @@ impl Scheduler {
         }
     }
 
-    /// Whether the test may do this to a server now.
+    /// Returns whether the test may inject this fault into the server now.
     pub(crate) fn may_inject(&self, kind: &str, server: &str) -> bool {
         let number = self.number(format!("{kind} of {server}"));
         let about = format!("{kind} {number} of {server}");
@@ -200,7 +204,8 @@ impl Scheduler {
         }
     }
 
-    /// From now on these faults are possible. Returns how long it takes until all has arrived that is late.
+    /// Allows these faults from now on. Returns how long it takes for all delayed messages to
+    /// arrive.
     pub(crate) fn open(&self, allowed: AllowedFaults) -> Duration {
         match &self.way {
             Way::Noted { .. } => Duration::ZERO,
@@ -212,14 +217,15 @@ impl Scheduler {
         }
     }
 
-    /// From now on there is no first fault.
+    /// From now on, only runs that have already had a fault get more.
     pub(crate) fn nothing_new(&self) {
         if let Way::Searched(search) = &self.way {
             search.nothing_new();
         }
     }
 
-    /// The run is over, and has failed or not. Of a search, only the process comes back that has begun it, with what there is to say of all.
+    /// Ends the run with this outcome. In a search, this returns only in the process that began the
+    /// search, with the outcome of the whole search.
     pub(crate) fn ended(&self, failure: Option<Failure>) -> Option<Failure> {
         match &self.way {
             Way::Searched(search) => return search.ended(failure),
@@ -237,7 +243,7 @@ impl Scheduler {
         failure
     }
 
-    /// The schedule that is played, a decision per line.
+    /// Returns the schedule that the run follows, one decision per line.
     pub(crate) fn schedule(&self) -> Vec<String> {
         match &self.way {
             Way::Played(played) => played.lines(),
@@ -285,7 +291,7 @@ impl labrpc::Chooser for Scheduler {
                 listed => listed.or(draw.calm),
             },
             Way::Searched(search) => {
-                // The first question about a message that arrives at all.
+                // This is the first decision about any message that has a reachable recipient.
                 if verb == Verb::Lost && search.is_news(request) {
                     let faults = match is_reply {
                         true => search::REPLY,

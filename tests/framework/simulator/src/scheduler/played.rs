@@ -1,4 +1,4 @@
-//! A run by a schedule: what it lists happens, and there is no other fault.
+//! A run that follows a schedule. The listed faults happen, and no others.
 
 use std::{ops::Range, time::Duration};
 
@@ -10,15 +10,15 @@ use crate::lock::Lock;
 #[derive(Debug)]
 pub(crate) struct Played {
     pub(super) schedule: Schedule,
-    /// Which of its decisions have come about.
+    /// Which of the schedule's decisions have taken effect.
     pub(super) met: Lock<Vec<bool>>,
-    /// Servers that are slow for a time, each with its place in the schedule.
+    /// The periods in which a server is slow, each with its index in the schedule.
     slow: Vec<(usize, String, Range<Duration>)>,
     needs_names: bool,
     start: Instant,
 }
 
-/// A message to or from a slow server takes so long.
+/// The delay of a message to or from a slow server.
 const SLOW_HOP: Duration = Duration::from_millis(20);
 
 impl Played {
@@ -36,17 +36,18 @@ impl Played {
         Played { schedule, met, slow, needs_names, start: Instant::now() }
     }
 
-    /// The run's clock.
+    /// Returns the time on the run's clock.
     pub(super) fn now(&self) -> Duration {
         self.start.elapsed()
     }
 
-    /// Whether a line is about a message or a save, which must have their names for it.
+    /// Returns whether any line refers to a message or a save, which must then be given names.
     pub(super) fn needs_names(&self) -> bool {
         self.needs_names
     }
 
-    /// How long a message takes, if one of its two ends is slow now. `request` is the name of the request: `append_entries 14 from 0 to 2`.
+    /// Returns a message's delay if its sender or receiver is slow now. `request` is the name of
+    /// the request, such as `append_entries 14 from 0 to 2`.
     pub(super) fn slow(&self, request: &str) -> Option<Duration> {
         if self.slow.is_empty() {
             return None;
@@ -67,7 +68,7 @@ impl Played {
         Some(time)
     }
 
-    /// By how much messages are late in this run.
+    /// Returns the longest message delay in this run.
     pub(super) fn latest(&self) -> Duration {
         super::latest(self.schedule.decisions())
     }
@@ -80,7 +81,8 @@ impl Played {
         self.schedule.to_string().lines().map(str::to_owned).collect()
     }
 
-    /// What the schedule lists and the run never asked about: the code under test has changed, or there is a slip in a name.
+    /// Returns the decisions that the run never reached, because the code under test has changed or
+    /// a name has a typo.
     pub(crate) fn unmet(&self) -> Vec<String> {
         let met = self.met.lock();
         let decisions = self.schedule.decisions().iter().zip(met.iter());

@@ -1,10 +1,15 @@
-//! Messages that say what has been said already, to servers that are still the same: mostly heartbeats.
+//! Detects messages that repeat an earlier message to unchanged servers. Most of them are
+//! heartbeats.
 //!
-//! A message is a repetition if the last one of its kind between the same two said the same, byte by byte, and nothing has happened since but such repetitions:
-//! no message with other contents, no save, no fault, no step of the test. Then it finds its receiver as the last one left it, and what could become
-//! of it could have become of that one, an interval earlier. So of a row of heartbeats the first is tried, and after a fault the first again.
+//! A message is a repetition if the previous message of its kind between the same two servers had
+//! the same bytes, and nothing but other repetitions has happened since: no message with new
+//! contents, no save, no fault and no step of the test. It then finds its receiver as the previous
+//! message left it, so any fault could equally have hit the previous message one interval earlier.
+//! A search therefore tries only the first of a series of heartbeats, and the first one after each
+//! fault.
 //!
-//! Lost by that is a bug that counts equal messages, or that needs a fault at one certain distance from what the test does next.
+//! This misses a bug that counts identical messages, or one that needs a fault at a specific
+//! interval before the test's next action.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -14,21 +19,22 @@ use std::{
 
 #[derive(Debug, Default)]
 pub(super) struct Repeated {
-    /// How often something has happened that may have changed a server.
+    /// The number of events so far that may have changed a server.
     changes: u64,
-    /// What was said last, by sender and receiver, and how often something had happened until then.
+    /// For each sender, receiver and kind, the hash of the last message and the value of `changes`
+    /// at that time.
     said: HashMap<u64, (u64, u64)>,
     /// The names of the requests that are repetitions.
     requests: HashSet<Arc<str>>,
 }
 
 impl Repeated {
-    /// Something has happened that is no message, or a message has met with a fault.
+    /// Records an event other than a message, or a fault that hit a message.
     pub(super) fn change(&mut self) {
         self.changes += 1;
     }
 
-    /// Looks at a request that is being sent. `way` is its sender, its receiver and its kind.
+    /// Records a request that is being sent. `way` is its sender, its receiver and its kind.
     pub(super) fn sent(&mut self, request: &Arc<str>, way: (&str, &str, &str), bytes: &[u8]) {
         let (way, content) = (hash(way), hash(bytes));
         let last = self.said.get(&way).copied();
@@ -42,7 +48,7 @@ impl Repeated {
         self.said.insert(way, now);
     }
 
-    /// Whether the request of this name is a repetition, and with it its answer.
+    /// Returns whether the named request, and therefore its reply, is a repetition.
     pub(super) fn contains(&self, request: &str) -> bool {
         self.requests.contains(request)
     }
@@ -58,7 +64,8 @@ fn hash(what: impl Hash) -> u64 {
 mod tests {
     use super::*;
 
-    /// Sends these, each a receiver and a content; a `-` is a change of another kind. Returns which are repetitions.
+    /// Sends these messages, each written as a receiver and a content, where `-` stands for some
+    /// other change. Returns the indexes of the repetitions.
     fn repeated(messages: &[&str]) -> Vec<usize> {
         let mut repeated = Repeated::default();
         for (place, message) in messages.iter().enumerate() {
@@ -76,7 +83,8 @@ mod tests {
     fn what_was_said_before_a_change_is_news_after_it() {
         assert_eq!(repeated(&["1 a", "1 a", "1 a", "-", "1 a", "1 a"]), [1, 2, 5]);
         assert_eq!(repeated(&["1 a", "1 b", "1 a"]), [0; 0]);
-        // The other one has heard something new meanwhile: that may matter to this one as well.
+        // The other receiver has heard something new in the meantime, which may affect this one
+        // too.
         assert_eq!(repeated(&["1 a", "2 a", "1 a", "2 a", "1 a", "2 b", "1 a"]), [3, 4]);
     }
 }

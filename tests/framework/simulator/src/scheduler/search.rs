@@ -1,23 +1,32 @@
-//! Every schedule with so many faults.
+//! Tries every schedule with a given number of faults.
 //!
-//! The run goes on fault-free. Wherever a fault is possible, the process splits: in the child the fault happens, and the child goes on from there with one
-//! fault fewer to come; when it is through, the parent goes on as if nothing had been. So what schedules have in common at their beginning is run once.
-//! A child with no fault left runs to its end, and is judged like any run.
+//! The run proceeds without faults. Wherever a fault is possible, the process forks. The fault
+//! happens in the child, which continues with one fault fewer to inject. When the child has
+//! finished, the parent continues without the fault. A prefix that several schedules share is
+//! therefore run only once. A child with no faults left runs to the end and is judged like any
+//! other run.
 //!
 //! # What is not tried, and why nothing is lost by that
 //!
-//! * A message that leads to nobody cannot get lost: its sender learns the same either way. (It is never asked about.)
-//! * Faults that concern different moments are tried in the order of these moments only: which was decided first means nothing.
-//! * A crash is tried at two moments of each save: at once, when nobody has heard of it, and two milliseconds later, when everybody has, and no answer has
-//!   come back. In between, messages are on their way, and a crash stops none.
-//! * A fault that comes after the last question of a test would not be seen: [`open`](Search::open) ends them before.
+//! * Losing a message that has no reachable recipient, because its sender sees the same result
+//!   either way. The scheduler is never asked about such a message.
+//! * Other orders of the same faults. Faults are chosen only in the order in which they happen,
+//!   because the order of choosing makes no difference.
+//! * Crashes at other than two points per save: immediately, before any server has heard of the
+//!   save, and two milliseconds later, when all have heard of it but no reply has come back. In
+//!   between, the messages are in flight, and a crash does not stop them.
+//! * Faults after a test's last check, which would go unnoticed. The test calls
+//!   [`open`](Search::open) to end faults before then.
 //!
 //! # What is not tried, and what that may cost
 //!
-//! Two more things are left out that no proof covers for any code there may be; with `--unreduced` they are tried as well.
+//! Two more cases are skipped, although this is not provably safe for all code. `--unreduced` tries
+//! them as well.
 //!
-//! * A message that says what the last one said, to servers to which nothing has happened since: mostly heartbeats (`repeated.rs`).
-//! * A first fault in a part of a test that repeats an earlier part: see [`nothing_new`](Search::nothing_new).
+//! * A message that repeats the previous one while nothing has happened to the servers, which is
+//!   usually a heartbeat (`repeated.rs`).
+//! * A first fault in a phase of a test that repeats an earlier phase. See
+//!   [`nothing_new`](Search::nothing_new).
 
 use std::{
     fs::{self, OpenOptions},
@@ -45,28 +54,31 @@ use crate::{
 /// Possible faults, each with its time in milliseconds.
 type Faults = &'static [(Verb, u64)];
 
-/// So late that the servers have moved on: by then, the next election is over.
+/// A delay long enough for the servers to move on and finish the next election.
 const LATE: u64 = 800;
-/// So late that other requests have been answered meanwhile, and that no caller that waits for one has timed out.
+/// A delay long enough for other requests to be answered, but too short for a waiting caller to
+/// time out.
 const SOON: u64 = 300;
-/// So long that the others elect a leader, and that one gets something done.
+/// An outage long enough for the other servers to elect a leader and make progress.
 const LONG: u64 = 1000;
 
-/// With a request.
+/// The faults of a request.
 pub(super) const REQUEST: Faults = &[(Verb::Lost, 0), (Verb::Waits, LATE), (Verb::Again, LATE)];
-/// With a client's request: a copy may also arrive while its sender still waits for the answer to the next one.
+/// The faults of a client's request. A duplicate may also arrive while the client is waiting for
+/// the reply to its next request.
 pub(super) const CLIENTS: Faults =
     &[(Verb::Lost, 0), (Verb::Waits, LATE), (Verb::Again, SOON), (Verb::Again, LATE)];
-/// With a reply.
+/// The faults of a reply.
 pub(super) const REPLY: Faults = &[(Verb::Lost, 0), (Verb::Waits, LATE)];
-/// With a server. After the short crash it hears what the others still say in the same term; during the long one they go on without it.
+/// The faults of a server. After the short crash, it still receives the others' messages from the
+/// same term. During the long crash, they move on without it.
 pub(super) const SERVER: Faults =
     &[(Verb::Crash, 20), (Verb::Crash, LONG), (Verb::NewDisk, 20), (Verb::NewDisk, LONG), (Verb::Cut, LONG)];
 
 #[derive(Debug)]
 pub(super) struct Search {
     order: SearchOrder,
-    /// What happens in each of the runs, before and after the search begins.
+    /// The base schedule that every run follows, before and after the search begins.
     pub(super) ground: Played,
     until: Instant,
     board: Board,
@@ -74,19 +86,21 @@ pub(super) struct Search {
     pub(super) nameless: Arc<str>,
 }
 
-/// What is true of this process.
+/// The state of the search that is specific to this process.
 #[derive(Debug)]
 struct Here {
     /// The faults so far.
     faults: Vec<Decision>,
-    /// How many are still to come.
+    /// The number of faults still to inject.
     left: usize,
     allowed: AllowedFaults,
-    /// Whether servers save to disks, of which one can be replaced. With two empty ones of three, nobody could go on.
+    /// Whether servers save to disks. At most one disk is replaced, because a group of three with
+    /// two empty disks could not continue.
     have_disks: bool,
     /// Whether a first fault is possible.
     is_new: bool,
-    /// How many first faults there have been: they are shared out between processes that search at the same time.
+    /// The number of possible first faults so far. They are divided among the processes that search
+    /// in parallel.
     first: u64,
     repeated: Repeated,
 }
@@ -111,12 +125,12 @@ impl Search {
         Ok(Search { order, ground, until, board, here: Lock::new(here), nameless: "".into() })
     }
 
-    /// The moment from which on faults are possible, if it is not the test that says when.
+    /// Returns the time from which faults are possible, or `None` if the test determines it.
     pub(super) fn start(&self) -> Option<Duration> {
         self.order.start.as_ref().map(|start| Duration::from_millis(start.at_ms))
     }
 
-    /// Whether that moment is still to come.
+    /// Returns whether the search's start time is still in the future.
     fn is_early(&self) -> bool {
         self.start().is_some_and(|start| self.ground.now() < start)
     }
@@ -132,36 +146,39 @@ impl Search {
         self.here.lock().have_disks = true;
     }
 
-    /// Whether nobody needs the names of messages any more: all faults of this process have happened, and no line of a schedule has one.
+    /// Returns whether messages no longer need names, because this process has injected all its
+    /// faults and the base schedule refers to no message.
     pub(super) fn is_spent(&self) -> bool {
         !self.ground.needs_names() && self.here.lock().left == 0
     }
 
-    /// A request is on its way, and says this.
+    /// Records that a request with these bytes was sent.
     pub(super) fn sent(&self, request: &Arc<str>, way: (&str, &str, &str), bytes: &[u8]) {
-        // What was said before the search begins, nothing has been tried with.
+        // No fault was tried on messages before the search began, so they do not count as repeated.
         if !self.order.unreduced && !self.is_early() {
             self.here.lock().repeated.sent(request, way, bytes);
         }
     }
 
-    /// Whether this request, or the answer to it, may find the servers otherwise than those before it.
+    /// Returns whether this request or its reply may find the servers in a different state than
+    /// earlier ones did.
     pub(super) fn is_news(&self, request: &str) -> bool {
         !self.here.lock().repeated.contains(request)
     }
 
-    /// From now on there are faults only in runs that have had one before. The test does once more what it has done already, for those faults to show
-    /// their consequences; a first fault here would be one of before, in a group with a few more entries.
+    /// From now on, injects faults only into runs that have already had one. The test repeats
+    /// earlier steps so that those faults can show their effects. A first fault here would only
+    /// repeat an earlier one, in a group with a few more entries.
     pub(super) fn nothing_new(&self) {
         self.here.lock().is_new = self.order.unreduced;
     }
 
-    /// Something has happened that is no message.
+    /// Records an event other than a message.
     pub(super) fn changed(&self) {
         self.here.lock().repeated.change();
     }
 
-    /// By how much messages are late in this run.
+    /// Returns the longest message delay in this run.
     pub(super) fn latest(&self) -> Duration {
         self.ground.latest().max(super::latest(&self.here.lock().faults))
     }
@@ -173,7 +190,8 @@ impl Search {
         time.or_else(|| self.ground.listed(about, verb).inspect(|_| here.repeated.change()))
     }
 
-    /// Here one of these faults is possible. Returns once for each of them, each time in another process, and then once more.
+    /// Branches at a point where one of these faults is possible. Returns once for each fault, each
+    /// time in a new process, and finally once in this process without a fault.
     pub(super) fn branch(&self, about: &str, faults: Faults) {
         let mut here = self.here.lock();
         let is_spent = here.left == 0 || !here.is_new && here.faults.is_empty();
@@ -188,7 +206,7 @@ impl Search {
             Verb::NewDisk => has_spare,
             _ => true,
         };
-        // What the schedule says already would be said twice.
+        // Skip faults that the base schedule already lists.
         let is_open = |verb| is_possible(verb) && self.ground.listed(about, verb).is_none();
         for &(verb, ms) in faults.iter().filter(|(verb, _)| is_open(*verb)) {
             let fault = Decision::new(about, verb, Duration::from_millis(ms));
@@ -217,7 +235,7 @@ impl Search {
         }
     }
 
-    /// Whether this fault is this process's to try.
+    /// Returns whether this process is responsible for trying this fault.
     fn is_wanted(&self, here: &mut Here, fault: &Decision) -> bool {
         let is_first = here.faults.is_empty();
         here.first += u64::from(is_first);
@@ -236,7 +254,8 @@ impl Search {
         self.board.is_over() || Instant::now() > self.until
     }
 
-    /// There is no more time. The process that has begun the search runs to the end, for the record.
+    /// Exits a child process because the search is over. The process that began the search runs to
+    /// the end, so that it can send the record.
     fn leave(&self, here: &Here) {
         if !here.faults.is_empty() {
             fork::exit();
@@ -272,7 +291,8 @@ impl Search {
         }
     }
 
-    /// The run has come to its end. Comes back in the process only that has begun the search, with the failure of all, if there is one.
+    /// Ends the run. Returns only in the process that began the search, with the failure of the
+    /// whole search, if any.
     pub(super) fn ended(&self, failure: Option<Failure>) -> Option<Failure> {
         let here = self.here.lock();
         if here.left == 0 {
@@ -299,7 +319,7 @@ impl Search {
         })
     }
 
-    /// What was written down of the schedule that has failed.
+    /// Reads the failure of the failing schedule from the report file.
     fn first_found(&self) -> Failure {
         let text = fs::read_to_string(&self.order.report).unwrap_or_default();
         let found = text.lines().find_map(|line| match Searched::from_line(line.as_bytes()) {
@@ -311,7 +331,7 @@ impl Search {
                 let message = format!("{}\nthese faults, and no others:\n{schedule}", failure.message);
                 Failure { message: message.trim_end().to_owned(), ..failure }
             }
-            // The code under test could have taken it away.
+            // The code under test may have removed the file.
             None => record::failure(
                 FailureKind::Check,
                 "a schedule breaks something, and its file is gone".to_owned(),
@@ -320,7 +340,7 @@ impl Search {
     }
 }
 
-/// What is known of a run that a signal has ended.
+/// Returns the failure of a run that was killed by a signal.
 fn died(signal: i32) -> Failure {
     let (kind, message) = match signal {
         libc::SIGVTALRM => (FailureKind::Hang, "time stands still: a loop that never waits".to_owned()),

@@ -1,4 +1,4 @@
-//! What a schedule says, and what then happens to servers and messages.
+//! Tests that servers and messages behave as a schedule specifies.
 
 use labrpc::Chooser as _;
 use protocol::{FailureKind, SearchOrder};
@@ -37,7 +37,8 @@ async fn a_schedule_hits_servers_at_moments() {
     assert_eq!(acts, expected.map(Act::Fault));
 }
 
-/// Goal: a server that is slow is slow both ways, for its time, and nobody else is.
+/// A slow server is slow in both directions and only for the given time, and no other server is
+/// slow.
 #[tokio::test(start_paused = true)]
 async fn a_slow_server_hears_and_is_heard_late() {
     let sim = Sim::playing("2 at 10 ms: slow for 100 ms\n");
@@ -57,7 +58,7 @@ async fn a_slow_server_hears_and_is_heard_late() {
     assert_eq!(scheduler.played().expect("a schedule").unmet(), [""; 0], "it has come about");
 }
 
-/// Goal: of what a test itself does to servers, a schedule can leave out all but some.
+/// A schedule can suppress all of a test's own faults except the listed ones.
 #[tokio::test(start_paused = true)]
 async fn faults_of_the_test_happen_as_listed() {
     let listed = "crash 2 of 0: happens\n";
@@ -70,14 +71,15 @@ async fn faults_of_the_test_happen_as_listed() {
     assert!(Sim::unwatched(1).may_inject("crash", "0"), "nobody decides but the test");
 }
 
-/// Goal: a schedule is played where it gives the same run each time, and nowhere else.
+/// A schedule is followed only on the virtual clock, where it gives the same run every time.
 #[test]
 fn on_the_real_clock_chance_decides() {
     let spec = RunSpec { clock: Clock::Real, ..Sim::unwatched(1).shared.spec.clone() };
     assert!(Scheduler::for_run(&spec, Some("x 1 from 0 to 1: lost")).expect("a schedule").is_none());
 }
 
-/// Goal: what chance has done can be played again: what it did to messages, and what the test did to servers. A test with a schedule of its own has been played by that.
+/// A random run can be replayed, because both the message faults and the test's server faults are
+/// recorded. For a test with its own schedule, that schedule is the record.
 #[test]
 fn every_fault_is_written_down() {
     let file = std::env::temp_dir().join(format!("lab-noted-{}", std::process::id()));
@@ -106,7 +108,7 @@ fn every_fault_is_written_down() {
     fs::remove_file(file).expect("it is ours");
 }
 
-/// A search for so many faults. It has a minute, and no fault is possible yet.
+/// Returns a one-minute search for this many faults, in which no fault is allowed yet.
 fn search(faults: usize) -> SearchOrder {
     SearchOrder {
         faults,
@@ -121,26 +123,27 @@ fn search(faults: usize) -> SearchOrder {
     }
 }
 
-/// The search in runs that have this schedule.
+/// Returns a search with this base schedule.
 fn searching(order: SearchOrder, schedule: &str) -> Scheduler {
     let mut search = Search::new(order).expect("the system gives what it needs");
     search.ground = played(schedule).expect("a schedule");
     Scheduler { numbers: Lock::default(), way: Way::Searched(Box::new(search)) }
 }
 
-/// What becomes of this request, where by chance this would happen to it.
+/// Returns the decision for a request to which `chance` would otherwise happen at random.
 fn decided(scheduler: &Scheduler, request: &Arc<str>, chance: Chance) -> Option<Duration> {
     scheduler.decide(request, false, chance, Draw { drawn: Some(9 * MS), calm: None })
 }
 
-/// The next request from server 0 to server 1, and what becomes of it.
+/// Sends the next request from server 0 to server 1, and returns its name and the decision for it.
 fn next(scheduler: &Scheduler, chance: Chance) -> (Arc<str>, Option<Duration>) {
     let name = scheduler.name("0", "1", "Raft.x", &[]);
     let time = decided(scheduler, &name, chance);
     (name, time)
 }
 
-/// Goal: a search tries an equal message again after whatever may have changed a server. Method: three equal ones, and something before the last.
+/// A search tries an identical message again after anything that may have changed a server. The
+/// test sends three identical messages, with a change before the last.
 #[tokio::test(start_paused = true)]
 async fn what_happens_to_servers_makes_equal_messages_news() {
     let changes: [fn(&Scheduler); 5] = [
@@ -161,7 +164,7 @@ async fn what_happens_to_servers_makes_equal_messages_news() {
     }
 }
 
-/// Goal: what a run's own schedule says holds in a search to the end, also after its last fault.
+/// A run's base schedule applies until the end of a search, even after the last fault.
 #[tokio::test(start_paused = true)]
 async fn a_search_keeps_to_the_schedule_of_its_run() {
     let waits = searching(search(0), "x 1 from 0 to 1: waits 7 ms");
@@ -170,7 +173,7 @@ async fn a_search_keeps_to_the_schedule_of_its_run() {
     assert_eq!(next(&searching(search(0), "0 at 0 ms: slow for 1 s"), Chance::Takes).1, Some(20 * MS));
 }
 
-/// Goal: a test does not ask for progress before all has arrived that is late.
+/// A test does not require progress until all delayed messages have arrived.
 #[tokio::test(start_paused = true)]
 async fn a_test_waits_for_the_latest_message() {
     for (schedule, late) in
@@ -182,7 +185,8 @@ async fn a_test_waits_for_the_latest_message() {
     assert_eq!([Sim::playing(""), acts].map(|sim| sim.stage_time().as_millis()), [2500, 5000]);
 }
 
-/// Goal: nobody takes for tried what there was no time for, nor for a finding what the machine lacks. Method: searches whose first run ends like this.
+/// A search that ran out of time is not reported as complete, and a lack of machine resources is
+/// not reported as a finding. The test ends a search's first run in each of these ways.
 #[tokio::test(start_paused = true)]
 async fn a_search_says_what_it_knows() {
     let fails = |kind| {

@@ -1,4 +1,5 @@
-//! What a schedule does at moments of the run's clock: `0 at 1200 ms: crash`.
+//! The actions that a schedule takes at given times on the run's clock, such as
+//! `0 at 1200 ms: crash`.
 
 use std::time::Duration;
 
@@ -6,46 +7,46 @@ use protocol::schedule::{Decision, Verb};
 
 use super::{Fault, played::Played};
 
-/// Something that is to happen at its time.
+/// An action that is due at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Due {
-    /// When, on the run's clock.
+    /// The time on the run's clock.
     pub at: Duration,
-    /// What it is about: a server, a link (`0 to 2`), a client.
+    /// The subject: a server, a link (`0 to 2`) or a client.
     pub subject: String,
     /// What happens.
     pub act: Act,
-    /// Its place in the schedule.
+    /// The action's index in the schedule.
     place: usize,
 }
 
-/// What happens then.
+/// An action in a timetable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Act {
-    /// Something to a server, or to a link.
+    /// A fault of a server or a link.
     Fault(Fault),
-    /// A client asks for this.
+    /// A client's call.
     Call(String),
 }
 
 impl Played {
-    /// All that is to happen at a certain time.
+    /// Returns all actions that have a fixed time.
     pub(crate) fn timetable(&self) -> Vec<Due> {
         let decisions = self.schedule.decisions().iter().enumerate();
         decisions.filter_map(|(place, decision)| due(place, decision)).collect()
     }
 
-    /// It happens now.
+    /// Records that the action happens now.
     pub(crate) fn begins(&self, due: &Due) {
         self.met.lock()[due.place] = true;
     }
 
-    /// Whether a server gets a new disk.
+    /// Returns whether the schedule gives any server a new disk.
     pub(crate) fn needs_disks(&self) -> bool {
         self.schedule.decisions().iter().any(|decision| decision.verb == Verb::NewDisk)
     }
 
-    /// How many servers the test is to have, if that is open.
+    /// Returns the number of servers for a test that does not fix it.
     pub(crate) fn servers(&self) -> Option<usize> {
         self.schedule.servers()
     }

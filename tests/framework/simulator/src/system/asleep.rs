@@ -1,4 +1,5 @@
-//! Whether a run sleeps, or only waits for its turn: neither uses the processor, and only the first may be held against it.
+//! Distinguishes a sleeping run from one that is waiting for a CPU. Neither uses CPU time, but only
+//! a sleeping run may be reported as blocked.
 
 use std::{
     fs,
@@ -8,21 +9,24 @@ use std::{
 
 use super::cpu;
 
-/// A thread that sleeps uses less than this part of the time.
+/// A sleeping thread uses the CPU for less than one part in this many of the time.
 const IDLE_SHARE: u32 = 100;
-/// So much work shows whether the processor is to be had.
+/// The amount of CPU work that is timed to see whether a CPU is available.
 const SAMPLE: Duration = Duration::from_millis(5);
-/// It is not, if the work takes so many times as long.
+/// No CPU is available if that work takes this many times as long in wall time.
 const SCARCE: u32 = 10;
 
-/// Whether all threads of this process but the calling one are asleep. They have used `spent` of the processor in the last `interval`.
+/// Returns whether all other threads of this process are asleep. They have used `spent` of CPU time
+/// in the last `interval`.
 ///
-/// The kernel says so. Where `/proc` is closed, as it is while a submission is graded, it is concluded; in doubt, they are awake.
+/// The kernel normally reports this. If `/proc` is inaccessible, as it is during grading, the
+/// answer is inferred from CPU usage. In doubt, the threads count as awake.
 pub(crate) fn are_all_others(spent: Duration, interval: Duration) -> bool {
     reported_by_kernel().unwrap_or_else(|| spent < interval / IDLE_SHARE && is_processor_free())
 }
 
-/// Whether this thread, a folder in `/proc`, waits for something else than the processor or a disk. `None` if that is not reported.
+/// Returns whether the thread, given as its folder in `/proc`, is waiting for something other than
+/// a CPU or a disk. Returns `None` if its state is unavailable.
 pub(crate) fn is(thread: &Path) -> Option<bool> {
     let stat = fs::read_to_string(thread.join("stat")).ok()?;
     stat.rsplit_once(") ").map(|(_, state)| state.starts_with('S'))
@@ -31,11 +35,11 @@ pub(crate) fn is(thread: &Path) -> Option<bool> {
 fn reported_by_kernel() -> Option<bool> {
     let threads = fs::read_dir("/proc/self/task").ok()?;
     let awake = threads.flatten().filter(|thread| is(&thread.path()) == Some(false)).count();
-    // The calling thread is awake. If not even that is reported, nothing is.
+    // The calling thread is awake. If even that is not reported, the states are unavailable.
     (awake > 0).then_some(awake == 1)
 }
 
-/// Whether this thread gets the processor when it wants it: so would the others.
+/// Returns whether this thread gets a CPU when it needs one, in which case the others would too.
 fn is_processor_free() -> bool {
     let (start, before) = (Instant::now(), cpu::of_this_thread());
     while cpu::of_this_thread() - before < SAMPLE {
@@ -50,8 +54,9 @@ mod tests {
 
     use super::*;
 
-    /// Goal: a thread that only waits for its turn is not said to sleep. Method: a thread that wants the processor all the time, however little of it it
-    /// gets; then the same thread, asleep. Other tests may run next to it, and end.
+    /// A thread that is only waiting for a CPU is not reported as asleep. The test checks a
+    /// spinning thread, however little CPU time it gets, and then the same thread asleep. Other
+    /// tests may run and finish concurrently.
     #[test]
     fn a_thread_that_wants_the_processor_is_awake() {
         let (begun, has_begun) = mpsc::channel();

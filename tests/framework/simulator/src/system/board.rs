@@ -1,4 +1,4 @@
-//! What the processes of a search report to each other: some numbers in memory that they share.
+//! Counters in shared memory, through which the processes of a search communicate.
 
 #![allow(unsafe_code, reason = "memory that outlives a fork can only be had from the system")]
 
@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
 };
 
-/// Seen by all processes that come from this one.
+/// A handle to memory that is shared with all processes forked from this one.
 #[derive(Debug)]
 pub(crate) struct Board(NonNull<Shared>);
 
@@ -19,7 +19,7 @@ struct Shared {
     has_failed: AtomicBool,
 }
 
-// SAFETY: there are atomics behind it, and it is never unmapped.
+// SAFETY: the pointer refers only to atomics, and the memory is never unmapped.
 unsafe impl Send for Board {}
 // SAFETY: as above.
 unsafe impl Sync for Board {}
@@ -27,13 +27,13 @@ unsafe impl Sync for Board {}
 impl Board {
     pub(crate) fn new() -> io::Result<Board> {
         let (access, kind) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
-        // SAFETY: new memory, at a place that the system chooses.
+        // SAFETY: this maps new memory at an address that the system chooses.
         let memory = unsafe { libc::mmap(ptr::null_mut(), size_of::<Shared>(), access, kind, -1, 0) };
         if memory == libc::MAP_FAILED {
             return Err(io::Error::last_os_error());
         }
         let place = NonNull::new(memory.cast::<Shared>()).ok_or_else(|| io::Error::other("no memory"))?;
-        // SAFETY: it is large enough, begins at a page, and nobody else knows it yet.
+        // SAFETY: the memory is large enough, page-aligned, and not yet shared.
         unsafe { place.write(Shared::default()) };
         Ok(Board(place))
     }
@@ -43,7 +43,7 @@ impl Board {
         unsafe { self.0.as_ref() }
     }
 
-    /// One schedule more has been tried.
+    /// Counts one more schedule as tried.
     pub(crate) fn count(&self) {
         self.shared().tried.fetch_add(1, Ordering::Relaxed);
     }
@@ -52,12 +52,12 @@ impl Board {
         self.shared().tried.load(Ordering::Relaxed)
     }
 
-    /// Ends the search. True for the process that does it.
+    /// Ends the search. Returns true only for the first process that does so.
     pub(crate) fn end(&self) -> bool {
         !self.shared().is_over.swap(true, Ordering::AcqRel)
     }
 
-    /// A schedule has broken something. No code under test can take that back.
+    /// Records that a schedule has failed. The code under test cannot undo this.
     pub(crate) fn fail(&self) {
         self.shared().has_failed.store(true, Ordering::Release);
     }
@@ -75,7 +75,7 @@ impl Board {
 mod tests {
     use super::*;
 
-    /// Goal: of several processes that find something at the same time, one reports it.
+    /// If several processes find a failure at the same time, only one reports it.
     #[test]
     fn a_search_is_ended_once() {
         let board = Board::new().expect("there is memory");

@@ -1,21 +1,22 @@
-//! Processor time, as the system counts it.
+//! CPU time, as measured by the operating system.
 #![allow(unsafe_code, reason = "clocks of the C library")]
 
 use std::time::Duration;
 
 use crate::processes;
 
-/// Processor time that this run has used so far: this process, all threads together, and those of its servers, if they have their own.
+/// Returns the CPU time that this run has used so far, in all threads of this process and in the
+/// processes of isolated servers.
 pub(crate) fn time() -> Duration {
     own() + processes::time()
 }
 
-/// The same of the calling thread alone.
+/// Returns the CPU time of the calling thread.
 pub(crate) fn of_this_thread() -> Duration {
     read(libc::CLOCK_THREAD_CPUTIME_ID)
 }
 
-/// The same of all threads of this process but the calling one, and of the servers' processes.
+/// Returns the CPU time of all other threads of this process and of the servers' processes.
 pub(crate) fn of_others() -> Duration {
     let this = of_this_thread();
     time().saturating_sub(this)
@@ -29,10 +30,10 @@ fn read(clock: libc::clockid_t) -> Duration {
     of(clock).expect("every system reports the processor time of a process, and of its threads")
 }
 
-/// What a clock of processor time says; `None` if there is no such clock any more.
+/// Reads a CPU-time clock. Returns `None` if the clock no longer exists.
 pub(crate) fn of(clock: libc::clockid_t) -> Option<Duration> {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    // SAFETY: the call writes to the one argument, which is ours.
+    // SAFETY: the call writes only to `time`, which is a local variable.
     let answer = unsafe { libc::clock_gettime(clock, &raw mut time) };
     (answer == 0).then(|| Duration::new(time.tv_sec.cast_unsigned(), time.tv_nsec.try_into().unwrap_or(0)))
 }

@@ -1,8 +1,8 @@
-//! Randomness of the operating system, replaced by a seeded stream for the code under test.
+//! Replaces the operating system's randomness with a seeded stream for the code under test.
 //!
-//! Code that iterates a `HashMap`, uses an unbiased `tokio::select!` or calls `rand::rng()` asks the system for random
-//! bytes. This file defines the C function that they call. On a thread that was given a seed, it
-//! serves the run's own stream; on all other threads it asks the kernel.
+//! Code that iterates a `HashMap`, uses an unbiased `tokio::select!` or calls `rand::rng()` asks
+//! the system for random bytes. This file defines the C function that they call. On a thread that
+//! was given a seed, it serves the run's own stream; on all other threads it asks the kernel.
 //!
 //! getrandom 0.2, which rand 0.8 uses, calls `syscall(2)` instead. `futex.rs` defines that function
 //! and passes such calls on to [`fill`].
@@ -17,14 +17,14 @@ thread_local! {
     static STREAM: RefCell<Option<SmallRng>> = const { RefCell::new(None) };
 }
 
-/// From here on, everything that asks the system for randomness on this thread gets it from `seed`. The thread should
-/// be fresh: `HashMap` and `rand::rng()` keep what they once drew.
+/// Makes all further requests for system randomness on this thread draw from `seed`. The thread
+/// should be new, because `HashMap` and `rand::rng()` keep their first seed.
 pub fn seed_this_thread(seed: u64) {
     STREAM.set(Some(SmallRng::seed_from_u64(seed)));
 }
 
-/// Whether the symbols below are the ones that the code under test ends at: where they are not, equal seeds need not
-/// give equal runs, and the determinism check says so.
+/// Returns whether the code under test really calls the functions that this file defines. If it
+/// does not, equal seeds may give different runs, and the determinism check says so.
 pub fn is_seedable() -> bool {
     let draw = |seed| {
         std::thread::spawn(move || {
@@ -39,13 +39,13 @@ pub fn is_seedable() -> bool {
     }
 }
 
-/// Fills the buffer from the thread's stream; `false` if it has none.
+/// Fills the buffer from the thread's stream. Returns `false` if the thread has no stream.
 pub(super) fn fill(buffer: *mut c_void, length: usize) -> bool {
     STREAM
         .try_with(|stream| {
             let mut stream = stream.borrow_mut();
             let Some(rng) = stream.as_mut() else { return false };
-            // SAFETY: the caller of the C function vouches for `length` writable bytes at `buffer`.
+            // SAFETY: the caller of the C function guarantees `length` writable bytes at `buffer`.
             let bytes = unsafe { std::slice::from_raw_parts_mut(buffer.cast::<u8>(), length) };
             rng.fill_bytes(bytes);
             true
@@ -53,7 +53,7 @@ pub(super) fn fill(buffer: *mut c_void, length: usize) -> bool {
         .unwrap_or(false)
 }
 
-/// `getrandom(2)` as the C library offers it.
+/// Replaces the C library's `getrandom(2)`.
 ///
 /// # Safety
 /// `buffer` must be valid for writes of `length` bytes.
@@ -67,7 +67,8 @@ pub unsafe extern "C" fn getrandom(buffer: *mut c_void, length: usize, flags: st
     unsafe { libc::syscall(libc::SYS_getrandom, buffer, length, flags) as isize }
 }
 
-/// macOS asks under these two names. Written from its manual pages and untested there.
+/// macOS requests randomness through these two functions. They were written from its manual pages
+/// and have not been tested there.
 #[cfg(target_os = "macos")]
 mod macos {
     use super::{c_void, fill};
@@ -108,7 +109,8 @@ mod tests {
         assert!(is_seedable());
     }
 
-    /// Goal: no two seeds give the same run because a part of them is dropped. Method: change each bit.
+    /// Every bit of the seed matters, so no two seeds give the same run through truncation. The
+    /// test flips each bit.
     #[test]
     fn every_bit_of_the_seed_counts() {
         let draw = |seed| {

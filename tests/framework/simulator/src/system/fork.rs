@@ -1,25 +1,28 @@
-//! One process becomes two in the middle of a run.
+//! Forks the process in the middle of a run.
 //!
-//! A run on the virtual clock has one thread, and a fork takes that thread along with all it has. Neither its randomness nor its clock is affected.
+//! A run on the virtual clock has one thread, and a fork copies that thread with all its state.
+//! Neither its randomness nor its clock is affected.
 
 #![allow(unsafe_code, reason = "the system calls of a fork are made so")]
 
 use std::{io, ptr, time::Duration};
 
-/// Longer than any run of a bounded scenario computes.
+/// More CPU seconds than any run of a bounded scenario needs.
 const COMPUTES_MAX: libc::time_t = 1;
-/// A run that is blocked for ever does not compute. Long, because a machine may be busy.
+/// The limit on wall time, which catches a blocked run that uses no CPU time. It is long because
+/// the machine may be busy.
 const LASTS_MAX: Duration = Duration::from_secs(60);
 
-/// Which of the two this is.
+/// Which side of a fork this process is on.
 pub(crate) enum Side {
     Child,
     Parent(libc::pid_t),
 }
 
-/// Splits this process. The child ends with its parent, and when it loops.
+/// Forks this process. The child is killed when its parent exits or when it loops.
 pub(crate) fn fork() -> io::Result<Side> {
-    // SAFETY: the thread that calls is the one that runs the test; no other thread holds anything that the child will ask for.
+    // SAFETY: the calling thread is the test's thread, and no other thread holds anything that the
+    // child will need.
     match unsafe { libc::fork() } {
         -1 => Err(io::Error::last_os_error()),
         0 => {
@@ -34,7 +37,7 @@ fn limit() {
     let never = libc::timeval { tv_sec: 0, tv_usec: 0 };
     let most =
         libc::itimerval { it_interval: never, it_value: libc::timeval { tv_sec: COMPUTES_MAX, tv_usec: 0 } };
-    // SAFETY: numbers, and a value that is valid until the call is over.
+    // SAFETY: the arguments are integers and a pointer that is valid throughout the call.
     unsafe {
         #[cfg(target_os = "linux")]
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
@@ -42,13 +45,14 @@ fn limit() {
     }
 }
 
-/// This process has no more forks to wait for: from now on it can only be blocked by itself.
+/// Starts the limit on wall time. This process will not wait for any more children, so from now on
+/// it blocks only through its own fault.
 pub(crate) fn is_last() {
-    // SAFETY: a number.
+    // SAFETY: the only argument is an integer.
     unsafe { libc::alarm(LASTS_MAX.as_secs() as libc::c_uint) };
 }
 
-/// Waits for a child. Some: the signal that has ended it.
+/// Waits for a child. Returns the signal that killed it, if any.
 pub(crate) fn wait(child: libc::pid_t) -> io::Result<Option<i32>> {
     let mut status = 0;
     loop {
@@ -63,8 +67,8 @@ pub(crate) fn wait(child: libc::pid_t) -> io::Result<Option<i32>> {
     }
 }
 
-/// Ends this process at once: nothing of what it has inherited is to be done twice.
+/// Exits immediately, so that inherited cleanup does not run twice.
 pub(crate) fn exit() -> ! {
-    // SAFETY: nothing comes after it.
+    // SAFETY: no code runs after this call.
     unsafe { libc::_exit(0) }
 }

@@ -1,7 +1,8 @@
 //! Lets a thread observe its own use of `std::sync::Mutex`.
 //!
-//! A mutex is one word, and calls `futex(2)` only if it is contended: before it sleeps, and after it is unlocked by a thread that had to wait for it.
-//! This file defines the C function through which the standard library makes those calls. Every call still goes to the kernel, unchanged,
+//! A mutex is one word, and calls `futex(2)` only if it is contended: before it sleeps, and after
+//! it is unlocked by a thread that had to wait for it. This file defines the C function through
+//! which the standard library makes those calls. Every call still goes to the kernel, unchanged,
 //! except that a seeded thread's requests for random bytes go to `entropy`.
 
 #![allow(
@@ -15,16 +16,16 @@ use std::{
 };
 
 const UNLOCKED: u32 = 0;
-/// The state of a mutex that is locked, and whose owner must wake a waiter.
+/// The state of a locked mutex whose owner must wake a waiter.
 pub(crate) const CONTENDED: u32 = 2;
 
 /// A call of `futex(2)` that the thread is about to make.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "no call is observed there"))]
 pub(crate) enum Call {
-    /// It sleeps, if the word at this address still has the expected value.
+    /// The thread sleeps if the word at this address still has the expected value.
     Wait { address: usize, expected: u32 },
-    /// It wakes a thread that sleeps at this address.
+    /// The thread wakes a thread that sleeps at this address.
     Wake { address: usize },
 }
 
@@ -34,7 +35,8 @@ thread_local! {
     static OBSERVER: Cell<Option<Observer>> = const { Cell::new(None) };
 }
 
-/// Calls `observer` before each call of this thread, except those that it makes itself, until the result is dropped.
+/// Calls `observer` before each futex call on this thread, except the observer's own calls, until
+/// the returned guard is dropped.
 pub(crate) fn observe(observer: impl FnMut(Call) + 'static) -> Observing {
     OBSERVER.set(Some(Box::new(observer)));
     Observing
@@ -49,12 +51,13 @@ impl Drop for Observing {
     }
 }
 
-/// A mutex of other code, known by the address at which a thread has waited for it.
+/// A mutex that belongs to other code, identified by the address at which a thread waited for it.
 #[derive(Clone, Copy)]
 pub(crate) struct ForeignMutex(usize);
 
 impl ForeignMutex {
-    /// `address` comes from a [`Call::Wait`] that expected [`CONTENDED`], and the caller keeps what holds the mutex alive.
+    /// `address` must come from a [`Call::Wait`] that expected [`CONTENDED`], and the caller must
+    /// keep the mutex's owner alive.
     pub(crate) fn at(address: usize) -> Self {
         Self(address)
     }
@@ -63,14 +66,15 @@ impl ForeignMutex {
         self.0 == address
     }
 
-    /// Locks it as a thread does that has had to wait.
+    /// Tries to lock the mutex in the contended state, like a thread that had to wait for it.
     pub(crate) fn try_lock(self) -> Option<Locked> {
         let locked = self.word().compare_exchange(UNLOCKED, CONTENDED, Ordering::Acquire, Ordering::Relaxed);
         locked.is_ok().then(|| Locked(self))
     }
 
     fn word(&self) -> &AtomicU32 {
-        // SAFETY: the standard library has passed an `AtomicU32` at this address to the kernel, and it is kept alive (see `at`).
+        // SAFETY: the standard library has passed an `AtomicU32` at this address to the kernel, and
+        // it is kept alive (see `at`).
         unsafe { &*std::ptr::with_exposed_provenance(self.0) }
     }
 }
@@ -89,7 +93,8 @@ impl Drop for Locked {
     }
 }
 
-/// Where a variadic C function gets its integers as any other function does. Elsewhere no call is observed.
+/// Compiled only on platforms that pass integers to a variadic C function as to any other function.
+/// On other platforms, no calls are observed.
 #[cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod glibc {
     use std::{
@@ -102,10 +107,10 @@ mod glibc {
 
     type Syscall = unsafe extern "C" fn(c_long, ...) -> c_long;
 
-    /// `syscall(2)` as the C library offers it.
+    /// Replaces the C library's `syscall(2)`.
     ///
     /// # Safety
-    /// As for the system call of this number.
+    /// The requirements of the system call with this number apply.
     #[unsafe(no_mangle)]
     unsafe extern "C" fn syscall(
         number: c_long,
@@ -136,19 +141,20 @@ mod glibc {
     }
 
     fn announce(call: Call) {
-        // Out of its cell while it runs, so that it does not observe itself.
+        // Take the observer out of its cell while it runs, so that it does not observe itself.
         if let Ok(Some(mut observer)) = OBSERVER.try_with(std::cell::Cell::take) {
             observer(call);
             OBSERVER.set(Some(observer));
         }
     }
 
-    /// Not in a `OnceLock`, which may itself wait by this function.
+    /// Returns the C library's `syscall`. It is not cached in a `OnceLock`, which may itself call
+    /// `syscall` to wait.
     fn original() -> Syscall {
         static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
         let mut found = ORIGINAL.load(Ordering::Relaxed);
         if found.is_null() {
-            // SAFETY: the name ends with a zero.
+            // SAFETY: the name is NUL-terminated.
             found = unsafe { libc::dlsym(libc::RTLD_NEXT, c"syscall".as_ptr()) };
             assert!(!found.is_null(), "the C library has a function `syscall`");
             ORIGINAL.store(found, Ordering::Relaxed);

@@ -1,4 +1,5 @@
-//! What acts on the whole program, or asks the system for what no library offers. Each file is small, and all unsafe code of a run is here.
+//! Code that affects the whole program, or that needs system features that no library provides.
+//! Each file is small, and all of a run's unsafe code is here.
 //!
 //! | file | what it does | guarded by |
 //! | --- | --- | --- |
@@ -10,8 +11,9 @@
 //! | `fork`, `board` | split a run in two, which share some numbers | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::the_run_is_closed_to_its_children` |
 //!
-//! An isolated server's clock is exchanged in the same way, in its own process: `tests/isolation/host/src/machine.rs`, guarded by
-//! `make check-grade`, `isolated::a_server_is_alone`.
+//! An isolated server's clock is replaced in the same way, in the server's own process. See
+//! `tests/isolation/host/src/machine.rs`, which `isolated::a_server_is_alone` in `make check-grade`
+//! tests.
 
 pub(crate) mod asleep;
 pub(crate) mod board;

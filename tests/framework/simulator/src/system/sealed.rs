@@ -1,10 +1,11 @@
-//! A run's memory is its own.
+//! Protects a run's memory from other processes.
 
-/// From now on no other process of this user reads the memory of this one, takes its open files, or stops it: the run's secret and the socket
-/// for its result are there, and the code under test may start processes. Linux knows this; elsewhere nothing happens.
+/// Prevents other processes of the same user from reading this process's memory, taking its open
+/// files, or tracing it. The process holds the run's secret and its result socket, and the code
+/// under test may start processes. This works on Linux and does nothing elsewhere.
 #[allow(unsafe_code)]
 pub(crate) fn seal() {
-    // SAFETY: the call takes numbers only.
+    // SAFETY: the call takes only integers.
     #[cfg(target_os = "linux")]
     unsafe {
         libc::prctl(libc::PR_SET_DUMPABLE, 0, 0, 0, 0);

@@ -1,17 +1,19 @@
-//! The stack of the test's thread while it cannot say anything itself: it loops, or a call blocks it.
+//! Captures the backtrace of the test's thread while that thread is looping or blocked.
 //!
-//! A signal interrupts it, and the handler takes its stack. That allocates memory, so it must not happen while the thread is inside the
-//! allocator, whose locks it may hold: the handler does it only if the thread was interrupted in our own code, which the allocator is not
-//! part of, or if the thread has been asleep in a system call. Should it get stuck nevertheless, the guard goes on without a stack.
+//! A signal interrupts the thread, and the handler captures its backtrace. Capturing allocates
+//! memory, so it must not happen while the thread is inside the allocator and may hold its locks.
+//! The handler therefore captures only if the thread was interrupted in this program's own code,
+//! which excludes the allocator, or was asleep in a system call. If the handler gets stuck anyway,
+//! the guard continues without a backtrace.
 
 use std::backtrace::Backtrace;
 
-/// What the test's thread is doing, if that can be seen on this system.
+/// Returns the backtrace of the test's thread, if this system supports capturing it.
 pub(crate) fn stack() -> Option<Backtrace> {
     signal::stack()
 }
 
-/// To be called by the test's thread.
+/// Registers the calling thread as the test's thread.
 pub(crate) fn note_this_thread() {
     signal::note_this_thread();
 }
@@ -33,30 +35,32 @@ mod signal {
         time::{Duration, Instant},
     };
 
-    /// Ignored by a process that has not asked for it.
+    /// A signal that is ignored by default.
     const SIGNAL: c_int = libc::SIGURG;
-    /// So often it is interrupted, until it is seen in code of ours: a loop may spend nearly all its time in the allocator.
+    /// How often the thread is interrupted at most, in an attempt to catch it in our own code. A
+    /// loop may spend nearly all its time in the allocator.
     const ATTEMPTS_MAX: usize = 20_000;
-    /// Or so long.
+    /// The time limit for all attempts together.
     const PATIENCE: Duration = Duration::from_secs(3);
-    /// How soon it is looked whether the signal has arrived.
+    /// The interval for polling whether the signal has arrived.
     const PAUSE: Duration = Duration::from_micros(50);
 
-    /// The test's thread, as the C library and the kernel call it.
+    /// The test thread's IDs in the C library and in the kernel.
     static THREAD: OnceLock<(libc::pthread_t, c_int)> = OnceLock::new();
     static IS_ASLEEP: AtomicBool = AtomicBool::new(false);
-    /// Signals that have arrived.
+    /// The number of signals that have arrived.
     static ARRIVED: AtomicUsize = AtomicUsize::new(0);
     static STACK: Mutex<Option<Backtrace>> = Mutex::new(None);
 
     unsafe extern "C" {
-        // Where the linker has put the code of this program. Only their addresses mean something.
+        // Linker symbols for the start and end of this program's code. Only their addresses are
+        // meaningful.
         static __executable_start: u8;
         static etext: u8;
     }
 
     pub(super) fn note_this_thread() {
-        // SAFETY: they have no precondition.
+        // SAFETY: these calls have no preconditions.
         THREAD.set(unsafe { (libc::pthread_self(), libc::gettid()) }).ok();
     }
 
@@ -66,9 +70,10 @@ mod signal {
         let thread_in_proc = PathBuf::from(format!("/proc/self/task/{number}"));
         let (mut seen, start) = (None, Instant::now());
         for arrived in 0..ATTEMPTS_MAX {
-            // Each time: on a busy machine it may be waking up for a moment.
+            // Check on every attempt, because on a busy machine the thread may be briefly awake.
             IS_ASLEEP.store(crate::system::asleep::is(&thread_in_proc) == Some(true), Ordering::Release);
-            // SAFETY: the test's thread ends after this one has ended the process, or has reported by itself.
+            // SAFETY: the test's thread does not exit until this thread has ended the process, or
+            // until it has reported the run itself.
             unsafe { libc::pthread_kill(thread, SIGNAL) };
             while ARRIVED.load(Ordering::Acquire) <= arrived {
                 if start.elapsed() > PATIENCE {
@@ -77,7 +82,7 @@ mod signal {
                 sleep(PAUSE);
             }
             let taken = STACK.try_lock().ok().and_then(|mut stack| stack.take());
-            // Between two tasks it is in nobody's code but tokio's.
+            // Between two tasks the stack has only tokio's frames, so try again.
             if let Some(stack) = taken {
                 if !crate::places::of(&stack).places.is_empty() {
                     return Some(stack);
@@ -89,7 +94,8 @@ mod signal {
     }
 
     fn listen() -> Option<()> {
-        // SAFETY: the structure is plain data; the handler keeps to what is said above.
+        // SAFETY: the structure is plain data, and the handler follows the rules in the module's
+        // documentation.
         unsafe {
             let mut action: libc::sigaction = mem::zeroed();
             let handler: extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void) = on_signal;
@@ -100,7 +106,7 @@ mod signal {
     }
 
     extern "C" fn on_signal(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
-        // SAFETY: the system hands over such a context.
+        // SAFETY: the system passes a valid `ucontext_t` to the handler.
         let context = unsafe { &*context.cast::<libc::ucontext_t>() };
         if (IS_ASLEEP.load(Ordering::Acquire) || is_ours(instruction(context)))
             && let Ok(mut stack) = STACK.try_lock()
