@@ -1,8 +1,9 @@
 //! The apply channel: a rendezvous. A send completes only when the receiver takes the message.
 //!
-//! A queue would hide two mistakes: delivery that deadlocks against `snapshot`, and commands that wait behind a
-//! snapshot which already covers them. [`ApplySender::offer`] hands over a batch without waiting; the next batch may
-//! follow only when that one has been taken.
+//! A buffered channel would hide two mistakes: a delivery that deadlocks with `snapshot`, and
+//! commands that are queued after a snapshot that already covers them. [`ApplySender::offer`] hands
+//! over a batch without waiting. The next batch may follow only after the receiver has taken the
+//! whole previous batch.
 
 use std::{
     collections::VecDeque,
@@ -14,12 +15,13 @@ use tokio::sync::Notify;
 
 use crate::{Index, Term};
 
-/// What a server hands to its service: the labs' `ApplyMsg`. Its two "valid" flags are the two variants here.
+/// A message from Raft to its service. The two variants replace the two "valid" flags of the
+/// course's `ApplyMsg`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ApplyMsg {
     /// A newly committed entry.
     Command {
-        /// Its index in the log; the first one ever is 1.
+        /// The entry's index in the log. Indexes start at 1.
         index: Index,
         /// The command as it was given to `start`.
         command: Bytes,
@@ -30,24 +32,24 @@ pub enum ApplyMsg {
         index: Index,
         /// Term of the entry at that index.
         term: Term,
-        /// The bytes once given to `snapshot` by the service of another server.
+        /// The bytes that another server's service passed to `snapshot`.
         snapshot: Bytes,
     },
 }
 
-/// Makes an apply channel of capacity 0.
+/// Creates an apply channel of capacity 0.
 pub fn apply_channel() -> (ApplySender, ApplyReceiver) {
     let shared = Arc::new(Shared::default());
     (ApplySender { shared: shared.clone() }, ApplyReceiver { shared })
 }
 
-/// Raft's side of the apply channel. For one task at a time.
+/// Raft's side of the apply channel. Only one task may use it at a time.
 #[derive(Debug)]
 pub struct ApplySender {
     shared: Arc<Shared>,
 }
 
-/// The service's side of the apply channel. For one task.
+/// The service's side of the apply channel. Only one task may use it.
 #[derive(Debug)]
 pub struct ApplyReceiver {
     shared: Arc<Shared>,
@@ -66,12 +68,12 @@ struct Shared {
 
 #[derive(Debug, Default)]
 struct State {
-    /// What the sender offers now, and waits for to be taken.
+    /// The messages that the sender has offered and the receiver has not taken yet.
     offered: VecDeque<ApplyMsg>,
     closed: bool,
-    /// Closing has thrown away what was offered.
+    /// Whether closing the channel discarded offered messages.
     discarded: bool,
-    /// How many times the sender has offered something, taken it back, or closed the channel.
+    /// How many times the sender has offered messages, withdrawn them, or closed the channel.
     turns: u64,
 }
 
@@ -96,8 +98,8 @@ impl ApplySender {
         self.send_all([message]).await
     }
 
-    /// Offers several messages, one behind the other, and waits until all have been taken. The same as to send each by
-    /// itself, without waking up in between.
+    /// Offers several messages in order and waits until all have been taken. This is equivalent to
+    /// sending them one by one, but the sender does not wake up in between.
     ///
     /// # Errors
     /// [`Closed`] if the channel was closed before that; some of the messages may have been taken.
@@ -110,7 +112,8 @@ impl ApplySender {
         self.taken().await
     }
 
-    /// Offers several messages, one behind the other, and does not wait. What was offered before must have been taken.
+    /// Offers several messages in order, without waiting. All messages offered earlier must have
+    /// been taken.
     ///
     /// # Errors
     /// [`Closed`] if the channel is closed.
@@ -128,12 +131,12 @@ impl ApplySender {
         Ok(())
     }
 
-    /// Whether all that was offered has been taken.
+    /// Returns whether all offered messages have been taken.
     pub fn is_free(&self) -> bool {
         self.shared.lock().offered.is_empty()
     }
 
-    /// Waits until all that was offered has been taken.
+    /// Waits until all offered messages have been taken.
     ///
     /// # Errors
     /// [`Closed`] if the channel was closed before that.
@@ -152,7 +155,7 @@ impl ApplySender {
         }
     }
 
-    /// Takes back what has been offered and not taken.
+    /// Withdraws the offered messages that have not been taken yet.
     pub fn withdraw(&self) {
         self.shared.withdraw();
     }
@@ -170,7 +173,7 @@ impl ApplySender {
     }
 }
 
-/// Takes the offer back when its sender stops waiting. After a complete send there is nothing left to take back.
+/// Withdraws the offer when its sender stops waiting. This has no effect after a completed send.
 struct Withdraw<'a>(&'a Shared);
 
 impl Drop for Withdraw<'_> {
@@ -186,19 +189,20 @@ impl Drop for ApplySender {
 }
 
 impl ApplyReceiver {
-    /// Counts what the sender has done: offered something, taken it back, closed the channel.
+    /// Returns how many times the sender has offered messages, withdrawn them, or closed the
+    /// channel.
     pub fn turns(&self) -> u64 {
         self.shared.lock().turns
     }
 
-    /// What is offered now, and stays so; `None` once the channel is closed. For a server in a process of its own:
-    /// who takes it is elsewhere.
+    /// Returns the offered messages without taking them, or `None` once the channel is closed. This
+    /// is for a server that runs in a separate process from the receiver of its messages.
     pub fn offered(&self) -> Option<Vec<ApplyMsg>> {
         let state = self.shared.lock();
         (!state.closed).then(|| state.offered.iter().cloned().collect())
     }
 
-    /// Waits for the next message and takes it; `None` once the channel is closed.
+    /// Waits for the next message and takes it. Returns `None` once the channel is closed.
     pub async fn recv(&self) -> Option<ApplyMsg> {
         while self.ready().await {
             if let Some(message) = self.try_take() {
@@ -208,7 +212,7 @@ impl ApplyReceiver {
         None
     }
 
-    /// Waits until there is a message to take; `false` once the channel is closed.
+    /// Waits until there is a message to take. Returns `false` once the channel is closed.
     pub async fn ready(&self) -> bool {
         loop {
             {
@@ -221,8 +225,8 @@ impl ApplyReceiver {
         }
     }
 
-    /// Takes the message that is there, if it still is. With [`ApplyReceiver::ready`], this lets a service take a
-    /// message under a lock of its own.
+    /// Takes the next message if one is still offered. Together with [`ApplyReceiver::ready`], this
+    /// lets a service take a message while it holds its own lock.
     pub fn try_take(&self) -> Option<ApplyMsg> {
         let mut state = self.shared.lock();
         let message = state.offered.pop_front();

@@ -1,6 +1,7 @@
-//! Stable storage: Raft state and snapshot, as bytes, saved together or not at all.
+//! Stable storage for the Raft state and the snapshot. Both are bytes, and are saved atomically.
 //!
-//! The labs' storage is memory that outlives a server. Real servers keep a copy in a folder (`server/disk`).
+//! In the labs, the storage is memory that outlives a server. Real servers also keep a copy in a
+//! directory (see `server/disk`).
 
 #[cfg(feature = "disk")]
 #[path = "../server/disk/mod.rs"]
@@ -24,15 +25,15 @@ pub use disk::{FORMAT, OpenError, Reason};
 /// Holds two byte strings, Raft state and snapshot, both empty at first. Clones share the storage;
 /// [`Persister::copy`] makes an independent one.
 ///
-/// The Raft state can be saved whole ([`Persister::save_raft_state`], the course's way), or as a head and numbered
-/// records ([`Persister::save`]): then only what is new is written, so that a save costs no more in a long log
-/// than in a short one. The sizes count either way.
+/// The Raft state can be saved as a whole, as in the course ([`Persister::save_raft_state`]), or as
+/// a head and numbered records ([`Persister::save`]). The second form writes only new records, so
+/// the cost of a save does not grow with the log. Both forms count towards the reported sizes.
 #[derive(Clone, Debug, Default)]
 pub struct Persister {
     stored: Arc<Mutex<Stored>>,
-    /// How much there may be.
+    /// The storage limit in bytes, if there is one.
     bytes_max: Option<usize>,
-    /// Where changes go, too, if not only into memory.
+    /// The disk to which changes are also written, if there is one.
     #[cfg(feature = "disk")]
     disk: Option<Arc<disk::Disk>>,
 }
@@ -54,7 +55,7 @@ struct Stored {
     /// Sum of the lengths of all records.
     record_bytes: usize,
     snapshot: Bytes,
-    /// How much the service has stored, if it counts.
+    /// The size of the service's data in bytes, if the service reports it.
     counted: Option<usize>,
     #[cfg(feature = "disk")]
     note: disk::Note,
@@ -63,7 +64,7 @@ struct Stored {
     listener: Option<Watcher<Change>>,
 }
 
-/// Is called with each save.
+/// A callback that runs on each save.
 struct Watcher<T>(Arc<dyn Fn(&T) + Send + Sync>);
 
 impl<T> Clone for Watcher<T> {
@@ -83,38 +84,40 @@ impl<T> fmt::Debug for Watcher<T> {
 pub struct Change {
     /// The new head.
     pub head: Bytes,
-    /// Of the stored records, those with these numbers stay.
+    /// The numbers of the stored records to keep.
     pub keep: Range<u64>,
-    /// Records from number `keep.end` on.
+    /// The records to append, numbered from `keep.end`.
     pub append: Vec<Bytes>,
     /// The new snapshot, if it changes.
     pub snapshot: Option<Bytes>,
 }
 
-/// How much room a full store has for commands that free some.
+/// The extra bytes that a full store allows for commands that free space.
 const FREEING_BYTES_MAX: usize = 64 << 20;
 
 /// How many times a server has started in this process.
 static INCARNATIONS: AtomicU64 = AtomicU64::new(0);
 
 impl Persister {
-    /// The same as [`Persister::next_incarnation`].
+    /// An alias of [`Persister::next_incarnation`].
     #[doc(hidden)]
     pub fn next_life() -> u64 {
         Self::next_incarnation()
     }
 
-    /// A new number for each start of a server. Traces need it: tasks of a crashed server may still write to them.
+    /// Returns a new number for each start of a server. Traces need it because the tasks of a
+    /// crashed server may still write to them.
     pub fn next_incarnation() -> u64 {
         INCARNATIONS.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Empty storage.
+    /// Creates empty storage.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Storage that holds this Raft state, as [`RaftState`] has it, and this snapshot.
+    /// Creates storage that holds the given snapshot and Raft state. See [`RaftState`] for the
+    /// meaning of the other arguments.
     pub fn holding(head: Bytes, first: u64, records: Vec<Bytes>, snapshot: Bytes) -> Self {
         let persister = Self::new();
         let change = Change { head, keep: first..first, append: records, snapshot: Some(snapshot) };
@@ -122,7 +125,8 @@ impl Persister {
         persister
     }
 
-    /// An independent copy: what is saved to one is not seen by the other, and it has no listener.
+    /// Returns an independent copy without a listener. Saves to either storage do not affect the
+    /// other.
     #[must_use]
     pub fn copy(&self) -> Self {
         #[cfg(feature = "faults")]
@@ -135,38 +139,39 @@ impl Persister {
         copy
     }
 
-    /// The same with room for so many bytes, Raft state and snapshot together. A leader takes no command for which
-    /// there is no room ([`Persister::has_room`]); whatever else is saved, is saved all the same.
+    /// Limits the Raft state and the snapshot together to `bytes_max` bytes. A leader refuses a
+    /// command that does not fit ([`Persister::has_room`]). All other saves ignore the limit.
     #[must_use]
     pub fn limited(self, bytes_max: usize) -> Self {
         Persister { bytes_max: Some(bytes_max), ..self }
     }
 
-    /// How much room there is in all, in bytes, if it is limited.
+    /// Returns the storage limit in bytes, if there is one.
     pub fn bytes_max(&self) -> Option<usize> {
         self.bytes_max
     }
 
-    /// How many bytes the service has stored. From now on, these need room, and not log and snapshot: there, a value
-    /// that has been replaced is kept until the next snapshot. `None`: the service does not know.
+    /// Reports how many bytes the service has stored, or `None` if it does not know. From now on
+    /// this number counts against the limit instead of the size of the log and the snapshot, which
+    /// keep overwritten values until the next snapshot.
     pub fn count(&self, bytes: Option<usize>) {
         self.lock().counted = bytes;
     }
 
-    /// How many bytes need room now.
+    /// Returns the number of bytes that currently count against the limit.
     pub fn used_bytes(&self) -> usize {
         let stored = self.lock();
         stored.counted.unwrap_or_else(|| stored.log_bytes() + stored.snapshot.len())
     }
 
-    /// Whether there is room for so many bytes more.
+    /// Returns whether `bytes` more bytes fit within the limit.
     pub fn has_room(&self, bytes: usize) -> bool {
         self.bytes_max.is_none_or(|most| self.used_bytes() + bytes <= most)
     }
 
-    /// Whether a leader takes a command of so many bytes. If the service says how much it has stored, a full store
-    /// takes a little more: a command that deletes something must itself fit into the log. Log and store may have
-    /// the limit each.
+    /// Returns whether a leader may accept a command of this size. If the service reports how much
+    /// it has stored, a full store accepts a little more, because a command that deletes data must
+    /// itself fit into the log. The limit then applies to the log and to the store separately.
     pub fn takes(&self, bytes: usize) -> bool {
         let (Some(most), Some(counted)) = (self.bytes_max, self.lock().counted) else {
             return self.has_room(bytes);
@@ -174,22 +179,23 @@ impl Persister {
         counted.max(self.raft_state_size()) + bytes <= most + FREEING_BYTES_MAX
     }
 
-    /// From now on, `watcher` is called after each save, by the task that saves: a test can crash the server between
-    /// two saves.
+    /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the
+    /// server between two saves.
     pub fn watch(&self, watcher: impl Fn(&Persister) + Send + Sync + 'static) {
         self.lock().watcher = Some(Watcher(Arc::new(watcher)));
     }
 
-    /// From now on, `listener` is called first with each change, for a server in a process of its own whose storage
-    /// is elsewhere. It must not use this storage.
+    /// Registers `listener`, which is called with each change before any watcher. This is for a
+    /// server that runs in a separate process from its storage. The listener must not use this
+    /// storage.
     pub fn listen(&self, listener: impl Fn(&Change) + Send + Sync + 'static) {
         self.lock().listener = Some(Watcher(Arc::new(listener)));
     }
 
-    /// Saves one change, as one atomic step. On a disk it is durable when this returns.
+    /// Saves one change atomically. With a disk, the change is durable when this method returns.
     ///
     /// # Panics
-    /// If records would be missing in the middle: the records must stay numbered without gaps.
+    /// If the change would leave a gap in the numbering of the records.
     pub fn save(&self, change: Change) {
         self.save_later(change);
         #[cfg(feature = "disk")]
@@ -198,11 +204,11 @@ impl Persister {
         }
     }
 
-    /// Like [`Persister::save`], but does not wait for a disk: **no message may depend on the change before
-    /// [`Persister::flushed`] has returned.** In memory there is nothing to wait for.
+    /// Like [`Persister::save`], but does not wait for a disk: **no message may depend on the
+    /// change before [`Persister::flushed`] has returned.** In memory there is nothing to wait for.
     ///
     /// # Panics
-    /// As [`Persister::save`].
+    /// In the same cases as [`Persister::save`].
     pub fn save_later(&self, change: Change) {
         let watcher = {
             let mut stored = self.lock();
@@ -217,13 +223,13 @@ impl Persister {
             }
             stored.watcher.clone()
         };
-        // After the lock: the watcher may read what there is.
+        // The lock is released first, because the watcher may read the storage.
         if let Some(Watcher(notify)) = watcher {
             notify(self);
         }
     }
 
-    /// Waits until all that has been saved by now is durable.
+    /// Waits until everything saved so far is durable.
     pub async fn flushed(&self) {
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {
@@ -231,9 +237,10 @@ impl Persister {
         }
     }
 
-    /// Writes a snapshot to the disk while saves go on, and returns it when it is there: then a [`Change`] that
-    /// brings the returned bytes is no more to write than others, and they take no memory that the machine needs.
-    /// `None` if a newer one has taken its place. In memory there is nothing to do.
+    /// Writes a snapshot to the disk while other saves continue, and returns it once it is written.
+    /// A [`Change`] that carries the returned bytes then costs no more to write than any other
+    /// change, and the operating system can reclaim their memory. Returns `None` if a newer
+    /// snapshot has replaced this one. Without a disk, the snapshot is returned at once.
     pub async fn prepared(&self, snapshot: Bytes) -> Option<Bytes> {
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {
@@ -242,13 +249,14 @@ impl Persister {
         Some(snapshot)
     }
 
-    /// The same, and whether it is there. A [`Change`] that brings `snapshot` itself writes it once more.
+    /// Like `prepared`, but returns only whether the snapshot was written. A [`Change`] that
+    /// carries the original `snapshot` writes it again.
     #[deprecated(note = "use prepared")]
     pub async fn prepare(&self, snapshot: Bytes) -> bool {
         self.prepared(snapshot).await.is_some()
     }
 
-    /// Whether there is a disk, so that a save takes its time.
+    /// Returns whether the storage uses a disk, in which case saves take time.
     pub fn is_on_disk(&self) -> bool {
         #[cfg(feature = "disk")]
         return self.disk.is_some();
@@ -261,18 +269,18 @@ impl Persister {
         self.save(Change { head: Bytes::copy_from_slice(state), ..Change::default() });
     }
 
-    /// Saves both, as one atomic step.
+    /// Saves the Raft state and the snapshot atomically.
     pub fn save_state_and_snapshot(&self, state: &[u8], snapshot: &[u8]) {
         let snapshot = Some(Bytes::copy_from_slice(snapshot));
         self.save(Change { head: Bytes::copy_from_slice(state), snapshot, ..Change::default() });
     }
 
-    /// The Raft state as head and records.
+    /// Returns the Raft state as a head and records.
     pub fn raft_state(&self) -> RaftState {
         self.lock().state.clone()
     }
 
-    /// The Raft state as one byte string; empty if nothing was saved.
+    /// Returns the Raft state as one byte string, which is empty if nothing was saved.
     pub fn read_raft_state(&self) -> Vec<u8> {
         let state = self.raft_state();
         let mut bytes = state.head.to_vec();
@@ -280,29 +288,30 @@ impl Persister {
         bytes
     }
 
-    /// The snapshot; empty if none was saved.
+    /// Returns the snapshot, which is empty if none was saved.
     pub fn read_snapshot(&self) -> Bytes {
         self.lock().snapshot.clone()
     }
 
-    /// Size of the Raft state in bytes, log included, snapshot excluded.
+    /// Returns the size of the Raft state in bytes, including the log but not the snapshot.
     pub fn raft_state_size(&self) -> usize {
         self.lock().log_bytes()
     }
 
-    /// Size of the snapshot in bytes.
+    /// Returns the size of the snapshot in bytes.
     pub fn snapshot_size(&self) -> usize {
         self.lock().snapshot.len()
     }
 
-    /// How many times something has been saved here, and in what this is a copy of.
+    /// Returns the number of saves, including those to the storage that this one was copied from.
     pub fn saves(&self) -> u64 {
         self.lock().saves
     }
 
-    /// Of these, how many are durable. In memory a save is that at once.
+    /// Returns how many of the saves are durable. Without a disk, every save is durable at once.
     pub fn durable_saves(&self) -> u64 {
-        // Nobody saves between the two looks: more could wait than there were.
+        // Hold the lock across both reads. A save in between could make the number of waiting saves
+        // exceed the total.
         let stored = self.lock();
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {

@@ -1,11 +1,11 @@
-//! A server at a glance, for reports.
+//! A summary of a server's state, for reports.
 
 use crate::{Index, ServerId, Term};
 
-/// One server at a glance.
+/// A summary of one server's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Status {
-    /// Its number.
+    /// The server's ID.
     pub server: ServerId,
     /// `follower`, `candidate` or `leader`.
     pub role: &'static str,
