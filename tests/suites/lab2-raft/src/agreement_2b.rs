@@ -34,7 +34,8 @@ async fn basic_agree_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: each command goes to each peer just once. Method: count the bytes of ten commands of 5000 characters.
+/// Goal: each command goes to each peer just once.
+/// Method: count the bytes of ten commands of 5000 characters.
 async fn rpc_bytes_2b(sim: Sim) {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let servers = 3;
@@ -79,7 +80,7 @@ async fn fail_agree_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: nothing is committed while three of five followers are away.
+/// Goal: nothing is committed while three of five servers are disconnected.
 async fn fail_no_agree_2b(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -96,7 +97,8 @@ async fn fail_no_agree_2b(sim: Sim) {
     let (count, _) = cfg.n_committed(index);
     let details = cfg.logs().whereabouts(index);
     sim.check(count == 0, format!("{count} committed but no majority\n{details}"));
-    // Repair. The disconnected majority may have chosen a leader from among themselves, forgetting index 2.
+    // Repair. The disconnected majority may have chosen a leader from among themselves, forgetting
+    // index 2.
     (1..=3).for_each(|k| cfg.connect(leader + k));
     let leader2 = cfg.check_one_leader().await;
     let (index2, term2, accepted) = cfg.start_on(leader2, 30).expect("the leader is alive");
@@ -110,8 +112,8 @@ async fn fail_no_agree_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: commands submitted at the same time all get through. Method: five tasks on one leader; up to five attempts in
-/// case the term changes meanwhile.
+/// Goal: commands submitted at the same time all get through.
+/// Method: five tasks on one leader; up to five attempts in case the term changes meanwhile.
 async fn concurrent_starts_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let mut success = false;
@@ -129,7 +131,7 @@ async fn concurrent_starts_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// `None`: the term changed, or the leader was none.
+/// Returns `None` if the term changed or the server was no longer the leader.
 async fn concurrent_attempt(cfg: &Config) -> Option<()> {
     let leader = cfg.check_one_leader().await;
     let (_, term, accepted) = cfg.start_on(leader, 1)?;
@@ -163,12 +165,12 @@ async fn concurrent_attempt(cfg: &Config) -> Option<()> {
     Some(())
 }
 
-/// Goal: an old leader with a tail of its own gives the tail up when it returns.
+/// Goal: an old leader discards its uncommitted entries when it reconnects.
 async fn rejoin_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(101, servers, true).await;
-    // The leader's network fails; it tries to agree on some entries all the same.
+    // The leader is disconnected, but still accepts some commands.
     let leader1 = cfg.check_one_leader().await;
     cfg.disconnect(leader1);
     for command in [102, 103, 104] {
@@ -187,8 +189,8 @@ async fn rejoin_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a leader overwrites long wrong logs within the time of one agreement. Method: two partitions take turns in
-/// collecting fifty entries that never commit.
+/// Goal: a leader overwrites long conflicting logs within the time allowed for one agreement.
+/// Method: two partitions in turn collect fifty entries that never commit.
 async fn backup_2b(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -234,7 +236,8 @@ async fn commit_fifty(cfg: &Config, expected: usize) {
     }
 }
 
-/// Goal: no more RPCs than needed: to elect a leader, to agree on twelve entries, and to stay idle for a second.
+/// Goal: the group uses no more RPCs than it needs to elect a leader, to agree on twelve entries,
+/// and to stay idle for a second.
 async fn count_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -265,7 +268,8 @@ fn rpcs(cfg: &Config) -> u64 {
     (0..cfg.servers()).map(|i| cfg.rpc_count(i)).sum()
 }
 
-/// Twelve commands on one leader. Returns the RPC count after them; `None` if the term changed meanwhile.
+/// Submits twelve commands to one leader. Returns the RPC count afterwards, or `None` if the term
+/// changed.
 async fn count_attempt(cfg: &Config) -> Option<u64> {
     const ITERATIONS: u64 = 10;
     let leader = cfg.check_one_leader().await;

@@ -1,7 +1,7 @@
 //! The tester's side of the apply channel: checks and records every message.
 //!
-//! A message is taken under the lock of the harness and handled before the lock is released. So when `kill` has closed
-//! the channel of an instance, nothing of that instance can be recorded any more.
+//! A message is taken and handled while the harness's lock is held. Therefore nothing more is
+//! recorded for an instance once `kill` has closed its channel.
 
 use std::panic::Location;
 
@@ -22,25 +22,26 @@ pub struct Pace {
     pub interval: Index,
     /// It waits up to this long before it takes a message.
     pub before_message: u64,
-    /// It waits up to this long between a command and the snapshot up to it: half of the time it applies nothing meanwhile, and half of the time it
-    /// goes on, so that the snapshot may be an old one when Raft gets it.
+    /// It waits up to this long between applying a command and taking the snapshot that ends with
+    /// it. Half of the time it applies nothing meanwhile. Otherwise it keeps applying, so the
+    /// snapshot may be outdated when Raft receives it.
     pub before_snapshot: u64,
-    /// It gives Raft so many of 100 snapshots twice.
+    /// The percentage of snapshots that it passes to Raft twice.
     pub twice: u64,
 }
 
 impl Pace {
-    /// That of the official tests.
+    /// The pace in the official tests.
     pub const OFFICIAL: Pace = Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
 }
 
-/// The pace of each server, by number.
+/// Maps a server's ID to its pace.
 pub type Paces = fn(usize) -> Pace;
 
 /// What a snapshot holds: its index, and the commands at 0..=index.
 type SnapshotContent = (Index, Vec<Option<Value>>);
 
-/// Ends the whole run, as the original ends its whole program.
+/// Fails the whole run, as the original tester exits its process.
 #[track_caller]
 fn apply_error(config: &Config, error: impl std::fmt::Display) -> ! {
     config.sim().fail_at(FailureKind::Apply, format!("apply error: {error}"), Location::caller())
@@ -64,8 +65,8 @@ fn record(logs: &mut Logs, server: usize, index: Index, command: &[u8]) -> Resul
     logs.deliver(server, index, value)
 }
 
-/// The applier of 2D: demands exact order, and gives the server a snapshot every ten entries, from this very task. Other than officially, it
-/// takes its time.
+/// The applier of 2D. It requires entries in exact order, and calls `snapshot` from this same task,
+/// by default every ten entries. Unlike the official applier, it can be slowed down by `pace`.
 pub(super) async fn apply_and_snapshot(
     config: Config,
     server: usize,
@@ -111,7 +112,7 @@ async fn snapshot_late(config: Config, raft: Raft, index: Index, snapshot: Bytes
     }
 }
 
-/// One message; returns the snapshot to take, if it is time for one.
+/// Handles one message. Returns the snapshot to take, if one is due.
 fn take(
     config: &Config,
     logs: &mut Logs,
@@ -135,7 +136,7 @@ fn take(
     }
 }
 
-/// Records a command that must be the very next one; returns the snapshot to take, if it is time for one.
+/// Records a command, which must have the next index. Returns the snapshot to take, if one is due.
 fn record_in_order(
     config: &Config,
     logs: &mut Logs,
@@ -162,14 +163,15 @@ fn record_in_order(
     Ok(Some((index, bytes)))
 }
 
-/// The snapshot that a service makes of what it has applied up to `index`.
+/// Encodes the snapshot of the commands that a service has applied up to `index`.
 fn content(logs: &Logs, server: usize, index: Index) -> Result<Bytes, String> {
     let content: SnapshotContent = (index, logs.prefix(server, index));
     Ok(labgob::encode(&content).map_err(|e| format!("snapshot at {index}: {e}"))?.into())
 }
 
 impl Config {
-    /// The snapshot that the service of server `i` would make up to `index`, which it has applied.
+    /// Returns the snapshot that the service of server `i` would take at `index`, which it must
+    /// have applied.
     pub fn snapshot_of(&self, i: usize, index: Index) -> Bytes {
         content(&self.logs(), i % self.servers(), index).unwrap_or_else(|error| self.sim().fail(error))
     }
@@ -213,7 +215,7 @@ fn read(server: usize, snapshot: &[u8]) -> Result<SnapshotContent, String> {
     labgob::decode(snapshot).map_err(|e| format!("server {server} got a bad snapshot: {e}"))
 }
 
-/// At a restart the service reads its snapshot back by itself.
+/// Loads the stored snapshot into the service, which reads it by itself after a restart.
 pub(super) fn restore(config: &Config, server: usize, snapshot: &Bytes) {
     let outcome = {
         let mut logs = config.logs();

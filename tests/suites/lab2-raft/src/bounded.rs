@@ -1,7 +1,9 @@
-//! Bounded scenarios for `lab explore`: so little happens in each that every fault can be tried that could happen meanwhile.
+//! Bounded scenarios for `lab explore`. Each is so short that every possible fault can be tried.
 //!
-//! Run by itself, a scenario is fault-free, and a test like any other: a solution that passes the part passes it. `lab explore` runs it once for every schedule with a
-//! few faults; what must hold is what holds always (`invariants`, and what the appliers compare), and that the group works again when there are no more faults.
+//! By itself, a scenario is an ordinary test without faults, and any solution that passes the part
+//! passes it. `lab explore` runs it once for every schedule with a few faults. The properties that
+//! always apply must hold (`invariants`, and the appliers' comparisons), and the group must work
+//! again once the faults end.
 
 use std::time::Duration;
 
@@ -26,17 +28,19 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" World "TestWorldSnapshots2D" snapshots_2d "Test (2D): a bounded scenario, with a snapshot for a server that was away";
 };
 
-/// Not searched: it is there for schedules written by hand.
+/// Tests for hand-written schedules. `lab explore` does not search them.
 pub(super) const STAGE: &[Case] = cases! {
     "2C" Extra slow "TestFigure8Stage2C" figure8_stage_2c "Test (2C): a stage for Figure 8";
 };
 
 pub(super) const SERVERS: usize = 3;
 
-/// Long enough for an election (in the solutions that we know of, at most 0.7 s without a leader, and the votes).
+/// Long enough for an election. Known solutions time out after at most 0.7 s, and then need time
+/// for the votes.
 const ELECTION_MS: u64 = 900;
 
-/// Goal: one leader at most in each term, and one again soon (§5.2). Method: nothing but an election, and then the leader may be cut off.
+/// Goal: each term has at most one leader, and a lost leader is soon replaced (§5.2).
+/// Method: the servers hold an election, and then the leader may be cut off.
 async fn election_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     sim.allow_faults(AllowedFaults::Network);
@@ -47,7 +51,8 @@ async fn election_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a vote counts in its own term, once, and for one candidate (§5.2). Method: one of three servers is away, so that no message can be missed.
+/// Goal: a vote counts once, for one candidate, and only in its own term (§5.2).
+/// Method: one of three servers is disconnected, so that every message matters.
 async fn pair_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.disconnect(2);
@@ -57,8 +62,9 @@ async fn pair_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: an answer speaks of the log that it answers for, and of no other (§5.3). Method: the same with some commands; the third server comes back to
-/// them.
+/// Goal: a reply acknowledges only the entries of its own request (§5.3).
+/// Method: one of three servers is disconnected while some commands are submitted, and then
+/// reconnects.
 async fn pair_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
@@ -69,7 +75,8 @@ async fn pair_2b(sim: Sim) {
     cfg.must_agree().await;
 }
 
-/// Goal: Log Matching and State Machine Safety (§5.3). Method: a leader, and a few commands for the leader.
+/// Goal: Log Matching and State Machine Safety hold (§5.3).
+/// Method: a leader is elected and gets a few commands.
 async fn append_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.require_leader(&[0, 1, 2]).await;
@@ -78,8 +85,9 @@ async fn append_2b(sim: Sim) {
     cfg.must_agree().await;
 }
 
-/// Goal: a follower's conflicting entries go, and no others (§5.3). Method: a leader was alone with two entries while the others committed one; it comes
-/// back.
+/// Goal: a follower removes its conflicting entries, and no others (§5.3).
+/// Method: a disconnected leader accepts two entries while the others commit one. Then it
+/// reconnects.
 async fn divergent_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     part_two_logs(&cfg).await;
@@ -100,7 +108,8 @@ async fn part_two_logs(cfg: &Config) {
     cfg.connect(old);
 }
 
-/// Goal: a vote binds over a crash (§5.1, §5.2). Method: an election, where a server may crash after any save.
+/// Goal: a vote survives a crash (§5.1, §5.2).
+/// Method: the servers hold an election, and may crash after any save.
 async fn votes_2c(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     sim.allow_faults(AllowedFaults::All);
@@ -109,7 +118,8 @@ async fn votes_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: what was answered was saved; Leader Completeness (§5.4). Method: a few commands, where a server may crash after any save.
+/// Goal: a server saves before it replies, and Leader Completeness holds (§5.4).
+/// Method: a few commands are submitted, and servers may crash after any save.
 async fn crashes_2c(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.require_leader(&[0, 1, 2]).await;
@@ -118,8 +128,10 @@ async fn crashes_2c(sim: Sim) {
     cfg.must_agree().await;
 }
 
-/// Goal: snapshots change nothing that a service can see (§7). Method: a server comes back for which the leader has no log any more, and commands go on. One
-/// service takes so long for its snapshots that the leader's may be there before.
+/// Goal: snapshots change nothing that a service can observe (§7).
+/// Method: a server reconnects after the leader has discarded the entries that it needs, and more
+/// commands follow. One service takes its snapshots so late that the leader's snapshot may arrive
+/// first.
 async fn snapshots_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 2, before_snapshot: if i == 2 { 1500 } else { 0 }, ..Pace::OFFICIAL };
@@ -136,8 +148,9 @@ async fn snapshots_2d(sim: Sim) {
     cfg.must_agree().await;
 }
 
-/// Goal: what Figure 8 shows can be played as it is drawn (§5.4.2). Method: five servers, and one command for each new leader; which server crashes when, and which
-/// message is lost, a schedule says (`docs/examples/figure-8.schedule`).
+/// Goal: Figure 8 can be replayed exactly as it is drawn (§5.4.2).
+/// Method: five servers run, and each new leader gets one command. A schedule decides which servers
+/// crash and which messages are lost (`docs/examples/figure-8.schedule`).
 async fn figure8_stage_2c(sim: Sim) {
     const STEP_MS: u64 = 100;
     let cfg = Config::make(&sim, 5, true, false).begun();
@@ -157,7 +170,9 @@ async fn figure8_stage_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Two commands, time for an election, and two more: just when what was late of the first arrives. `meanwhile` happens before the latter.
+/// Submits two commands, waits long enough for an election, and submits two more just as the
+/// delayed messages about the first two arrive. `meanwhile` runs before the second pair. A last
+/// command follows after the time for another election.
 async fn commands_and_more(cfg: &Config, meanwhile: impl FnOnce()) {
     const IDLE_MS: u64 = 50;
     const LATE_MS: u64 = 800;
@@ -170,7 +185,7 @@ async fn commands_and_more(cfg: &Config, meanwhile: impl FnOnce()) {
     some_commands(cfg, 1, IDLE_MS).await;
 }
 
-/// Every server that believes it leads gets a command, so many times.
+/// Submits `commands` commands to every server that believes it is the leader.
 async fn some_commands(cfg: &Config, commands: usize, idle_ms: u64) {
     for _ in 0..commands {
         for i in 0..SERVERS {
@@ -181,13 +196,14 @@ async fn some_commands(cfg: &Config, commands: usize, idle_ms: u64) {
 }
 
 impl Config {
-    /// There are no faults from now on: one server leads, and all are in its term.
+    /// Ends the faults, and checks that one server becomes leader and all servers reach its term.
     pub(super) async fn must_elect(&self) {
         sleep(self.end_faults()).await;
         self.must_settle().await;
     }
 
-    /// Looks seldom: to look costs more than an election.
+    /// Waits for one leader and one term. It polls seldom, because polling costs more than an
+    /// election.
     async fn must_settle(&self) {
         let until = self.sim().now() + ELECTED_WITHIN;
         loop {
@@ -204,7 +220,8 @@ impl Config {
         }
     }
 
-    /// From now on there are no faults: the group works again, and all have delivered the same.
+    /// Ends the faults, and checks that the group works again and that all servers have delivered
+    /// the same commands.
     pub(super) async fn must_agree(&self) {
         let late = self.end_faults();
         let mut last = self.one(self.big(), SERVERS, true).await;
@@ -217,12 +234,13 @@ impl Config {
         self.end("");
     }
 
-    /// A moment at which any server may fail, see [`cluster::Cluster::moment`].
+    /// Marks a moment at which any server may fail. See [`cluster::Cluster::moment`].
     fn moment(&self, moment: &str) {
         self.shared.cluster.moment(moment);
     }
 
-    /// There are no more faults, and what has failed is repaired. Returns how long it takes until all has arrived that is late.
+    /// Ends the faults and repairs the group. Returns the time until all delayed messages have
+    /// arrived.
     pub(super) fn end_faults(&self) -> Duration {
         self.heal();
         self.sim().allow_faults(AllowedFaults::None)

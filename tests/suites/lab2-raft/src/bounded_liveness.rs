@@ -1,7 +1,9 @@
-//! Bounded scenarios for `lab explore` that ask for more than safety: the leader of a fault-free group goes on leading, and what is committed arrives.
+//! Bounded scenarios for `lab explore` that check liveness: the leader of a fault-free group keeps
+//! its role, and committed entries are delivered.
 //!
-//! The labs ask for neither in so many words, and tolerate an election too many. So each scenario asks only for what a solution has shown that it does: see the
-//! conditions in each.
+//! The labs require neither explicitly, and tolerate an unnecessary election. Each scenario
+//! therefore requires only behaviour that the solution has already shown. See the conditions in
+//! each scenario.
 
 use std::time::Duration;
 
@@ -21,11 +23,12 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" World "TestWorldLag2D" lag_2d "Test (2D): a bounded scenario, where answers speak of an old snapshot";
 };
 
-/// Longer than a heartbeat takes to come, ten times a second at most.
+/// Longer than the heartbeat interval of a leader that sends the maximum of ten per second.
 const HEARTBEAT_MS: u64 = 110;
 
-/// Goal: an older leader is refused, and changes nothing (§5.1). Method: a leader is cut off, and the others elect another one, which then hears what the
-/// first one has said long ago. All it has to do is to go on: it leads its term until there is a newer one.
+/// Goal: requests from an older leader are refused and change nothing (§5.1).
+/// Method: a leader is cut off, and the others elect a new one, which then receives the old
+/// leader's delayed messages. The new leader must keep its role until there is a newer term.
 async fn deposed_2a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -43,7 +46,8 @@ async fn deposed_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// Whether there is a newer term. A leader that gives up its own without one has no reason: all that it has led are connected.
+/// Returns whether `leader` has reached a newer term. Fails if it stepped down within `term`, which
+/// it has no reason to do because all its followers are connected.
 fn has_ended(cfg: &Config, leader: usize, term: Term) -> bool {
     let (now, leads) = cfg.alive(leader).get_state();
     let message = format!(
@@ -54,9 +58,11 @@ fn has_ended(cfg: &Config, leader: usize, term: Term) -> bool {
     now != term
 }
 
-/// Goal: when nothing is wrong, all that is committed is applied, and every follower hears from its leader, whatever else that has to do (Figure 2, *Rules
-/// for Servers*). Method: a follower comes back to many entries, and nobody starts anything. Then a follower's answers are late, first while nothing else
-/// happens, and then while commands come: if the leader stays the first time, it must stay the second time.
+/// Goal: without faults, all committed entries are applied, and every follower hears from the
+/// leader however busy the leader is (Figure 2, *Rules for Servers*).
+/// Method: a follower reconnects after missing many entries, and no further command is submitted.
+/// Then a follower's replies are delayed, first while the group is idle and then while commands
+/// arrive. If the leader keeps its role the first time, it must keep it the second time.
 async fn busy_2b(sim: Sim) {
     const MANY: usize = 200;
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
@@ -83,10 +89,11 @@ async fn busy_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Longer than a follower waits for a leader, in any solution that elects one in five seconds.
+/// Longer than the election timeout of any solution that elects a leader within five seconds.
 const LATE: Duration = Duration::from_secs(2);
 
-/// Whether this server goes on leading its term for so long, while the answers of one follower are held.
+/// Returns whether `leader` keeps its role and term for `time` while the replies of `late` are
+/// held.
 async fn stays(cfg: &Config, leader: usize, late: usize, time: Duration, is_busy: bool) -> bool {
     let end = cfg.end_of(leader, late);
     let (before, until) = (cfg.alive(leader).get_state(), Instant::now() + time);
@@ -105,9 +112,12 @@ fn some_on(cfg: &Config, server: usize, commands: usize) {
     }
 }
 
-/// Goal: a leader knows which server needs its snapshot, and an answer to InstallSnapshot speaks of the snapshot that was sent (§7). Method: a server comes back for which
-/// the leader has no log any more; commands go on, and after the last one of them the leader takes another snapshot. So a server can lack any of them, or the
-/// last one only. The snapshot after that is far away: nothing else can repair what the leader believes.
+/// Goal: a leader knows which server needs its snapshot, and a reply to InstallSnapshot
+/// acknowledges only the snapshot that was sent (§7).
+/// Method: a server reconnects after the leader has discarded the entries that it needs. More
+/// commands follow, and the leader takes another snapshot after the last one, so a server may lack
+/// any of them or only the last. The next snapshot is far off, so nothing else can correct the
+/// leader's record of the follower.
 async fn lag_2d(sim: Sim) {
     const INTERVAL: usize = 12;
     let pace: Paces = |_| Pace { interval: INTERVAL as u64, ..Pace::OFFICIAL };

@@ -1,6 +1,7 @@
-//! The tester's questions: is there one leader, is this committed, does a command get through.
+//! The tester's checks: whether there is one leader, whether an entry is committed, and whether a
+//! command gets through.
 //!
-//! Each names its caller's file and line if it fails, and says meanwhile what it waits for.
+//! Each check reports its caller's file and line if it fails, and records what it is waiting for.
 
 use std::{collections::BTreeMap, future::Future, panic::Location, time::Duration};
 
@@ -22,7 +23,7 @@ pub enum Waited {
     MovedOn,
 }
 
-/// Where an empty solution, or one that waits by another clock, stands.
+/// The failure message for an empty solution, or for one that sleeps on the real clock.
 const NOBODY_SPEAKS: &str = "expected one leader, got none\n\
      no server has sent anything: a task of each must wait for its election timer, and then ask for votes. Only tokio::time knows the test's clock, not \
      std::time or std::thread::sleep";
@@ -32,8 +33,8 @@ impl Config {
         self.sim().fail_at(FailureKind::Check, message, at)
     }
 
-    /// Waits until there is a leader among the connected servers, and returns the one of the latest term. A stale
-    /// leader of an earlier term is tolerated, two in one term are not.
+    /// Waits until a connected server is the leader, and returns the leader of the latest term. A
+    /// stale leader of an earlier term is tolerated, but two leaders in one term are not.
     #[track_caller]
     pub fn check_one_leader(&self) -> impl Future<Output = usize> + Send + use<> {
         let (config, at) = (self.clone(), Location::caller());
@@ -96,7 +97,7 @@ impl Config {
         }
     }
 
-    /// How many servers, dead ones included, have delivered `index`, and what.
+    /// Returns how many servers have delivered `index`, including crashed ones, and the command.
     #[track_caller]
     pub fn n_committed(&self, index: Index) -> (usize, Option<Value>) {
         self.n_committed_at(index, Location::caller())
@@ -107,8 +108,8 @@ impl Config {
         committed.unwrap_or_else(|error| self.fail_at(at, error))
     }
 
-    /// Waits for at least `servers` of them to deliver `index`. If `start_term` is given, gives up when a server has
-    /// moved on to a later term.
+    /// Waits until at least `servers` servers have delivered `index`. If `start_term` is given,
+    /// gives up when a server has moved on to a later term.
     #[track_caller]
     pub fn wait(
         &self,
@@ -149,9 +150,9 @@ impl Config {
         (0..self.servers()).filter_map(|i| self.raft(i)).any(|raft| raft.get_state().0 > start)
     }
 
-    /// Gets one command through: submits it to a server that says it leads, and waits until `expected` servers have
-    /// delivered it. With `retry`, a command that does not get through in two seconds is submitted again, and may end
-    /// up in the log twice. Returns the index.
+    /// Gets one command through: submits it to a server that says it leads, and waits until
+    /// `expected` servers have delivered it. With `retry`, a command that does not get through in
+    /// two seconds is submitted again, and may end up in the log twice. Returns the index.
     #[track_caller]
     pub fn one(
         &self,
@@ -194,7 +195,7 @@ struct Accepted {
     term: Term,
 }
 
-/// Which attempts at [`Config::one`] were accepted, and what has become of the last one.
+/// Describes which attempts of [`Config::one`] were accepted, and what happened to the last one.
 fn attempts(config: &Config, command: &Value, expected: usize, accepted: &[Accepted]) -> String {
     let Some(Accepted { by, index, term }) = accepted.last() else {
         return "no connected server said that it is the leader".to_owned();
@@ -216,7 +217,7 @@ async fn one(config: Config, command: Value, expected: usize, retry: bool, at: P
         let attempts = attempts(&config, &command, expected, accepted);
         config.fail_at(at, format!("one({command}) failed to reach agreement\n{attempts}"))
     };
-    // The ten seconds are looked at only here: the last attempt may take two more.
+    // The ten-second limit is checked only here, so the last attempt may take two more seconds.
     while start.elapsed() < Duration::from_secs(10) && !config.is_finished() {
         let Some((index, term)) = submit(&config, &command, &mut server) else {
             config.sleep_ms(50).await;

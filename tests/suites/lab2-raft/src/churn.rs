@@ -1,4 +1,5 @@
-//! Churn: clients that submit to any server that accepts, while servers are disconnected, crashed and restarted at random.
+//! Churn: clients that submit to any server that accepts, while servers are disconnected, crashed
+//! and restarted at random.
 
 use std::{
     collections::HashSet,
@@ -20,14 +21,15 @@ pub struct Submitters {
 }
 
 impl Submitters {
-    /// Starts so many clients.
+    /// Starts `clients` clients.
     pub fn start(cfg: &Config, clients: u64) -> Submitters {
         let stop = Arc::new(AtomicBool::new(false));
         let clients = (0..clients).map(|client| tokio::spawn(submit(cfg.clone(), client, stop.clone())));
         Submitters { clients: clients.collect(), stop }
     }
 
-    /// Asks the clients to finish what they are at, and returns every value that one of them saw committed.
+    /// Asks the clients to finish their current command, and returns every value that any of them
+    /// saw committed.
     pub async fn seen(self) -> Vec<Value> {
         self.stop.store(true, Ordering::Release);
         let mut seen = Vec::new();
@@ -72,13 +74,14 @@ async fn watch(cfg: &Config, index: Index, value: &Value) -> Option<Value> {
 }
 
 impl Config {
-    /// The name under which students' own tests may know [`Config::random_faults`].
+    /// An alias of [`Config::random_faults`], which students' own tests may use.
     #[doc(hidden)]
     pub async fn accidents(&self, rounds: usize) {
         self.random_faults(rounds).await;
     }
 
-    /// Independent faults, round by round: servers are disconnected, crashed, and brought back at random. A round takes 0.7 s.
+    /// Disconnects, crashes and restores servers independently at random, for `rounds` rounds of
+    /// 0.7 s each.
     pub async fn random_faults(&self, rounds: usize) {
         let any = || self.random(self.servers() as u64 - 1) as usize;
         for _ in 0..rounds {
@@ -98,13 +101,14 @@ impl Config {
                     self.crash(i);
                 }
             }
-            // Short enough for some changes between elections, long enough for some elections between changes.
+            // Short enough for some changes between elections, long enough for some elections
+            // between changes.
             self.sleep_ms(700).await;
         }
     }
 
-    /// Ends all faults: the network becomes reliable, no crash is to come, dead servers start again, and all are connected. It takes an election until the
-    /// group works again.
+    /// Ends all faults: makes the network reliable, cancels pending crashes, restarts crashed
+    /// servers, and connects all servers. The group may need an election before it works again.
     pub fn heal(&self) {
         self.net().reliable(true);
         self.net().faults(None);
@@ -117,7 +121,8 @@ impl Config {
         }
     }
 
-    /// What has been committed at 1..=`last`, which so many servers must deliver. All must be numbers.
+    /// Returns the commands committed at 1..=`last`. At least `servers` servers must deliver each,
+    /// and all must be integers.
     pub async fn committed_up_to(&self, last: Index, servers: usize) -> HashSet<Value> {
         let mut values = HashSet::new();
         for index in 1..=last {

@@ -21,10 +21,11 @@ use super::{
     logs::{Logs, Value},
 };
 
-/// The tester's idea of an election timeout: a solution is expected to finish an election within about this time.
+/// The tester's election timeout. A solution is expected to finish an election within about this
+/// time.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The harness of one test. Clones are the same harness.
+/// The harness of one test. Clones share the same harness.
 #[derive(Clone)]
 pub struct Config {
     pub(super) shared: Arc<Shared>,
@@ -52,22 +53,23 @@ struct Baseline {
 }
 
 impl Config {
-    /// Makes the network and starts and connects all servers.
+    /// Creates the network, and starts and connects all servers.
     pub fn make(sim: &Sim, servers: usize, reliable: bool, snapshots: bool) -> Config {
         Self::on(sim, sim.network(), servers, reliable, snapshots)
     }
 
-    /// The same on this network.
+    /// Like `make`, but on the given network.
     pub fn on(sim: &Sim, net: Network, servers: usize, reliable: bool, snapshots: bool) -> Config {
         Self::with(sim, net, servers, reliable, snapshots.then_some(|_| Pace::OFFICIAL))
     }
 
-    /// The same with services that take snapshots in another way than those of the official tests.
+    /// Like `make`, but the services take snapshots at the given pace instead of the official one.
     pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
         Self::with(sim, sim.network(), servers, reliable, Some(pace))
     }
 
-    /// A second group in the same run, on a network of its own. Its servers' names are `prefix` and a number.
+    /// Creates a second group in the same run, on its own network. Each server's name is `prefix`
+    /// followed by its ID.
     pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
         let cluster = Cluster::named(sim, sim.network(), prefix, servers);
         Self::of(sim, cluster, &format!("test {prefix}"), true, None)
@@ -110,27 +112,27 @@ impl Config {
         self.sim().count_by(move || format!("{} requests", net.total_count()));
     }
 
-    /// The run.
+    /// Returns the simulation that runs this test.
     pub fn sim(&self) -> &Sim {
         &self.shared.sim
     }
 
-    /// The network.
+    /// Returns the network.
     pub fn net(&self) -> &Network {
         &self.shared.cluster.net
     }
 
-    /// Number of servers.
+    /// Returns the number of servers.
     pub fn servers(&self) -> usize {
         self.shared.cluster.len()
     }
 
-    /// The server with this number (modulo their count), if it is alive.
+    /// Returns server `i` (modulo the number of servers), if it is running.
     pub fn raft(&self, i: usize) -> Option<Raft> {
         self.shared.cluster.replica(i % self.servers())
     }
 
-    /// The server with this number, which must be alive.
+    /// Returns server `i`, and fails the test if it is not running.
     #[track_caller]
     pub fn alive(&self, i: usize) -> Raft {
         let dead = || self.sim().fail(format!("the test expects server {i} to be alive"));
@@ -155,20 +157,21 @@ impl Config {
         }
     }
 
-    /// Enables or disables the requests of `i` to `j`, and with them the replies to them.
+    /// Enables or disables requests from `i` to `j`, along with their replies.
     pub fn link(&self, i: usize, j: usize, enabled: bool) {
         self.shared.cluster.link(i % self.servers(), j % self.servers(), enabled);
     }
 
-    /// The name in the network of the end from `i`, which must have lived, to `j`.
+    /// Returns the network's name for the end from `i` to `j`. Server `i` must have been started.
     #[track_caller]
     pub fn end_of(&self, i: usize, j: usize) -> String {
         let never = || self.sim().fail(format!("server {i} has never lived"));
         self.shared.cluster.end(i % self.servers(), j % self.servers()).unwrap_or_else(never)
     }
 
-    /// Skips the test if servers save nothing yet, as before Lab 2C. In this one some crash, and must not forget their votes. To be called when there is a
-    /// leader: by then, others have saved something.
+    /// Skips the test if the servers persist nothing yet, as before Lab 2C. This is for tests in
+    /// which servers crash and must remember their votes. Call it once there is a leader, because
+    /// by then its voters have saved something.
     pub fn needs_storage(&self) {
         if self.shared.cluster.persisters().iter().all(|persister| persister.raft_state_size() == 0) {
             self.sim().skip("its servers crash, and save nothing yet: that is Lab 2C");
@@ -183,12 +186,12 @@ impl Config {
         }
     }
 
-    /// A server crashes when it has saved so many times more, in the middle of whatever it is doing.
+    /// Makes server `i` crash after `saves` more saves, in the middle of whatever it is doing.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
         self.shared.cluster.crash_after_saves(i % self.servers(), saves);
     }
 
-    /// What [`Config::crash_after_saves`] has announced will not come.
+    /// Cancels the crashes that [`Config::crash_after_saves`] has scheduled.
     pub fn crash_no_more(&self) {
         (0..self.servers()).for_each(|i| self.shared.cluster.crash_no_more(i));
     }
@@ -199,7 +202,7 @@ impl Config {
         self.connect(i);
     }
 
-    /// What every server has delivered.
+    /// Locks and returns the record of what every server has delivered.
     pub fn logs(&self) -> MutexGuard<'_, Logs> {
         self.shared.logs.lock()
     }
@@ -209,7 +212,7 @@ impl Config {
         self.shared.cluster.persisters().iter().map(raft::Persister::raft_state_size).max().unwrap_or(0)
     }
 
-    /// The snapshot in the storage of a server, dead or alive; empty if there is none.
+    /// Returns the stored snapshot of a running or crashed server, which is empty if there is none.
     pub fn stored_snapshot(&self, i: usize) -> Bytes {
         self.shared
             .cluster
@@ -217,7 +220,7 @@ impl Config {
             .map_or_else(Bytes::new, |storage| storage.read_snapshot())
     }
 
-    /// RPCs that reached the present incarnation of a server.
+    /// Returns the number of RPCs that have reached the current incarnation of a server.
     pub fn rpc_count(&self, i: usize) -> u64 {
         self.net().count(i)
     }
@@ -227,12 +230,12 @@ impl Config {
         self.rng().random_range(0..=most)
     }
 
-    /// True with probability `numerator` in 1000.
+    /// Returns true with a probability of `numerator` in 1000.
     pub fn chance(&self, numerator: u64) -> bool {
         self.random(999) < numerator
     }
 
-    /// A random command, practically unique.
+    /// Returns a random command that is almost certainly unique.
     pub fn big(&self) -> Value {
         Value::Int(self.random(i64::MAX as u64))
     }
@@ -243,7 +246,7 @@ impl Config {
 
     /// Sleeps for some milliseconds.
     pub async fn sleep_ms(&self, ms: u64) {
-        // A sleep of nothing must let the others go first.
+        // Even a sleep of zero must let other tasks run.
         if ms == 0 {
             tokio::task::yield_now().await;
         } else {
@@ -251,20 +254,20 @@ impl Config {
         }
     }
 
-    /// The same on a network where a call to a server that is not there does not take long.
+    /// Turns off long delays, so that a call to an unreachable server fails quickly.
     pub(super) fn quick(self) -> Self {
         self.net().long_delays(false);
         self
     }
 
-    /// The same, with the test's section begun: its row in `CASES` has the title.
+    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
         self
     }
 
-    /// Announces the test and notes the counters.
+    /// Announces the test and records the counters.
     pub fn begin(&self, title: &str) {
         *self.shared.baseline.lock() = Baseline {
             title: title.into(),
@@ -276,20 +279,20 @@ impl Config {
         self.sim().begin(title);
     }
 
-    /// Kills all servers of a group other than the one that the test is about.
+    /// Kills all servers without reporting anything. Use it for a test's second group.
     pub fn end_quietly(&self) {
         self.shared.finished.store(true, Ordering::Release);
         self.shared.cluster.cleanup();
     }
 
-    /// Ends the test well: reports the statistics and cleans up.
+    /// Passes the test, reports the statistics, and cleans up.
     pub fn end(&self, warning: &str) {
         let section = self.section(warning);
         self.sim().passed(section);
         self.end_quietly();
     }
 
-    /// Whether the test has come to its end.
+    /// Returns whether the test has ended.
     pub fn is_finished(&self) -> bool {
         self.shared.finished.load(Ordering::Acquire)
     }

@@ -10,7 +10,8 @@ pub(super) const CASES: &[Case] = cases! {
     "2A" Official "TestManyElections2A" many_elections_2a "Test (2A): multiple elections";
 };
 
-/// Goal: a leader is elected and stays, as long as nothing fails. Method: look twice, two election timeouts apart.
+/// Goal: a leader is elected and keeps its role as long as nothing fails.
+/// Method: the test checks twice, two election timeouts apart.
 async fn initial_election_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     // Is a leader elected?
@@ -28,7 +29,8 @@ async fn initial_election_2a(sim: Sim) {
     cfg.end(if term1 == term2 { "" } else { warning });
 }
 
-/// Goal: a new leader without the old one, no leader without a quorum. Method: disconnect and reconnect leaders.
+/// Goal: a disconnected leader is replaced, and no leader is elected without a quorum.
+/// Method: the test disconnects and reconnects leaders.
 async fn re_election_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let leader1 = cfg.check_one_leader().await;
@@ -52,8 +54,8 @@ async fn re_election_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: elections also succeed when up to three of seven servers come and go. Method: nine rounds with three random
-/// servers (which may coincide) away.
+/// Goal: elections succeed while up to three of seven servers come and go.
+/// Method: each of nine rounds disconnects three random servers, which may coincide.
 async fn many_elections_2a(sim: Sim) {
     let servers = 7;
     let cfg = Config::make(&sim, servers, true, false).begun();

@@ -1,14 +1,16 @@
-//! Lab 2: harness, the 25 official tests, one file per part, extra tests, and scenarios.
+//! Lab 2: the harness, the 25 official tests (one file per part), extra tests, and scenarios.
 //!
-//! For a test of one's own (the page *A test of your own* has an example):
+//! To write your own test, use these types. The page *A test of your own* has an example.
 //!
-//! * [`Config`] is the harness: servers, network, what has been delivered. It asks (`check_one_leader`, `one`, `wait`, `n_committed`),
-//!   it waits (`eventually`, `require_leader`), it injects faults and ends them (`random_faults`, `heal`).
-//! * [`Submitters`] are clients that go on meanwhile, and report what they saw committed.
-//! * [`Value`] is a command, [`Logs`] what the servers have delivered.
+//! * [`Config`] is the harness. It holds the servers, the network and the delivered commands. It
+//!   checks (`check_one_leader`, `one`, `wait`, `n_committed`), waits (`eventually`,
+//!   `require_leader`), and injects and ends faults (`random_faults`, `heal`).
+//! * [`Submitters`] are background clients that report which commands they saw committed.
+//! * [`Value`] is a command, and [`Logs`] records the commands that the servers have delivered.
 //!
-//! This crate must not know how a solution is built: it uses the labs' interface only, [`interface::Server`], and no service on Raft. Start reading at `election_2a.rs`,
-//! then `checks.rs`: the questions that the tests ask.
+//! This crate must not depend on how a solution is built. It uses only the labs' interface,
+//! [`interface::Server`], and none of the services on top of Raft. Start reading at
+//! `election_2a.rs`, and continue with the checks in `checks.rs`.
 
 #![warn(clippy::disallowed_methods)]
 

@@ -1,4 +1,4 @@
-//! What every server has delivered, as the tester remembers it over crashes.
+//! The tester's record of what every server has delivered. It survives crashes.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -32,20 +32,23 @@ impl From<u64> for Value {
     }
 }
 
-/// The deliveries of all servers. Kept when a server restarts, so a restarted one is compared with its own past.
+/// The commands that each server has delivered. They survive a restart, so that a restarted server
+/// is compared with its own past.
 #[derive(Debug)]
 pub struct Logs {
     /// Per server, by index; position 0 is never used.
     delivered: Vec<Vec<Option<Value>>>,
-    /// Per server: the last index delivered in order (2D). Belongs to the number, not to the instance.
+    /// The last index that each server delivered in order (2D). It is kept per server ID, not per
+    /// instance.
     pub last_applied: Vec<Index>,
-    /// Every snapshot that somebody has taken or been given, by index, with its term once that is known (2D).
+    /// Every snapshot that a service has taken or received, by index, with its term once that is
+    /// known (2D).
     snapshots: BTreeMap<Index, (Bytes, Option<Term>)>,
     max_index: Index,
 }
 
 impl Logs {
-    /// Nothing delivered yet.
+    /// Creates logs in which nothing has been delivered.
     pub fn new(servers: usize) -> Self {
         Logs {
             delivered: vec![Vec::new(); servers],
@@ -55,7 +58,7 @@ impl Logs {
         }
     }
 
-    /// The highest index anybody has ever delivered.
+    /// Returns the highest index that any server has delivered.
     pub fn max_index(&self) -> Index {
         self.max_index
     }
@@ -64,10 +67,11 @@ impl Logs {
         self.delivered[server].get(index as usize)?.as_ref()
     }
 
-    /// "Check and record": `server` delivers `value` at `index`.
+    /// Checks and records that `server` delivers `value` at `index`.
     ///
     /// # Errors
-    /// If any server has another command there, or `server` has never delivered the index before.
+    /// If any server has delivered a different command there, or `server` has never delivered the
+    /// previous index.
     pub fn deliver(&mut self, server: usize, index: Index, value: Value) -> Result<(), String> {
         self.agrees(server, index, &value)?;
         let has_previous = index <= 1 || self.get(server, index - 1).is_some();
@@ -96,12 +100,13 @@ impl Logs {
         Ok(())
     }
 
-    /// The commands of `server` at 0..=`index`, missing ones empty: the content of a snapshot.
+    /// Returns the commands of `server` at 0..=`index`, with `None` for missing ones. This is the
+    /// content of a snapshot.
     pub fn prefix(&self, server: usize, index: Index) -> Vec<Option<Value>> {
         (0..=index).map(|at| self.get(server, at).cloned()).collect()
     }
 
-    /// A server comes up with nothing applied, and perhaps a snapshot to come.
+    /// Records that a server has started and applied nothing yet. A snapshot may follow.
     pub fn comes_up(&mut self, server: usize) {
         self.last_applied[server] = 0;
     }
@@ -114,7 +119,7 @@ impl Logs {
     /// Replaces what `server` has delivered by the content of a snapshot that Raft has delivered.
     ///
     /// # Errors
-    /// If the snapshot has another command at an index than some server has delivered there.
+    /// If the snapshot differs at some index from a command that a server has delivered.
     pub fn install(
         &mut self,
         server: usize,
@@ -130,7 +135,8 @@ impl Logs {
         Ok(())
     }
 
-    /// Notes a snapshot that somebody has taken or been given. All up to one index must be alike (§7).
+    /// Records a snapshot that a service has taken or received. All snapshots of the same index
+    /// must be equal (§7).
     ///
     /// # Errors
     /// If two differ in their bytes, or in the term of the last entry in them.
@@ -164,7 +170,7 @@ impl Logs {
         self.delivered[server] = content;
     }
 
-    /// How many servers have delivered `index`, and what.
+    /// Returns how many servers have delivered `index`, and the command.
     ///
     /// # Errors
     /// If two of them differ.
@@ -184,7 +190,7 @@ impl Logs {
         Ok((count, found.cloned()))
     }
 
-    /// Which servers have delivered what at `index`, in words.
+    /// Describes which servers have delivered which command at `index`.
     pub fn whereabouts(&self, index: Index) -> String {
         let delivered: Vec<String> = (0..self.delivered.len())
             .filter_map(|server| Some(format!("server {server} has delivered {}", self.get(server, index)?)))
@@ -195,7 +201,7 @@ impl Logs {
         }
     }
 
-    /// The indices at which `value` has been delivered, and by how many servers, in words.
+    /// Describes at which indices `value` has been delivered, and by which servers.
     pub fn places_of(&self, value: &Value) -> String {
         let places: Vec<String> = (1..=self.max_index)
             .filter_map(|index| {

@@ -18,7 +18,8 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Official "TestUnreliableChurn2C" unreliable_churn_2c "Test (2C): unreliable churn";
 };
 
-/// Goal: log, term and vote survive crashes: of all servers, of a leader, of a leader that lags, of a follower.
+/// Goal: the log, term and vote survive crashes of all servers, of a leader, of a lagging leader,
+/// and of a follower.
 async fn persist1_2c(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -38,7 +39,7 @@ async fn persist1_2c(sim: Sim) {
     cfg.disconnect(leader2);
     cfg.one(14, servers - 1, true).await;
     cfg.restart(leader2);
-    // Wait for the returned one to catch up before killing the next.
+    // Wait for the restarted server to catch up before killing the next one.
     cfg.wait(4, servers, None).await;
     let i3 = (cfg.check_one_leader().await + 1) % servers;
     cfg.disconnect(i3);
@@ -48,8 +49,9 @@ async fn persist1_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: followers persist what they append, and nobody without it is elected. Method: five rounds in which majorities
-/// overlap in one restarted server only.
+/// Goal: followers persist the entries that they append, and no server without those entries is
+/// elected.
+/// Method: in each of five rounds, two majorities overlap in only one restarted server.
 async fn persist2_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -80,8 +82,8 @@ async fn persist2_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a leader persists its own appends. Method: it crashes together with a follower, and returns with the server
-/// that lacks an entry.
+/// Goal: a leader persists its own appends.
+/// Method: it crashes together with a follower, and returns with the server that lacks an entry.
 async fn persist3_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     cfg.one(101, 3, true).await;
@@ -98,15 +100,17 @@ async fn persist3_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Sleeps as the Figure 8 tests do: mostly so shortly that the leader cannot commit, sometimes half a second.
+/// Sleeps as the Figure 8 tests do: usually too briefly for the leader to commit, and sometimes for
+/// up to half a second.
 async fn figure8_pause(cfg: &Config) {
     let most = if cfg.chance(100) { 499 } else { 12 };
     let ms = cfg.random(most);
     cfg.sleep_ms(ms).await;
 }
 
-/// Goal: the scenarios of the paper's Figure 8. Each iteration lets a leader, if there is one, append an entry, and
-/// crashes it: mostly fast, so that it may not commit, sometimes after a while, so that it probably has.
+/// Goal: the scenarios of the paper's Figure 8 are handled safely. Each iteration lets the leader,
+/// if there is one, append an entry and then crashes it. The crash usually comes so soon that the
+/// entry may not be committed, and sometimes so late that it probably is.
 async fn figure8_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -115,7 +119,7 @@ async fn figure8_2c(sim: Sim) {
     for _ in 0..1000 {
         let mut leader = None;
         for i in 0..servers {
-            // Every server gets a command of its own, dead ones none.
+            // Every running server gets a different command.
             if cfg.raft(i).is_some() && matches!(cfg.start_on(i, cfg.big()), Some((_, _, true))) {
                 leader = Some(i);
             }
@@ -163,8 +167,9 @@ async fn unreliable_agree_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: Figure 8 on a network that also loses, delays and reorders: agreement by all five within one `one`. Method:
-/// leaders are disconnected, not crashed, so that logs diverge widely.
+/// Goal: after Figure 8 on a network that also loses, delays and reorders messages, all five
+/// servers agree within a single call of `one`.
+/// Method: leaders are disconnected rather than crashed, so that logs diverge widely.
 async fn figure8_unreliable_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, false, false).begun();
@@ -210,8 +215,9 @@ async fn unreliable_churn_2c(sim: Sim) {
     churn(sim, false).await;
 }
 
-/// Goal: what a client saw committed is never lost. Method: three clients submit to any server that accepts while servers are
-/// disconnected, crashed and restarted at random; in the end every value they saw must be in the log.
+/// Goal: what a client saw committed is never lost.
+/// Method: three clients submit to any server that accepts while servers are disconnected, crashed
+/// and restarted at random; in the end every value they saw must be in the log.
 async fn churn(sim: Sim, reliable: bool) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, reliable, false).begun();

@@ -1,4 +1,4 @@
-//! Where `lab play` plays: servers that are left alone, but for what a schedule does to them, and what it lets a client ask for.
+//! The tests that `lab play` runs. Faults and client requests come only from a schedule.
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
@@ -11,22 +11,27 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra slow "TestPlay2D" play_2d "Test (2D): servers to play with";
 };
 
-/// Goal: no invariant breaks, whatever a schedule does. Method: a group that nobody asks for anything, but for a schedule.
+/// Goal: no schedule breaks an invariant.
+/// Method: the group gets no requests except those in the schedule.
 async fn play_2a(sim: Sim) {
     play(sim, AllowedFaults::Network, false).await;
 }
 
-/// Goal: no invariant breaks, whatever a schedule does. Method: as in 2A.
+/// Goal: no schedule breaks an invariant.
+/// Method: the group gets no requests except those in the schedule.
 async fn play_2b(sim: Sim) {
     play(sim, AllowedFaults::Network, false).await;
 }
 
-/// Goal: no invariant breaks, whatever a schedule does. Method: as in 2A.
+/// Goal: no schedule breaks an invariant.
+/// Method: the group gets no requests except those in the schedule.
 async fn play_2c(sim: Sim) {
     play(sim, AllowedFaults::All, false).await;
 }
 
-/// Goal: no invariant breaks, whatever a schedule does. Method: as in 2A, with a snapshot after every ten commands.
+/// Goal: no schedule breaks an invariant.
+/// Method: the group gets no requests except those in the schedule, and takes a snapshot after
+/// every ten commands.
 async fn play_2d(sim: Sim) {
     play(sim, AllowedFaults::All, true).await;
 }
@@ -47,7 +52,8 @@ async fn play(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
     cfg.end("");
 }
 
-/// `start a`: a server that believes it leads gets the command; `start a on 2`: only that server is asked.
+/// Runs one call of a schedule. `start a` submits the command to every server that believes it is
+/// the leader, and `start a on 2` submits it only to server 2.
 fn start(cfg: &Config, call: &str) {
     let Some(command) = call.strip_prefix("start ") else {
         cfg.sim().fail(format!("a client of Lab 2 calls `start a`, or `start a on 0`, and not `{call}`"));

@@ -1,7 +1,8 @@
-//! Questions of the lectures about the log, played and checked. `lab scenario` shows them; the documentation explains them.
+//! Scenarios that act out and check the lectures' questions about the log. `lab scenario` shows
+//! them, and the documentation explains them.
 //!
-//! A scenario directs what happens by crashes and connections, waits for events and not for times, and says on the way what is to be
-//! seen. It fails if the answer is not as the documentation has it.
+//! A scenario controls the run by crashing and connecting servers, waits for events rather than
+//! fixed times, and narrates each step. It fails if the outcome differs from the documented answer.
 
 use std::ops::RangeInclusive;
 
@@ -15,7 +16,8 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Scenario "ScenarioCrashAfterCommit" crash_after_commit "Scenario: a leader commits and crashes";
 };
 
-/// What a living server is doing; `None` while it is busy. The test is skipped if it never says.
+/// Returns the status of a running server, or `None` while it is busy. Skips the test if the
+/// solution never reports a status.
 #[track_caller]
 pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
     let status = cluster::views::status(&cfg.alive(i));
@@ -36,9 +38,11 @@ pub(super) fn accepted(cfg: &Config, leader: usize, command: u64) -> (Index, Ter
     }
 }
 
-/// Goal: what is committed is not lost, whichever server crashes (§5.4.1). Method: an entry reaches three of five; its leader commits it and
-/// crashes before it can say so. Of the next three servers that can reach each other, one has the entry: that one must win.
-/// Error: a vote without the up-to-date check.
+/// Goal: a committed entry is not lost, whichever server crashes (§5.4.1).
+/// Method: an entry reaches three of five servers. The leader commits it and crashes before it can
+/// announce the commit. Of the next three servers that can reach each other, only one has the
+/// entry, and that server must win.
+/// Error: a server votes without checking that the candidate's log is up to date.
 async fn crash_after_commit(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun();
     cfg.one(100, 5, true).await;
@@ -83,9 +87,11 @@ async fn crash_after_commit(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a commit is that of all entries before it, and an entry of an older term is committed in no other way (§5.3, §5.4.2). Method:
-/// three entries reach two of five; all crash; a new leader brings them to a third server, and gets one command of its own.
-/// Error: entries of older terms are committed by counting.
+/// Goal: committing an entry commits all entries before it, and an entry of an older term is
+/// committed in no other way (§5.3, §5.4.2).
+/// Method: three entries reach two of five servers, and all servers crash. A new leader replicates
+/// the entries to a third server, and then gets one command of its own.
+/// Error: entries of older terms are committed by counting replicas.
 async fn commit_prefix(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun();
     let watch = cfg.watch_election_safety();
@@ -139,7 +145,8 @@ async fn commit_prefix(sim: Sim) {
     watch.await.expect("the watch ends with the test");
 }
 
-/// Three commands that reach the leader and one follower, too few to commit them. Returns their indices.
+/// Submits three commands that reach only the leader and one follower, too few to commit them.
+/// Returns their indices.
 async fn three_uncommitted(cfg: &Config, leader: usize, follower: usize) -> RangeInclusive<Index> {
     let indices = [201, 202, 203].map(|command| accepted(cfg, leader, command).0);
     let stored = || status(cfg, follower)?.last_index.ge(&indices[2]).then_some(());
@@ -151,7 +158,8 @@ async fn three_uncommitted(cfg: &Config, leader: usize, follower: usize) -> Rang
     indices[0]..=indices[2]
 }
 
-/// At least `servers` have delivered these commands at these indices, and nobody another.
+/// Checks that at least `servers` servers have delivered these commands at these indices, and that
+/// no server delivered a different command there.
 #[track_caller]
 pub(super) fn must_be_committed(
     cfg: &Config,

@@ -1,4 +1,5 @@
-//! Questions of the lectures about elections, played and checked: see [`super::scenarios`].
+//! Scenarios that act out and check the lectures' questions about elections. See
+//! [`super::scenarios`].
 
 use std::time::Duration;
 
@@ -17,15 +18,17 @@ pub(super) const CASES: &[Case] = cases! {
     "2A" Scenario "ScenarioCutOffCandidate" cut_off_candidate "Scenario: a candidate is cut off";
 };
 
-/// So many elections are tried until each case has come up. Each comes up in most of them.
+/// The maximum number of elections to try for each case. Most elections produce the wanted case.
 const ELECTIONS_MAX: usize = 100;
 
-/// A reply that the network holds back comes no later than this.
+/// The longest time for which the network delays a reply.
 const LONGEST_REPLY: Duration = Duration::from_millis(2300);
 
-/// Goal: two may lead at the same time, never in one term, and the older one commits nothing (§5.2). Method: a leader is cut off and
-/// goes on taking commands while the others elect another and commit theirs.
-/// Error: a leader that commits without a majority, or two winners of one election.
+/// Goal: two servers may lead at the same time, but never in the same term, and the older leader
+/// commits nothing (§5.2).
+/// Method: a leader is cut off and keeps accepting commands, while the others elect a new leader
+/// and commit their own.
+/// Error: a leader commits without a majority, or one election has two winners.
 async fn two_leaders(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun();
     let watch = cfg.watch_election_safety();
@@ -70,10 +73,11 @@ fn must_still_lead(cfg: &Config, i: usize, term: Term) {
     cfg.sim().check(state == (term, true), message);
 }
 
-/// Goal: a candidate whose connection closes while it counts wins with the votes it has or gets of its own term, or not at all (§5.2).
-/// Method: three servers on a slow network, so that a vote is on its way for some milliseconds; elections are watched and cut until
-/// every case has come up.
-/// Error: waiting for every vote; counting votes of an older term.
+/// Goal: a candidate that loses a connection during an election wins with votes from its own term
+/// or not at all (§5.2).
+/// Method: three servers use a slow network, so that a vote is in flight for some milliseconds. The
+/// test watches elections and cuts connections until every case has occurred.
+/// Error: the candidate waits for every vote, or counts votes from an older term.
 async fn cut_off_candidate(sim: Sim) {
     let net = sim.network_always_with(Latency::Slow);
     let cfg = Config::on(&sim, net, 3, true, false).begun();
@@ -86,7 +90,7 @@ async fn cut_off_candidate(sim: Sim) {
     watch.await.expect("the watch ends with the test");
 }
 
-/// Plays elections until one goes as wanted.
+/// Repeats `play` until an election produces the wanted case.
 async fn repeat_until_seen(cfg: &Config, what: &str, play: impl AsyncFn(&Config) -> bool) {
     for _ in 0..ELECTIONS_MAX {
         let seen = play(cfg).await;
@@ -101,8 +105,9 @@ async fn repeat_until_seen(cfg: &Config, what: &str, play: impl AsyncFn(&Config)
     cfg.sim().fail(format!("{what}: not in {ELECTIONS_MAX} elections"));
 }
 
-/// All crash and return; the candidate loses its connection to one voter, and wins with the vote of the other. Says whether it came to
-/// that: votes may be split, or all given before anybody looks.
+/// Restarts all servers. The candidate loses its connection to one voter, and wins with the other's
+/// vote. Returns whether this happened, because the votes may be split or may all be cast before
+/// the test looks.
 async fn not_needed(cfg: &Config) -> bool {
     for i in 0..3 {
         cfg.start_server(i);
@@ -130,7 +135,8 @@ fn link(cfg: &Config, one: usize, other: usize, enabled: bool) {
     cfg.link(other, one, enabled);
 }
 
-/// The leader is cut off, and the candidate too before the one vote it needs has been given. Says whether it came to that.
+/// Cuts off the leader, and then the candidate before the one vote that it needs is cast. Returns
+/// whether this happened.
 async fn needed(cfg: &Config) -> bool {
     let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
     let given = voted_for(cfg, voter) == Some(candidate);
@@ -151,7 +157,8 @@ async fn needed(cfg: &Config) -> bool {
     true
 }
 
-/// The leader is cut off, and the candidate too when the one vote it needs is on its way: it becomes leader, and nobody hears of it.
+/// Cuts off the leader, and then the candidate while the one vote that it needs is in flight. The
+/// candidate becomes leader, but no other server learns of it.
 async fn on_its_way(cfg: &Config) -> bool {
     let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
     let over = || status(cfg, candidate).filter(|status| (status.role, status.term) != ("candidate", term));
@@ -184,8 +191,8 @@ async fn on_its_way(cfg: &Config) -> bool {
     true
 }
 
-/// As before, but the vote is on its way for so long that the candidate has begun another term when it comes: it does not count there.
-/// Says whether it came to that.
+/// Like `on_its_way`, but the vote arrives after the candidate has started another term, in which
+/// it does not count. Returns whether this happened.
 async fn too_late(cfg: &Config) -> bool {
     cfg.net().long_reordering(true);
     let election = election_of_two(cfg).await;
@@ -216,8 +223,8 @@ async fn too_late(cfg: &Config) -> bool {
     true
 }
 
-/// Cuts the leader off, and waits until one of the two others asks for votes. Returns it, the other, and its term; `None` if the
-/// election was over before it was seen.
+/// Cuts off the leader, and waits until one of the other two servers requests votes. Returns the
+/// candidate, the voter and the term, or `None` if the election ended before it was observed.
 async fn election_of_two(cfg: &Config) -> Option<(usize, usize, Term)> {
     let (leader, old_term) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader);
@@ -229,7 +236,7 @@ async fn election_of_two(cfg: &Config) -> Option<(usize, usize, Term)> {
     Some((candidate, voter, term))
 }
 
-/// Which server asks for votes just now, and in which term.
+/// Returns a server that is currently a candidate, and its term.
 fn candidate_among(cfg: &Config, servers: &[usize]) -> Option<(usize, Term)> {
     let asks = servers.iter().filter_map(|&i| status(cfg, i)).find(|status| status.role == "candidate");
     asks.map(|status| (status.server, status.term))
@@ -239,7 +246,7 @@ fn voted_for(cfg: &Config, i: usize) -> Option<usize> {
     status(cfg, i)?.voted_for
 }
 
-/// For so long, `i` leads no term after this one.
+/// Checks for the duration `length` that server `i` leads no term after `term`.
 async fn must_not_lead_after(cfg: &Config, i: usize, term: Term, length: Duration) {
     let start = Instant::now();
     while start.elapsed() < length {

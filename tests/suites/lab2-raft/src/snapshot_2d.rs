@@ -4,8 +4,9 @@ use simulator::{Case, Sim, cases};
 
 use super::{config::Config, logs::Value};
 
-/// With snapshots every ten entries, the Raft state must stay below this many bytes. Legitimate states hold about a
-/// dozen entries of some twenty bytes; a log that is never trimmed reaches several thousand.
+/// With snapshots every ten entries, the Raft state must stay below this many bytes. Legitimate
+/// states hold about a dozen entries of some twenty bytes; a log that is never trimmed reaches
+/// several thousand.
 const MAX_LOG_SIZE: usize = 2000;
 
 pub(super) const CASES: &[Case] = cases! {
@@ -17,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Official "TestSnapshotAllCrash2D" snapshot_all_crash_2d "Test (2D): crash and restart all servers";
 };
 
-/// How a server is taken away while the others go on.
+/// How a server is removed while the others continue.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Away {
     Never,
@@ -45,8 +46,8 @@ async fn snapshot_install_un_crash_2d(sim: Sim) {
     snapshots(sim, Away::Crashed, false).await;
 }
 
-/// Goal: logs are trimmed, lagging servers get snapshots, nothing is lost or repeated. Method: thirty rounds of entries
-/// while one server, in every third round the leader, is away.
+/// Goal: logs are trimmed, lagging servers get snapshots, nothing is lost or repeated.
+/// Method: thirty rounds of entries while one server, in every third round the leader, is away.
 async fn snapshots(sim: Sim, away: Away, reliable: bool) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, reliable, true).begun();
@@ -58,11 +59,12 @@ async fn snapshots(sim: Sim, away: Away, reliable: bool) {
             std::mem::swap(&mut victim, &mut sender);
         }
         take_away(&cfg, victim, away).await;
-        // Perhaps enough to make a snapshot. The sender is perhaps not the leader: then nothing happens.
+        // This may be enough for a snapshot. If the sender is not the leader, nothing happens.
         for _ in 0..5 + cfg.random(9) {
             cfg.start_on(sender, cfg.big());
         }
-        // Let the appliers catch up: all of them in the basic test, so that no follower needs a snapshot.
+        // Let the appliers catch up: all of them in the basic test, so that no follower needs a
+        // snapshot.
         let expected = if away == Away::Never { servers } else { servers - 1 };
         cfg.one(cfg.big(), expected, true).await;
         let size = cfg.log_size();
@@ -83,7 +85,7 @@ async fn take_away(cfg: &Config, victim: usize, away: Away) {
     cfg.one(cfg.big(), cfg.servers() - 1, true).await;
 }
 
-/// Whether there was anybody to bring back.
+/// Restores `victim`, and returns whether it had been removed.
 async fn bring_back(cfg: &Config, victim: usize, away: Away) -> bool {
     match away {
         Away::Never => return false,
@@ -96,7 +98,8 @@ async fn bring_back(cfg: &Config, victim: usize, away: Away) -> bool {
     true
 }
 
-/// Goal: all servers restart from snapshot plus log tail. Method: crash all three, five times; indices must go on.
+/// Goal: all servers restart from their snapshot and the rest of their log.
+/// Method: all three servers crash, five times. Indices must keep increasing.
 async fn snapshot_all_crash_2d(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, true).begun();

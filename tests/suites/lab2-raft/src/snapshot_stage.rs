@@ -1,4 +1,5 @@
-//! What directed tests about snapshots have in common: the leader, what a snapshot looks like from outside, what must still be there.
+//! Helpers for the scripted snapshot tests: choosing the leader, recognising a snapshot by its
+//! size, and checking that committed entries survive.
 
 use std::time::Duration;
 
@@ -11,25 +12,26 @@ use super::{
     waits::ELECTED_WITHIN,
 };
 
-/// More payload bytes than a request has that carries a few small commands.
+/// More bytes than the payload of a request with a few small commands.
 pub(super) const MIDDLE: usize = 600;
-/// More than one has that carries some dozens.
+/// More bytes than the payload of a request with a few dozen small commands.
 pub(super) const LARGE: usize = 4000;
 
-/// A server that does not win one of so many elections never will.
+/// A server that wins none of this many elections is assumed never to win.
 const ELECTIONS_MAX: usize = 40;
 
-/// A command that goes into every snapshot, so that the test recognises one by its size.
+/// Returns a large command. It becomes part of every later snapshot, so that the test can recognise
+/// snapshots by their size.
 pub(super) fn ballast(bytes: usize) -> Value {
     Value::Text("-".repeat(bytes))
 }
 
-/// A command that was seen committed, and where.
+/// A command that was seen committed, with its index.
 pub(super) type Committed = (Index, Value);
 
 impl Config {
-    /// Elects until this server leads, with all connected, and returns its term. Skips the test if that does not come about: some servers may
-    /// always be slower than others.
+    /// Forces elections until `wanted` leads with all servers connected, and returns its term.
+    /// Skips the test if it never wins, because some servers may always be slower than others.
     pub(super) async fn lead(&self, wanted: usize) -> Term {
         let all: Vec<usize> = (0..self.servers()).collect();
         for _ in 0..ELECTIONS_MAX {
@@ -46,7 +48,8 @@ impl Config {
         self.sim().skip(format!("server {wanted} has not won one of {ELECTIONS_MAX} elections"))
     }
 
-    /// Gives the leader so many commands at once; `None` if it does not lead any more.
+    /// Submits `count` commands to the leader at once. Returns `None` if it is no longer the
+    /// leader.
     pub(super) fn start_some(&self, leader: usize, count: usize) -> Option<Vec<Committed>> {
         let start = |_| {
             let value = self.big();
@@ -56,14 +59,15 @@ impl Config {
         (0..count).map(start).collect()
     }
 
-    /// Waits, no longer than an election takes, until `found`. False: it has not come about, so the scene cannot be played. What it waits for is
-    /// how a solution usually behaves, not what it must do.
+    /// Waits up to one election timeout for `found` to hold. Returns false if it does not, in which
+    /// case the scene cannot be played. Use it for behaviour that is usual but not required.
     pub(super) async fn comes_about(&self, found: impl Fn() -> bool) -> bool {
         self.comes_about_within(ELECTION_TIMEOUT, found).await
     }
 
-    /// Waits until a server that is cut off has begun a later term than this. False if it does not: with pre-vote (Ongaro's dissertation, 9.6) a
-    /// term grows only where an election can be won.
+    /// Waits until the disconnected server `alone` has started a term after `term`. Returns false
+    /// if it does not. With pre-vote (Ongaro's dissertation, 9.6), a server increases its term only
+    /// if it can win the election.
     pub(super) async fn campaigns_beyond(&self, alone: usize, term: Term) -> bool {
         self.comes_about_within(ELECTED_WITHIN, || self.alive(alone).get_state().0 > term).await
     }
@@ -79,7 +83,8 @@ impl Config {
         true
     }
 
-    /// Skips the test if not one of its scenes could be played to its end: then nothing was tested, and nobody should take it for a pass.
+    /// Skips the test if none of its scenes could be played to the end, because a run that tested
+    /// nothing must not count as a pass.
     pub(super) fn must_have_played(&self, scenes: usize) {
         if scenes == 0 {
             self.sim()
@@ -87,7 +92,8 @@ impl Config {
         }
     }
 
-    /// What was committed must have been delivered by so many servers at least. `committer` had committed it.
+    /// Checks that at least `servers` servers have delivered each committed command. `committer`
+    /// names the servers that committed them, for the failure message.
     #[track_caller]
     pub(super) fn still_there(&self, committed: &[Committed], servers: usize, committer: &str) {
         for (index, value) in committed {

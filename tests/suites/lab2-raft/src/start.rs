@@ -1,4 +1,4 @@
-//! How a server is started, and the task that takes what it applies.
+//! Starts a server and the task that reads its apply channel.
 
 use cluster::Controls;
 use labrpc::Server;
@@ -7,7 +7,8 @@ use raft::{ApplyReceiver, Raft, apply_channel};
 use super::{applier, config::Config};
 
 impl Config {
-    /// Crashes a server, whatever its state, and starts it again from its storage. It is not connected by this.
+    /// Crashes a server, whatever its state, and restarts it from its storage. This does not
+    /// connect it.
     pub fn start_server(&self, i: usize) {
         let i = i % self.servers();
         let cluster = &self.shared.cluster;

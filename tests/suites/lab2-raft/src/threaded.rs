@@ -1,8 +1,9 @@
-//! What one thread hides: calls that really come at the same time, on several threads of the real clock.
+//! Tests with truly concurrent calls, on several threads and the real clock.
 //!
-//! On the virtual clock there is one thread, and a call that does not await returns before anything else runs. So an official test like
-//! TestConcurrentStarts2B, whose point is a race in `Start`, cannot fail there. Its point is made here, for about a second, as part of `make test-2B` and of the
-//! default policy of grading. Only what a run may not do is judged, never how long it takes.
+//! The virtual clock uses one thread, so a call that does not await returns before anything else
+//! runs. An official test such as TestConcurrentStarts2B, which looks for a race in `Start`, cannot
+//! find one there. These tests look for such races for about a second, as part of `make test-2B`
+//! and of the default grading policy. They check only safety, never how long a run takes.
 
 #![allow(clippy::disallowed_methods, reason = "threads on the real clock are what this is about")]
 
@@ -27,35 +28,36 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Threaded on_real_clock "TestThreadedSnapshots2D" threaded_snapshots_2d "Test (2D): Start()s and snapshots at the same time, on threads";
 };
 
-/// Threads that call at the same time, if there are cores for them.
+/// Returns the number of threads that call concurrently, depending on the available cores.
 fn threads() -> usize {
     std::thread::available_parallelism().map_or(2, |cores| cores.get().clamp(2, 4))
 }
 
-/// What `Start` has answered, and to which command.
+/// The index and term that `Start` returned, and the command.
 type Answer = (Index, Term, Value);
 
-/// Where threads wait for each other without going to sleep: to be woken up takes longer than a call does, and the calls would come one after the
-/// other.
+/// A spinning barrier. Waking a sleeping thread takes longer than a call does, so with a blocking
+/// barrier the calls would not overlap.
 struct Gathering {
     threads: usize,
     arrived: AtomicUsize,
 }
 
 impl Gathering {
-    /// Waits until all threads have been here so many times.
+    /// Waits until every thread has reached the barrier `times` times.
     fn wait(&self, times: usize) {
         self.arrived.fetch_add(1, Ordering::AcqRel);
         let mut spins = 0;
         while self.arrived.load(Ordering::Acquire) < times * self.threads {
             spins += 1;
-            // The one that is missing may have no core.
+            // Yield now and then, because the missing thread may be waiting for a core.
             if spins % 10_000 == 0 { std::thread::yield_now() } else { std::hint::spin_loop() }
         }
     }
 }
 
-/// Several threads start so many commands each on one server, each time all at one moment. Returns what was accepted.
+/// Makes several threads submit `each` commands each to one server, in lockstep. Returns the
+/// accepted commands.
 async fn start_at_once(cfg: &Config, server: usize, each: usize) -> Vec<Answer> {
     let gathering = Arc::new(Gathering { threads: threads(), arrived: AtomicUsize::new(0) });
     let threads: Vec<JoinHandle<Vec<Answer>>> = (0..threads())
@@ -81,7 +83,7 @@ async fn start_at_once(cfg: &Config, server: usize, each: usize) -> Vec<Answer> 
     answers
 }
 
-/// No two commands got the same index.
+/// Checks that no two commands got the same index in the same term.
 fn all_different(cfg: &Config, answers: &[Answer]) {
     let mut places = BTreeMap::new();
     for (index, term, command) in answers {
@@ -94,7 +96,7 @@ fn all_different(cfg: &Config, answers: &[Answer]) {
     }
 }
 
-/// A command is at the index that Start returned, if the term has lasted.
+/// Checks that each command is at the index that Start returned, unless the term has changed.
 async fn all_in_place(cfg: &Config, server: usize, answers: &[Answer]) {
     let Some((last, term, _)) = answers.iter().max_by_key(|(index, _, _)| *index) else { return };
     if cfg.wait(*last, cfg.servers(), Some(*term)).await == Waited::MovedOn {
@@ -109,8 +111,10 @@ async fn all_in_place(cfg: &Config, server: usize, answers: &[Answer]) {
     }
 }
 
-/// Goal: each command gets a place of its own in the log, and gets that place. Method: threads give the leader commands at the same time, while others
-/// ask all servers for their state. Error: index and log are not read and changed under one lock.
+/// Goal: each command gets its own index, and is committed at that index.
+/// Method: several threads submit commands to the leader at the same time, while another queries
+/// the state of all servers.
+/// Error: choosing the index and appending to the log do not happen in one critical section.
 async fn threaded_starts_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -126,8 +130,11 @@ async fn threaded_starts_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a server can be asked, given commands and killed at any moment. Method: threads do so, while servers crash and come back. In the end the
-/// group works, and no term had two leaders. Error: a lock is taken twice, or in two orders; something is unwrapped that a killed server has not.
+/// Goal: a server can be queried, given commands and killed at any moment.
+/// Method: threads make such calls while servers crash and restart. In the end the group must work,
+/// and no term may have had two leaders.
+/// Error: a lock is taken twice, locks are taken in different orders, or the code unwraps a value
+/// that a killed server no longer has.
 async fn threaded_crashes_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let watch = cfg.watch_election_safety();
@@ -149,9 +156,11 @@ async fn threaded_crashes_2c(sim: Sim) {
     watch.await.expect("the watch ends with the test");
 }
 
-/// Goal: commands, snapshots and deliveries at the same moment leave nothing out of order. Method: threads give the leader commands, services take
-/// snapshots every ten entries, and a thread asks every server for its state. Error: a service that gets a command waits for a lock that Raft
-/// holds while it waits for the service.
+/// Goal: concurrent commands, snapshots and deliveries leave everything in order.
+/// Method: threads submit commands to the leader, services take snapshots every ten entries, and a
+/// thread queries the state of every server.
+/// Error: a service that receives a command waits for a lock that Raft holds while it waits for the
+/// service.
 async fn threaded_snapshots_2d(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, true).begun();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -165,7 +174,7 @@ async fn threaded_snapshots_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// A thread that asks every server everything that can be asked, until it is stopped.
+/// A thread that calls every query method of every server until it is stopped.
 struct Questions {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<()>,
@@ -181,7 +190,7 @@ fn ask_on(cfg: &Config) -> Questions {
                 views::status(&raft);
                 drop(views::watch_state(&raft));
             }
-            // Leave something to the threads that work.
+            // Leave some CPU time for the other threads.
             std::thread::sleep(std::time::Duration::from_micros(200));
         }
     });

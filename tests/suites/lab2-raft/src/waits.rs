@@ -1,4 +1,4 @@
-//! Waiting for what a test needs, and not for times.
+//! Helpers that wait for a condition instead of a fixed time.
 
 use std::{
     collections::BTreeMap,
@@ -13,12 +13,13 @@ use tokio::{task::JoinHandle, time::Instant};
 
 use super::config::Config;
 
-/// A new leader must be there this long after the loss of the old one, if a majority can communicate (lab page, 2A).
+/// The time within which a lost leader must be replaced, if a majority can communicate (lab page,
+/// 2A).
 pub const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 
 impl Config {
-    /// Waits until there is what `find` looks for, and returns it; fails after [`ELECTED_WITHIN`]. Looks every millisecond. `what` ends
-    /// the sentence "waiting until …".
+    /// Polls `find` every millisecond and returns its first result. Fails after [`ELECTED_WITHIN`].
+    /// `what` completes the sentence "waiting until …".
     #[track_caller]
     pub fn eventually<T>(&self, what: &str, mut find: impl FnMut() -> Option<T>) -> impl Future<Output = T> {
         let at = Location::caller();
@@ -35,13 +36,14 @@ impl Config {
         }
     }
 
-    /// Waits for the server among `candidates` that leads the latest term any of them knows, and returns it and the term.
-    /// One that merely still believes in an earlier term does not count. They must elect one within [`ELECTED_WITHIN`].
+    /// Waits until one of `candidates` leads the latest term that any of them knows, and returns it
+    /// and the term. A stale leader of an earlier term does not count. They must elect a leader
+    /// within [`ELECTED_WITHIN`].
     #[track_caller]
     pub fn require_leader(&self, candidates: &[usize]) -> impl Future<Output = (usize, Term)> {
         let at = Location::caller();
         async move {
-            // `leader + 1` may be one more than there are.
+            // IDs such as `leader + 1` wrap around.
             let numbers: Vec<usize> = candidates.iter().map(|i| i % self.servers()).collect();
             let _step = self.sim().step_at(format!("waiting for a leader among servers {numbers:?}"), at);
             let start = Instant::now();
@@ -58,7 +60,7 @@ impl Config {
         }
     }
 
-    /// The server that leads the latest term any of these knows, and that term.
+    /// Returns the server that leads the latest term that any of `candidates` knows, and that term.
     pub(super) fn latest_leader(&self, candidates: &[usize]) -> Option<(usize, Term)> {
         let state = |&i: &usize| Some((i % self.servers(), self.raft(i)?.get_state()));
         let states: Vec<_> = candidates.iter().filter_map(state).collect();
@@ -67,8 +69,9 @@ impl Config {
         states.iter().find(leads).map(|(leader, (term, _))| (*leader, *term))
     }
 
-    /// Looks every millisecond which server leads which term, for as long as the test runs. Election Safety (§5.2): at most one
-    /// server leads a term, however short, connected or not. Await the task after [`Config::end`].
+    /// Spawns a task that checks Election Safety (§5.2) every millisecond until the test ends: at
+    /// most one server leads each term, however briefly and whether or not it is connected. Await
+    /// the task after [`Config::end`].
     pub fn watch_election_safety(&self) -> JoinHandle<()> {
         let cfg = self.clone();
         let leaders: Arc<Mutex<BTreeMap<Term, usize>>> = Arc::default();

@@ -1,4 +1,5 @@
-//! Extra test: commits while the service is busy. The service of the official tests takes every command at once.
+//! An extra test that commits entries while the service is busy. In the official tests, the service
+//! takes every command at once.
 
 use raft::Index;
 use simulator::{Case, Sim, cases};
@@ -9,14 +10,16 @@ pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestCommitWhileBusy2B" commit_while_busy_2b "Test (2B): commits while the service is busy";
 };
 
-/// The service takes up to so many milliseconds for a command.
+/// The longest time that the service takes for one command, in milliseconds.
 const BUSY_MS: u64 = 600;
-/// Commands of one round.
+/// The number of commands per round.
 const COMMANDS: u64 = 3;
 
-/// Goal: what is committed while the applier waits for the service is delivered, though nothing is committed after it (Figure 2, All Servers).
-/// Method: slow services, a few commands that are committed one by one, and then no more. Error: the applier collects entries, sends them, and then
-/// waits for a wake-up that came while it was sending.
+/// Goal: entries that are committed while the applier waits for the service are delivered, even if
+/// nothing is committed after them (Figure 2, All Servers).
+/// Method: the services are slow. A few commands are committed one by one, and no more follow.
+/// Error: the applier collects entries, sends them, and then waits for a wake-up that already came
+/// while it was sending.
 async fn commit_while_busy_2b(sim: Sim) {
     let never_a_snapshot = |_| Pace { interval: Index::MAX, before_message: BUSY_MS, ..Pace::OFFICIAL };
     let cfg = Config::paced(&sim, 3, true, never_a_snapshot).begun();
@@ -27,7 +30,7 @@ async fn commit_while_busy_2b(sim: Sim) {
             (last, _, _) = cfg.start_on(leader, cfg.big()).expect("no server crashes in this test");
             cfg.sleep_ms(120).await;
         }
-        // One more for a no-op, and a second for agreement.
+        // Allow for one more entry (a no-op), and one second for agreement.
         cfg.sleep_ms((COMMANDS + 1) * BUSY_MS + 1000).await;
         let has_lasted = cfg.alive(leader).get_state() == (term, true);
         if has_lasted && cfg.n_committed(last).0 < 3 {

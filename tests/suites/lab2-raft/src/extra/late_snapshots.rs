@@ -1,4 +1,4 @@
-//! Extra tests for snapshots: requests and replies that come when the group has moved on.
+//! Extra tests for snapshot requests and replies that arrive after the group has moved on.
 
 use simulator::{Case, Sim, cases};
 
@@ -17,11 +17,15 @@ pub(super) const CASES: &[Case] = cases! {
 
 const NEVER: u64 = 1 << 40;
 
-/// Goal: a snapshot that arrives late takes nothing away: it is older than what its receiver has, and entries behind it that the receiver has
-/// acknowledged may be committed (§7, Figure 13). Method: one follower gets all entries, but the leader hears of it so late that it sends a
-/// snapshot, which is kept back. The follower goes on, and acknowledges more. Then the old snapshot arrives; the leader dies, and the
-/// follower crashes or does not. What was committed must still be there. At last the snapshot arrives again, in the term of another leader: that one
-/// stays. Error: any snapshot is installed, or one of an older leader makes a leader step down.
+/// Goal: a late snapshot removes nothing. It is older than its receiver's state, and later entries
+/// that the receiver has acknowledged may be committed (§7, Figure 13).
+/// Method: one follower receives all entries, but its replies are delayed, so the leader sends a
+/// snapshot, which is held back. The follower acknowledges more entries. Then the old snapshot
+/// arrives, the leader is cut off, and in some rounds the follower crashes. All committed entries
+/// must survive. Finally the snapshot arrives again in the term of another leader, which must not
+/// step down.
+/// Error: every snapshot is installed, or a snapshot from an earlier leader makes the current
+/// leader step down.
 async fn late_snapshot_2d(sim: Sim) {
     let pace = |i| Pace { interval: if i == 0 { 5 } else { NEVER }, ..Pace::OFFICIAL };
     let cfg = Config::paced(&sim, 3, true, pace).begun().quick();
@@ -46,7 +50,7 @@ async fn late_snapshot_scene(cfg: &Config, follower: usize, other: usize, varian
     let some = cfg.start_some(leader, 12)?;
     cfg.wait(some.last()?.0, 2, None).await;
     let is_kept = cfg.comes_about(|| net.kept(&end) > 1).await;
-    // The leader hears that the follower has everything, and all is well for a while.
+    // The leader learns that the follower has every entry, and the group runs normally for a while.
     net.release(&end);
     net.keep_no_requests(&end);
     if !is_kept {
@@ -74,7 +78,7 @@ async fn late_snapshot_scene(cfg: &Config, follower: usize, other: usize, varian
     cfg.connect(other);
     cfg.one(cfg.big(), 2, true).await;
     cfg.still_there(&committed, 3, "two servers");
-    // Nothing that an old leader says makes one of a newer term give up.
+    // No message from an old leader may make the leader of a newer term step down.
     let before = cfg.alive(follower).get_state();
     net.deliver_kept_all_the_same(&end, usize::MAX);
     cfg.sleep_ms(20).await;
@@ -86,9 +90,11 @@ async fn late_snapshot_scene(cfg: &Config, follower: usize, other: usize, varian
     Some(())
 }
 
-/// Goal: an answer to InstallSnapshot speaks of the snapshot that was sent (§7). Method: the answer of a lagging follower is held until the
-/// leader has a newer snapshot; then the other follower is cut off, so that the leader needs this one. Error: the follower is believed to
-/// have the newer one, and never gets what is between them.
+/// Goal: a reply to InstallSnapshot acknowledges only the snapshot that was sent (§7).
+/// Method: the reply of a lagging follower is held until the leader has a newer snapshot. Then the
+/// other follower is cut off, so that the leader needs the lagging one.
+/// Error: the leader assumes that the follower has the newer snapshot, and never sends the entries
+/// between the two snapshots.
 async fn late_snapshot_reply_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
     let mut played = 0;
@@ -112,15 +118,16 @@ async fn late_snapshot_reply_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Whether the follower has got a snapshot whose answer was held.
+/// Returns whether the follower received a snapshot while its replies were held.
 async fn late_snapshot_reply_scene(cfg: &Config, leader: usize, follower: usize) -> bool {
     let (end, other) = (cfg.end_of(leader, follower), 3 - leader - follower);
-    // As long as answers are held, the follower is sent what it has already, and snapshots that it does not need.
+    // While its replies are held, the follower is sent entries that it already has, and snapshots
+    // that it does not need.
     cfg.net().hold_replies(&end);
     let snapshots = || cfg.stored_snapshot(follower).len();
     let before = snapshots();
     let has_come = cfg.comes_about(|| snapshots() > before).await;
-    // The leader goes on; the follower does not.
+    // The leader's log grows, but the follower receives nothing.
     cfg.net().keep_requests(&end, 0);
     for _ in 0..12 {
         if cfg.start_some(leader, 1).is_none() {
@@ -136,10 +143,14 @@ async fn late_snapshot_reply_scene(cfg: &Config, leader: usize, follower: usize)
     has_come
 }
 
-/// Goal: a snapshot in the middle of a log that agrees with it leaves the entries behind it (Figure 13, 6): they may have been acknowledged. Method: of
-/// five servers, the leader L and A and B commit up to index k, and L takes a snapshot there. F has everything up to n > k, as A has, but L hears
-/// of that so late that it sends the snapshot, which is kept back. With F's answer, L commits n. Now F gets the snapshot, L and A die, and B and F
-/// go on with G, which was cut off: n must still be there. Error: the whole log goes when a snapshot comes.
+/// Goal: if a snapshot matches an entry in the middle of the log, the later entries are kept,
+/// because they may have been acknowledged (Figure 13, 6).
+/// Method: of five servers, the leader L and the followers A and B commit up to index k, and L
+/// takes a snapshot there. F and A have all entries up to n > k, but F's replies are delayed, so L
+/// sends it the snapshot, which is held back. When F's reply arrives, L commits n. Then F receives
+/// the snapshot, L and A are cut off, and B and F continue with G, which was cut off before. Entry
+/// n must survive.
+/// Error: the whole log is discarded when a snapshot arrives.
 async fn entries_behind_snapshot_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 5, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL }).begun().quick();
     let mut played = 0;
@@ -168,13 +179,14 @@ async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
     [&to_a, &to_b, &to_f].into_iter().for_each(|end| net.hold_replies(end));
     let first = cfg.start_some(leader, 2)?;
     cfg.sleep_ms(5).await;
-    // B has those two, and gets nothing more.
+    // B has received those two entries, and receives nothing more.
     net.keep_requests(&to_b, 0);
     let more = cfg.start_some(leader, 3)?;
     let (middle, last) = (first.last()?.0, more.last()?.0);
-    // Heartbeats, or whatever brings the rest to A and F. Nobody campaigns so soon.
+    // Leave time for heartbeats or other requests to bring the remaining entries to A and F. No
+    // server starts an election this soon.
     cfg.sleep_ms(130).await;
-    // From here on F hears nothing more, and so of no commit.
+    // From here on F receives nothing, so it does not learn of any commit.
     net.keep_requests(&to_f, 0);
     net.release(&to_b);
     net.release(&to_a);
@@ -188,21 +200,25 @@ async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
     if !cfg.comes_about(|| cfg.n_committed(last).0 > 0).await {
         return None;
     }
-    // The snapshot is the last of them, or there is none.
+    // If a snapshot was sent, it is the last of the held requests.
     net.deliver_kept_all_the_same(&to_f, usize::MAX);
     cfg.sleep_ms(20).await;
     [leader, a].into_iter().for_each(|i| cfg.disconnect(i));
     cfg.connect(g);
     cfg.one(cfg.big(), 3, true).await;
-    // L, which has committed them, and the three that are left.
+    // The four servers are L, which committed the entries, and the three that are still connected.
     cfg.still_there(&more, 4, "the leader");
     Some(())
 }
 
-/// Goal: entries that begin below the receiver's snapshot, end inside it or reach past it are taken as what they are: what the snapshot
-/// covers is there already, the rest is to be stored (§7; Figure 2, AppendEntries 2 to 4). Method: a follower applies, and takes snapshots, while all
-/// its answers are lost; so the leader sends all again, from below the snapshot, and more. Then the leader needs this follower, and dies. Error: such
-/// a request is refused, so that leader and follower never meet; or accepted and not stored.
+/// Goal: a follower handles entries that begin before the end of its snapshot, whether they end
+/// inside the snapshot or after it. It skips those that the snapshot covers and stores the rest
+/// (§7; Figure 2, AppendEntries 2 to 4).
+/// Method: a follower applies entries and takes a snapshot while all its replies are lost, so the
+/// leader resends everything from before the snapshot, along with new entries. The leader needs
+/// this follower to commit them, and is then cut off.
+/// Error: such a request is refused, so that leader and follower never find a matching entry, or it
+/// is accepted but not stored.
 async fn entries_below_snapshot_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL }).begun().quick();
     let mut played = 0;
@@ -242,7 +258,8 @@ async fn entries_below_scene(
     net.lose_held(&end);
     let after = more.last()?.0;
     if !cfg.comes_about(|| cfg.n_committed(after).0 == 2).await {
-        // Somebody has campaigned; the commands may be gone, the group must not be.
+        // A server has started an election. The commands may be lost, but the group must still
+        // work.
         cfg.one(cfg.big(), 2, true).await;
         return None;
     }

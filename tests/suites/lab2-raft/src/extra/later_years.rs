@@ -10,10 +10,11 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestSnapshotInit2D" snapshot_init_2d "Test (2D): snapshot initialization after crash";
 };
 
-/// Entries after which the tests' service takes a snapshot.
+/// The number of entries between two snapshots of the tests' service.
 const SNAPSHOT_INTERVAL: u64 = 10;
 
-/// Goal: a leader commits with one follower, and nothing without any. Method: the followers go one after the other.
+/// Goal: a leader commits with one follower, and commits nothing without any.
+/// Method: the followers are disconnected one after the other.
 async fn follower_failure_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -32,7 +33,8 @@ async fn follower_failure_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: two servers go on without their leader, and one alone commits nothing. Method: the leaders go one after the other.
+/// Goal: two servers continue without their leader, and a single server commits nothing.
+/// Method: two successive leaders are disconnected.
 async fn leader_failure_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -56,8 +58,9 @@ async fn nothing_is_committed(cfg: &Config, index: u64) {
     cfg.sim().check(count == 0, format!("{count} committed but no majority\n{details}"));
 }
 
-/// Goal: a server that starts from a snapshot knows where its log begins, also the second time. Method: all crash behind a snapshot, and again after one entry
-/// more.
+/// Goal: a server that restarts from a snapshot knows where its log begins, even after a second
+/// restart.
+/// Method: all servers crash after a snapshot, and crash again one entry later.
 async fn snapshot_init_2d(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, true).begun();

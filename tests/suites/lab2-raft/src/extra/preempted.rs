@@ -1,6 +1,8 @@
-//! Extra tests: a caller's thread is preempted where it unlocks the server's mutex, and the group goes on without it.
+//! Extra tests that preempt a caller's thread when it unlocks the server's mutex, while the rest of
+//! the group keeps running.
 //!
-//! What the tests in `../threaded.rs` find by luck, these find in every run: a check under one lock, and its use under the next.
+//! They detect code that checks a condition in one critical section and relies on it in the next.
+//! The tests in `../threaded.rs` find such races only by luck, but these find them in every run.
 
 use raft::{Index, Term};
 use simulator::{Case, Preempted, Preemption, Sim, cases};
@@ -12,12 +14,14 @@ pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestPreemptedGetState2B" preempted_get_state_2b "Test (2B): GetState() is preempted between two locks";
 };
 
-/// No call is followed further than through so many unlocks.
+/// The maximum number of unlocks per call at which preemption is tried.
 const UNLOCKS_MAX: usize = 8;
 const ALL: [usize; 3] = [0, 1, 2];
 
-/// Goal: Start() checks the role, chooses the index and appends in one step. Method: its thread stands still after each unlock in turn, while another
-/// command is started, and again while the server is deposed. Error: it asks "do I lead?" or reads the index under one lock, and appends under the next.
+/// Goal: Start() checks the role, chooses the index and appends in one atomic step.
+/// Method: its thread is paused after each unlock in turn, once while another command is started
+/// and once while the server is deposed.
+/// Error: it checks the role or reads the index in one critical section, and appends in the next.
 async fn preempted_start_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     for nth in 1..=UNLOCKS_MAX {
@@ -32,7 +36,7 @@ async fn preempted_start_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Returns whether Start() unlocks so often.
+/// Returns whether Start() unlocks at least `nth` times.
 async fn start_during_start(cfg: &Config, preemption: &Preemption, leader: usize, nth: usize) -> bool {
     let commands = [cfg.big(), cfg.big()];
     let second = start(cfg, leader, commands[1].clone());
@@ -57,7 +61,7 @@ async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usi
     let meanwhile = async {
         cfg.sim().scene(format!("Start() is preempted on server {leader}"));
         depose(cfg, leader).await;
-        // Behind every index that the old leader can have given out.
+        // Advance the log past every index that the old leader could have returned.
         cfg.one(cfg.big(), 3, true).await;
         (cfg.one(cfg.big(), 3, true).await, cfg.alive(leader).get_state())
     };
@@ -72,8 +76,11 @@ async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usi
     }
 }
 
-/// Goal: the term and the role that GetState() returns are of one moment. Method: its thread stands still after each unlock in turn, while the server
-/// is elected, and again while it is deposed. Error: it reads them under two locks, and claims a term that another server has led.
+/// Goal: GetState() reads the term and the role at the same moment.
+/// Method: its thread is paused after each unlock in turn, once while the server is elected and
+/// once while it is deposed.
+/// Error: it reads them in two critical sections, and so claims to lead a term that another server
+/// led.
 async fn preempted_get_state_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     for nth in 1..=UNLOCKS_MAX {
@@ -117,7 +124,8 @@ fn get_state(cfg: &Config, server: usize) -> impl Future<Output = (Term, bool)> 
     async move { raft.get_state() }
 }
 
-/// Makes the server after the leader its successor: the third server lacks an entry, and cannot win (§5.4.1).
+/// Gets `server`, the one after the leader, elected. The third server cannot win because it lacks
+/// an entry (§5.4.1).
 async fn elect(cfg: &Config, server: usize) {
     let (third, leader) = (server + 1, server + 2);
     cfg.disconnect(third);
@@ -129,7 +137,8 @@ async fn elect(cfg: &Config, server: usize) {
     cfg.one(cfg.big(), 3, true).await;
 }
 
-/// The two others elect a leader, and this server follows it. Returns that leader and its term.
+/// Makes the two other servers elect a leader, which `server` then follows. Returns that leader and
+/// its term.
 async fn depose(cfg: &Config, server: usize) -> (usize, Term) {
     cfg.disconnect(server);
     cfg.one(cfg.big(), 2, true).await;

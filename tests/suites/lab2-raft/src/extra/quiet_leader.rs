@@ -1,4 +1,4 @@
-//! An extra test for times in which nothing happens.
+//! An extra test of an idle group.
 
 use simulator::{Case, Sim, cases};
 
@@ -8,14 +8,18 @@ pub(super) const CASES: &[Case] = cases! {
     "2A" Extra "TestQuietLeader2A" quiet_leader_2a "Test (2A): a leader stays while all is well";
 };
 
-/// Goal: a leader stays as long as nothing fails; the official test only warns of it. Method: an elected leader, a reliable network, and nothing to do:
-/// for ten seconds everybody is in its term. Error: heartbeats without entries do not count; a vote binds against the leader of its term.
+/// Goal: a leader keeps its role as long as nothing fails. The official test only warns about this.
+/// Method: after an election, the group is idle on a reliable network. Every server must stay in
+/// the leader's term for ten seconds.
+/// Error: heartbeats without entries do not reset the election timer, or a server that voted for
+/// another candidate rejects the leader of that term.
 async fn quiet_leader_2a(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     let all: Vec<usize> = (0..servers).collect();
     cfg.require_leader(&all).await;
-    // Two may have stood for election at first: the later one has won by now, and been heard of.
+    // Two servers may have started an election at first. After this pause the later one has won,
+    // and all servers know it.
     cfg.sleep_ms(2000).await;
     let (leader, term) = cfg.require_leader(&all).await;
     for tenth in 1..=100 {

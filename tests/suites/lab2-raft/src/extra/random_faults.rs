@@ -1,8 +1,9 @@
-//! Extra tests with random faults: messages that are late, doubled and out of order, crashes between two saves, links that are cut in one
-//! direction, services that take their time. What must hold is the invariants of Figure 3; and once the faults end, the group works again.
+//! Extra tests with random faults: late, duplicated and reordered messages, crashes between two
+//! saves, links that are cut in one direction, and slow services. The invariants of Figure 3 must
+//! always hold, and the group must work again once the faults end.
 //!
-//! The same properties are checked on the reference alone, a thousand times faster, in `raft/tests/core_simulation`; here any solution is run
-//! through them, over the network.
+//! `raft/tests/core_simulation` checks the same properties a thousand times faster, but only for
+//! the reference solution. These tests check any solution, over the network.
 
 use std::time::Duration;
 
@@ -25,29 +26,29 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRoughLag2D" faulty_lag_2d "Test (2D): followers that lag behind snapshots";
 };
 
-/// Which faults there are, and how many. Chances are per cent.
+/// The kinds and rates of faults. Probabilities are in percent.
 struct Mix {
     servers: usize,
     pace: Option<Paces>,
     network: Faults,
-    /// Between two faults, at most.
+    /// The longest pause between two faults.
     pause_ms: u64,
-    /// A fault is a crash, now or between two of the next saves.
+    /// The probability that a fault is a crash, either at once or between two of the next saves.
     crash: u64,
-    /// A fault cuts a server off.
+    /// The probability that a fault disconnects a server.
     cut: u64,
-    /// A fault cuts one direction of one link.
+    /// The probability that a fault cuts one direction of one link.
     one_way: u64,
-    /// A leader crashes soon after it has taken a command.
+    /// The probability that a leader crashes soon after it accepts a command.
     usurped: u64,
-    /// Between two commands, at most.
+    /// The longest pause between two commands.
     idle_ms: u64,
     faults_for: Duration,
 }
 
 const STORM: Faults = Faults { lost: 8, doubled: 15, late: 15, late_up_to: Duration::from_millis(1200) };
 
-/// A little of everything; no crashes.
+/// Some of every network fault, but no crashes.
 const NETWORK: Mix = Mix {
     servers: 5,
     pace: None,
@@ -61,21 +62,28 @@ const NETWORK: Mix = Mix {
     faults_for: Duration::from_secs(12),
 };
 
-/// Goal: no message is taken for more than it is, however late or often it comes (§5.5). Method: requests and replies are lost, doubled, and up to
-/// 1.2 seconds late; servers and single directions are cut off. Error: a late request or reply changes anything.
+/// Goal: late and duplicated messages do no harm (§5.5).
+/// Method: requests and replies are lost, duplicated, and delayed by up to 1.2 seconds. Servers are
+/// disconnected, and links are cut in one direction.
+/// Error: a stale request or reply changes the server's state.
 async fn faulty_network_2b(sim: Sim) {
     run(sim, NETWORK).await;
 }
 
-/// Goal: what was answered was saved. Method: messages are lost, doubled and late; servers crash between any two of their saves, and come back soon. Error: something is
-/// answered before it is saved, or not saved at all.
+/// Goal: a server saves its state before it replies.
+/// Method: messages are lost, duplicated and delayed. Servers crash between any two of their saves,
+/// and restart soon.
+/// Error: a server replies before it has saved a change, or never saves the change.
 async fn faulty_crashes_2c(sim: Sim) {
     let mix = Mix { crash: 50, pause_ms: 150, ..NETWORK };
     run(sim, mix).await;
 }
 
-/// Goal: Figure 8 (§5.4.2), and other ways for an entry to outlive its leader. Method: most leaders crash within 40 ms of a command. Error: an
-/// entry of an older term is committed by counting, or a later leader lacks it.
+/// Goal: entries that outlive their leader are handled safely, as in Figure 8 (§5.4.2) and in
+/// similar cases.
+/// Method: most leaders crash within 40 ms of accepting a command.
+/// Error: an entry of an older term is committed by counting replicas, or a later leader lacks a
+/// committed entry.
 async fn faulty_figure8_2c(sim: Sim) {
     run(sim, FIGURE_8).await;
 }
@@ -91,9 +99,11 @@ const FIGURE_8: Mix = Mix {
     ..NETWORK
 };
 
-/// Goal: snapshots change nothing that a service or a client can see (§7). Method: random faults, and services of different pace, which take
-/// snapshots often, late, twice, and one behind the other. Error: an older snapshot sets something back, snapshot and log do not meet, in storage or
-/// in memory, or something is applied twice or never.
+/// Goal: snapshots change nothing that a service or a client can observe (§7).
+/// Method: under random faults, services of different speeds take snapshots often, late, twice, and
+/// in quick succession.
+/// Error: an older snapshot rolls state back, the snapshot and the log do not line up in storage or
+/// in memory, or an entry is applied twice or never.
 async fn faulty_snapshots_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 3 + 2 * i as u64, before_message: 6, before_snapshot: 10 * i as u64, twice: 20 };
@@ -101,8 +111,11 @@ async fn faulty_snapshots_2d(sim: Sim) {
     run(sim, mix).await;
 }
 
-/// Goal: elections and Log Matching hold at the edge of the log too: `last_included_index` and `last_included_term` stand for an entry. Method: Figure 8's
-/// crashes, and services that take a snapshot after every entry, so that logs are often empty. Error: an empty log counts as term 0.
+/// Goal: elections and Log Matching also work at the start of the log, where `last_included_index`
+/// and `last_included_term` stand in for an entry.
+/// Method: leaders crash as in Figure 8, and services take a snapshot as often as after every
+/// entry, so that logs are often empty.
+/// Error: the last term of an empty log is taken to be 0.
 async fn faulty_figure8_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 1 + i as u64 % 3, before_message: 0, before_snapshot: 4, twice: 0 };
@@ -110,15 +123,20 @@ async fn faulty_figure8_2d(sim: Sim) {
     run(sim, mix).await;
 }
 
-/// Goal: a server that lags far behind gets there, whatever happens to the snapshots that are sent. Method: servers are often cut off, seldom crash, entries come
-/// fast, and services are slow. Error: what the leader believes of a follower is wrong after a snapshot that was lost, late or sent twice.
+/// Goal: a server that lags far behind catches up, whatever happens to the snapshots that are sent
+/// to it.
+/// Method: servers are often cut off and seldom crash, commands arrive quickly, and services are
+/// slow.
+/// Error: the leader's record of a follower's progress is wrong after a snapshot was lost, delayed
+/// or sent twice.
 async fn faulty_lag_2d(sim: Sim) {
     let pace: Paces = |i| Pace { interval: 4 + i as u64, before_message: 5, before_snapshot: 25, twice: 10 };
     let mix = Mix { servers: 3, pace: Some(pace), crash: 10, cut: 60, pause_ms: 500, idle_ms: 30, ..NETWORK };
     run(sim, mix).await;
 }
 
-/// A time of faults in which only safety counts, then a fault-free one in which all must agree.
+/// Runs a period with faults, in which only safety is checked, and then a fault-free period, in
+/// which all servers must agree.
 async fn run(sim: Sim, mix: Mix) {
     let cfg = match mix.pace {
         Some(pace) => Config::paced(&sim, mix.servers, true, pace),
@@ -135,10 +153,10 @@ async fn run(sim: Sim, mix: Mix) {
         cfg.sleep_ms(cfg.random(mix.pause_ms)).await;
     }
     clients.abort();
-    // So that none of its crashes comes later.
+    // Wait for the task to end, so that none of its scheduled crashes happens later.
     drop(clients.await);
     cfg.heal();
-    // What was late may still arrive: it must do no harm now.
+    // Delayed messages may still arrive, and must do no harm.
     cfg.one(cfg.big(), mix.servers, true).await;
     cfg.sleep_ms(mix.network.late_up_to.as_millis() as u64).await;
     let last = cfg.one(cfg.big(), mix.servers, true).await;
@@ -147,8 +165,8 @@ async fn run(sim: Sim, mix: Mix) {
     watch.await.expect("the watch ends with the test");
 }
 
-/// Every server that believes it leads gets a command, now and then.
-/// Aborted, it takes back the crashes to come.
+/// Submits a command to every server that believes it is the leader, at random intervals. Aborting
+/// the task cancels the crashes that it has scheduled.
 async fn submit(cfg: Config, idle_ms: u64, usurped: u64) {
     let mut crashes = JoinSet::new();
     loop {
@@ -170,7 +188,7 @@ async fn crash_soon(cfg: Config, i: usize) {
     }
 }
 
-/// One fault happens, and then some of what had failed is repaired.
+/// Injects one fault, and then repairs some of the existing faults.
 async fn inject_fault(cfg: &Config, mix: &Mix) {
     let servers = cfg.servers();
     let any = || cfg.random(servers as u64 - 1) as usize;
@@ -197,7 +215,7 @@ async fn inject_fault(cfg: &Config, mix: &Mix) {
     }
 }
 
-/// Every server has delivered the same at every index up to `last`.
+/// Checks that all servers have delivered the same command at every index up to `last`.
 pub(crate) fn all_agree(cfg: &Config, last: u64) {
     let servers = cfg.servers();
     for index in 1..=last {

@@ -1,4 +1,5 @@
-//! An extra test for snapshots: a refusal that comes when its receiver leads again.
+//! An extra test in which the refusal of a snapshot reaches its sender when that server leads a
+//! later term.
 
 use simulator::{Case, Sim, cases};
 
@@ -8,10 +9,13 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): a refused snapshot, heard of in a later term";
 };
 
-/// Goal: an answer to a request of an earlier term says nothing of today (§5.1). InstallSnapshot has no `success` (Figure 13): only the terms show
-/// whether the snapshot was taken. Method: a follower comes back with a newer term and refuses the leader's snapshot. It dies, and the leader hears of the refusal
-/// only when it leads a later term. Now the follower is started again, and must get everything. Error: it is believed to have the snapshot, is sent
-/// what comes behind, and refuses that for ever.
+/// Goal: a reply to a request of an earlier term is ignored (§5.1). InstallSnapshot has no
+/// `success` field (Figure 13), so only the terms show whether the snapshot was accepted.
+/// Method: a follower returns with a newer term, refuses the leader's snapshot, and crashes. The
+/// refusal reaches the leader only when it leads a later term. Then the follower restarts, and must
+/// catch up.
+/// Error: the leader assumes that the follower has the snapshot and sends the entries after it,
+/// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
     let mut played = 0;
@@ -37,7 +41,7 @@ async fn refused_snapshot_scene(cfg: &Config, leader: usize, follower: usize, ot
     if !cfg.campaigns_beyond(follower, term(leader)).await {
         return None;
     }
-    // It hears the leader, which does not hear it.
+    // The follower receives the leader's requests, but the leader receives nothing from it.
     let end = cfg.end_of(leader, follower);
     cfg.net().hold_replies(&end);
     let before = cfg.rpc_count(follower);
@@ -45,11 +49,11 @@ async fn refused_snapshot_scene(cfg: &Config, leader: usize, follower: usize, ot
     if !cfg.comes_about(|| cfg.rpc_count(follower) > before).await {
         return None;
     }
-    // Time for the answer.
+    // Give the follower time to reply.
     cfg.sleep_ms(20).await;
     let refused_in = term(follower);
     cfg.crash(follower);
-    // The leader loses its office to the campaign of the other one, and gets it back.
+    // The third server's election deposes the leader, which is then elected again.
     cfg.disconnect(other);
     if !cfg.campaigns_beyond(other, refused_in).await {
         return None;

@@ -1,4 +1,5 @@
-//! Extra tests of the safety rules: which server may win, what counts as a vote or an acknowledgement, and Figure 8.
+//! Extra tests of the safety rules: which server may win, what counts as a vote or an
+//! acknowledgement, and Figure 8.
 
 use std::time::Duration;
 
@@ -18,9 +19,10 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestLateRequests2C" late_requests_2c "Test (2C): requests that arrive late";
 };
 
-/// Goal: servers that cannot win an election do not keep the one that can from it. Method: four of seven servers are
-/// connected, and only one of them holds the last committed entry; it must lead within five seconds, twenty times over.
-/// Error: the election timer is reset by every RPC, granted or not.
+/// Goal: servers that cannot win an election do not block the one that can.
+/// Method: four of seven servers are connected, and only one of them holds the last committed
+/// entry. It must become leader within five seconds, in each of twenty rounds.
+/// Error: every RPC resets the election timer, even a vote request that is refused.
 async fn electable_wins_2b(sim: Sim) {
     let servers = 7;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -40,9 +42,10 @@ async fn electable_wins_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a server that has voted and crashes does not vote again in the same term. Method: three of five elect a leader;
-/// its voters crash at once, and meet a server that has not campaigned in that term yet.
-/// Error: `voted_for` is not persisted, or only after the answer.
+/// Goal: a server that votes and then crashes does not vote again in the same term.
+/// Method: three of five servers elect a leader. Its voters restart at once, and are connected to a
+/// server that has not yet been a candidate in that term.
+/// Error: `voted_for` is not persisted, or is persisted only after the reply.
 async fn vote_survives_crash_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -50,7 +53,8 @@ async fn vote_survives_crash_2c(sim: Sim) {
     for round in 0..10 {
         cfg.one(round, servers, true).await;
         let old = cfg.check_one_leader().await;
-        // The old leader, and one server that will campaign later than the three others.
+        // Cut off the old leader, and one server that will start its election later than the other
+        // three.
         cfg.disconnect(old);
         cfg.disconnect(old + 1);
         let trio = [old + 2, old + 3, old + 4];
@@ -72,10 +76,12 @@ async fn vote_survives_crash_2c(sim: Sim) {
     watch.await.expect("the watch ends with the test");
 }
 
-/// Goal: a vote counts in its own term only. Method: two thirds of the replies come up to two seconds late; as soon as an
-/// election has begun, every server is cut off from every other. What leads a later term than the one it was cut off
-/// in cannot have been elected: nobody has ever heard of its candidacy.
-/// Error: a vote is not judged by the term of its request.
+/// Goal: a vote counts only in the term in which it was requested.
+/// Method: two thirds of the replies are delayed by up to two seconds. As soon as an election
+/// begins, all servers are cut off from each other. No server may then lead a later term than the
+/// one in which it was cut off, because no other server has received its vote requests for that
+/// term.
+/// Error: the candidate counts a vote without checking the term of its request.
 async fn late_votes_2a(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun();
     for _ in 0..20 {
@@ -85,8 +91,9 @@ async fn late_votes_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a vote counts in its own term only, and is saved. Method: that of `TestLateVotes2A`, with a command before each election.
-/// Error: a vote is not judged by the term of its request.
+/// Goal: a vote counts only in the term in which it was requested, and is saved.
+/// Method: the test runs like `TestLateVotes2A`, with a command before each election.
+/// Error: the candidate counts a vote without checking the term of its request.
 async fn late_votes_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -106,7 +113,7 @@ async fn late_votes_round(cfg: &Config) {
     while (0..servers).all(|i| cfg.alive(i).get_state().0 <= old_term) {
         cfg.sleep_ms(1).await;
     }
-    // The requests arrive and are answered; some of the answers are on their way for long.
+    // The requests arrive and are answered, but some of the replies are delayed for a long time.
     cfg.sleep_ms(2 + cfg.random(4)).await;
     (0..servers).for_each(|i| cfg.disconnect(i));
     let cut_in: Vec<Term> = (0..servers).map(|i| cfg.alive(i).get_state().0).collect();
@@ -124,10 +131,12 @@ async fn late_votes_round(cfg: &Config) {
     (0..servers).for_each(|i| cfg.connect(i));
 }
 
-/// Goal: an acknowledgement says nothing about the log of a later term. Method: a leader in a minority of two collects
-/// acknowledgements that come late, loses its entries to another leader, and leads again, in another minority of two: what
-/// it is given there must not commit.
-/// Error: a reply to AppendEntries is not judged by the term of its request; or `match_index` is not reset at an election.
+/// Goal: an acknowledgement says nothing about the log of a later term.
+/// Method: a leader in a minority of two sends entries whose acknowledgements are delayed. Another
+/// leader overwrites those entries. The first leader is elected again and left in a different
+/// minority of two, where its new commands must not commit.
+/// Error: the leader uses a reply to AppendEntries without checking the term of its request, or
+/// does not reset `match_index` when it is elected.
 async fn late_acks_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -142,8 +151,9 @@ async fn late_acks_2c(sim: Sim) {
 async fn late_acks_round(cfg: &Config) {
     let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     let [second, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (first + k) % cfg.servers());
-    // The leader and one follower on one side: many entries that cannot commit, and many late replies. Replies to later
-    // requests are not held back, so that all the rest is over when those come.
+    // Isolate the leader with one follower, which produces many entries that cannot commit and many
+    // delayed replies. Replies to later requests are not delayed, so that the remaining steps
+    // finish before the delayed replies arrive.
     [third, fourth, fifth].into_iter().for_each(|i| cfg.disconnect(i));
     cfg.net().long_reordering(true);
     for _ in 0..20 {
@@ -159,13 +169,14 @@ async fn late_acks_round(cfg: &Config) {
     [first, second].into_iter().for_each(|i| cfg.connect(i));
     cfg.one(cfg.big(), 5, true).await;
     let (current, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
-    // The first leader gets a chance to lead again, with one follower that was on the other side.
+    // Give the first leader a chance to be elected again, with one follower from the other
+    // partition.
     let follower = if current == third { fourth } else { third };
     [third, fourth, fifth].into_iter().filter(|&i| i != follower).for_each(|i| cfg.disconnect(i));
     let (again, _) = cfg.require_leader(&[first, second, follower]).await;
     let minority = if again == first { [second, follower] } else { [first, follower] };
     cfg.disconnect(minority[0]);
-    // Two servers of five are left: nothing they are given now may commit.
+    // Only two of five servers are left, so no new command may commit.
     let started: Vec<_> = (0..20).filter_map(|_| cfg.start_on(again, cfg.big())).collect();
     cfg.sleep_ms(1000).await;
     for (index, _, _) in started.into_iter().filter(|(_, _, accepted)| *accepted) {
@@ -177,8 +188,10 @@ async fn late_acks_round(cfg: &Config) {
     }
 }
 
-/// Goal: the paper's Figure 8, which the official test reaches only by luck. Method: its scenes (a) to (d), directed by
-/// connecting and disconnecting; S1 to S5 are the figure's servers.
+/// Goal: the case in the paper's Figure 8 is handled safely. The official test reaches it only by
+/// luck.
+/// Method: the test stages steps (a) to (d) by connecting and disconnecting servers. S1 to S5 are
+/// the servers in the figure.
 /// Error: an entry of an older term is committed by counting replicas (§5.4.2).
 async fn figure8_directed_2c(sim: Sim) {
     let servers = 5;
@@ -203,14 +216,15 @@ async fn figure8_scenes(cfg: &Config) {
     only(&[s1, s2]);
     let Some((index, _, true)) = cfg.start_on(s1, cfg.big()) else { return };
     cfg.sleep_ms(300).await;
-    // (b) S5 is elected without them, and accepts another entry at the same index, which nobody else gets.
+    // (b) S5 is elected without them, and accepts another entry at the same index, which nobody
+    // else gets.
     let trio = [2, 3, 4].map(|k| (s1 + k) % 5);
     only(&trio);
     let (s5, _) = cfg.require_leader(&trio).await;
     only(&[]);
     cfg.start_on(s5, cfg.big());
-    // (c) S1 (or S2, which has the same log) is elected and replicates the old entry to S3: a majority holds it, but the
-    // term is another one. It is not committed.
+    // (c) S1 (or S2, which has the same log) is elected and replicates the old entry to S3. A
+    // majority now holds the entry, but it is from an earlier term, so it is not committed.
     let s3 = (2..5).map(|k| (s1 + k) % 5).find(|&i| i != s5).unwrap_or(s2);
     only(&[s1, s2, s3]);
     cfg.require_leader(&[s1, s2, s3]).await;
@@ -225,16 +239,18 @@ async fn figure8_scenes(cfg: &Config) {
          either the leader committed it by counting replicas (§5.4.2), or it appended an entry of its own, which this lab does not allow"
     );
     cfg.sim().check(count == 0, message);
-    // (d) For S5 can still be elected, and overwrites it.
+    // (d) This is why: S5 can still be elected, and then overwrites the entry.
     let without = [s1, s2];
     let others: Vec<usize> = (0..5).filter(|i| !without.contains(i)).collect();
     only(&others);
     cfg.one(cfg.big(), 3, true).await;
 }
 
-/// Goal: a request that its sender has given up may still arrive, and must do no harm. Method: the requests an unreliable
-/// network would lose come up to a second late instead; entries are submitted all the time.
-/// Error: the log is truncated by every append, or an old append moves the commit index or the leader back.
+/// Goal: a request that its sender has given up on may still arrive, and must do no harm.
+/// Method: the requests that an unreliable network would lose arrive up to a second late instead,
+/// while commands are submitted continuously.
+/// Error: every AppendEntries truncates the log, or an old one resets the commit index or the known
+/// leader to an earlier value.
 async fn late_requests_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, false, false).begun();

@@ -1,6 +1,8 @@
-//! Extra tests about a newer term that comes without a vote and without entries, so that nothing else is to be saved with it.
+//! Extra tests in which a server learns of a newer term without voting or storing entries, so that
+//! the term is the only thing to save.
 //!
-//! Figure 2 asks that it is in storage "before responding to RPCs". So each server answers a request in its new term before it crashes.
+//! Figure 2 requires the term to be in storage "before responding to RPCs". Each server therefore
+//! answers a request in its new term before it crashes.
 
 use raft::Term;
 use simulator::{Case, Sim, cases};
@@ -12,11 +14,14 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestReplySavesTerm2C" reply_saves_term_2c "Test (2C): a term learned from a reply survives a crash";
 };
 
-/// More than an answer takes, with its save, and less than any election timeout.
+/// Longer than it takes to save and reply, and shorter than any election timeout.
 const ANSWERED_MS: u64 = 100;
 
-/// Goal: a newer term is saved also if the entries that bring it are refused (Figure 2, State). Method: a follower misses a command and some elections,
-/// gets one request of the new leader, which does not fit its log, and crashes. Error: the handler returns early, before it saves.
+/// Goal: a newer term is saved even if the entries in the same request are refused (Figure 2,
+/// State).
+/// Method: a follower misses a command and some elections. It receives one request from the new
+/// leader, which does not match its log, and crashes.
+/// Error: the handler returns early, before it saves.
 async fn refusal_saves_term_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     let mut played = 0;
@@ -44,8 +49,10 @@ async fn refusal_saves_term_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a newer term is saved also if a reply brings it (Figure 2, State). Method: a follower misses some elections; it campaigns, and only the replies to its
-/// own requests reach it. Then it refuses a late request of its old leader, and crashes. Error: what handles a reply changes the term, and does not save.
+/// Goal: a newer term is saved even if the server learns it from a reply (Figure 2, State).
+/// Method: a follower misses some elections and starts its own, while only the replies to its own
+/// requests reach it. Then it refuses a late request from its old leader, and crashes.
+/// Error: the code that handles a reply changes the term but does not save it.
 async fn reply_saves_term_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     let mut played = 0;
@@ -68,14 +75,15 @@ async fn reply_saves_term_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// The leader of three servers that agree, and one of its followers.
+/// Gets all three servers to agree, and returns the leader and one of its followers.
 async fn follower(cfg: &Config) -> (usize, usize) {
     cfg.one(cfg.big(), 3, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     (leader, (leader + 1) % 3)
 }
 
-/// While a server is down, the others commit a command and hold three elections; then it starts, cut off. Returns their leader and its term.
+/// Crashes `behind`, lets the others commit a command and hold three elections, and restarts it
+/// disconnected. Returns the others' leader and its term.
 async fn leave_behind(cfg: &Config, behind: usize) -> (usize, Term) {
     let others = [1, 2].map(|k| (behind + k) % 3);
     cfg.crash(behind);
@@ -90,7 +98,8 @@ async fn leave_behind(cfg: &Config, behind: usize) -> (usize, Term) {
     last
 }
 
-/// The server crashes when it has answered in this term, and must come back in it. `source`: how it has learned of the term.
+/// Crashes the server after it has replied in `term`, and checks that it restarts in at least that
+/// term. `source` describes how it learned of the term.
 async fn must_survive(cfg: &Config, server: usize, term: Term, source: &str) {
     cfg.sleep_ms(ANSWERED_MS).await;
     cfg.start_server(server);

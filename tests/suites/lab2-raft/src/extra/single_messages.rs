@@ -1,6 +1,7 @@
-//! Extra tests that direct single messages: which server hears what, and when.
+//! Extra tests that control individual messages: which server receives each one, and when.
 //!
-//! Chance seldom brings about what is needed here, because in a healthy network somebody else soon says the same again.
+//! Random faults seldom produce these cases, because in a healthy network another message soon
+//! carries the same information.
 
 use raft::{Index, Term};
 use simulator::{Case, Sim, cases};
@@ -19,9 +20,11 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestLatePrefix2C" late_prefix_2c "Test (2C): an early request arrives after a later one";
 };
 
-/// Goal: a leader steps down at the first word of a newer term, and a reply is one (§5.1). Method: the others elect another leader
-/// while the old one is cut off; then its own requests get through again, and the replies to them, but nobody else's requests.
-/// Error: the term in a reply to AppendEntries is ignored. Elsewhere the newer leader would speak up anyway.
+/// Goal: a leader steps down as soon as it sees a newer term, even in a reply (§5.1).
+/// Method: the old leader is cut off while the others elect a new one. Then its own requests and
+/// their replies get through again, but no requests reach it.
+/// Error: the term in a reply to AppendEntries is ignored. In other tests, the new leader's
+/// requests hide this bug.
 async fn newer_term_in_append_reply_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     // A leader may wait for a lost heartbeat to fail before it sends the next one.
@@ -45,10 +48,13 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a candidate takes over a newer term at the first word of it, and a reply is one (§5.1). Method: one server is down while the
-/// others hold ten elections, and then hear no leader any more, which might keep them from answering; when it is back, its own requests get through,
-/// and the replies to them, but nobody else's requests. As soon as it campaigns, it must know their term.
-/// Error: the term in a reply to RequestVote is ignored, and the candidate gets there step by step.
+/// Goal: a candidate adopts a newer term as soon as it sees one, even in a reply (§5.1).
+/// Method: one server is down while the others hold ten elections. They are then disconnected,
+/// because a server that hears from a leader might ignore vote requests. After the restart, the
+/// server's own requests and their replies get through, but no requests reach it. It must know the
+/// others' term as soon as it starts an election.
+/// Error: the term in a reply to RequestVote is ignored, so the candidate catches up one term at a
+/// time.
 async fn newer_term_in_vote_reply_2c(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -79,7 +85,8 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Restarts these servers `count` times, and each time waits for a leader. Returns its last term.
+/// Restarts these servers `count` times, waiting for a leader each time. Returns the last leader's
+/// term.
 async fn elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
     let mut last = 0;
     for _ in 0..count {
@@ -90,10 +97,13 @@ async fn elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
     last
 }
 
-/// Goal: what a follower has acknowledged says nothing about the leader's log of a later term (Figure 2, Leaders). Method: one follower of four stores
-/// twenty entries, which another leader then replaces. The first leader is elected again, and is left with another follower: nothing may commit. The old
-/// acknowledgements arrive in their own term, or are held until then.
-/// Error: `match_index` is not reset at an election; or a reply to AppendEntries is not judged by the term of its request.
+/// Goal: a follower's acknowledgements say nothing about the leader's log in a later term (Figure
+/// 2, Leaders).
+/// Method: one of four followers stores twenty entries, which another leader then overwrites. The
+/// first leader is elected again and left with one other follower, so nothing may commit. The old
+/// acknowledgements either arrive in their own term or are held until the later one.
+/// Error: the leader does not reset `match_index` when it is elected, or uses a reply to
+/// AppendEntries without checking the term of its request.
 async fn old_acks_2b(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun().quick();
@@ -141,7 +151,8 @@ async fn old_acks_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Cuts off whichever of the `others` leads, up to six times, until `wanted` does. Returns one that is connected to it then.
+/// Cuts off whichever of the `others` is the leader, up to six times, until `wanted` is elected.
+/// Returns a server that is then connected to `wanted`.
 async fn leads_again(cfg: &Config, wanted: usize, others: [usize; 3]) -> Option<usize> {
     let mut connected = [&others[..], &[wanted]].concat();
     for _ in 0..6 {
@@ -156,16 +167,20 @@ async fn leads_again(cfg: &Config, wanted: usize, others: [usize; 3]) -> Option<
     None
 }
 
-/// Goal: a request that arrives after a later one takes no entries away (Figure 2, AppendEntries 3). Method: that of `TestLatePrefix2C`, which needs no storage.
-/// Error: what follows the entries of a request is cut off.
+/// Goal: a request that arrives after a later one removes no entries (Figure 2, AppendEntries 3).
+/// Method: the test runs like `TestLatePrefix2C`, which needs no persistence.
+/// Error: the follower truncates its log after the last entry of a request.
 async fn late_prefix_2b(sim: Sim) {
     late_prefix_2c(sim).await;
 }
 
-/// Goal: a late request takes nothing away (Figure 2, AppendEntries 3). Method: a leader and one follower, the majority of three, get one
-/// command and then another. The requests with the first one alone are kept back until the follower has stored both, and the leader has
-/// committed them and cannot say so any more; then they arrive. Without that leader, the follower must still know both.
-/// Error: what follows the entries of a request is cut off, unless the follower knows it to be committed.
+/// Goal: a late request removes no entries (Figure 2, AppendEntries 3).
+/// Method: a leader and one follower, a majority of three servers, get two commands in turn. The
+/// requests that carry only the first command are held back. They arrive after the follower has
+/// stored both commands and the leader has committed them without being able to announce it. The
+/// follower must still have both once that leader is gone.
+/// Error: the follower truncates its log after the last entry of a request, unless it knows that
+/// the later entries are committed.
 async fn late_prefix_2c(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun().quick();
@@ -188,14 +203,15 @@ async fn late_prefix_2c(sim: Sim) {
         let end = cfg.end_of(leader, follower);
         cfg.net().keep_no_requests(&end);
         cfg.connect(leader);
-        // The rest is of an old leader now.
+        // The remaining held requests now come from an old leader.
         cfg.net().deliver_kept(&end, usize::MAX);
     }
     cfg.one(cfg.big(), servers, true).await;
     cfg.end("");
 }
 
-/// Returns what the leader has committed, by index; nothing if somebody has campaigned, or the leader was slow.
+/// Returns the commands that the leader committed, with their indexes. The result is empty if a
+/// server started an election or the leader was slow.
 async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<(Index, Value)> {
     let end = cfg.end_of(leader, follower);
     let net = cfg.net();
@@ -211,13 +227,14 @@ async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<
     if !commits(cfg, leader, follower, second_index, term).await {
         return Vec::new();
     }
-    // Whatever the leader has said of the commit is kept too: it is younger.
+    // Requests that announce the commit stay held, because they were sent later.
     net.deliver_kept(&end, early);
     cfg.sleep_ms(20).await;
     vec![(first_index, first), (second_index, second)]
 }
 
-/// Lets requests through one by one until the leader has committed `index`: so it cannot inform the follower.
+/// Lets requests through one by one until the leader has committed `index`, so that it cannot tell
+/// the follower about the commit.
 async fn commits(cfg: &Config, leader: usize, follower: usize, index: Index, term: Term) -> bool {
     let end = cfg.end_of(leader, follower);
     let start = Instant::now();
@@ -227,7 +244,7 @@ async fn commits(cfg: &Config, leader: usize, follower: usize, index: Index, ter
         while cfg.rpc_count(follower) == before && start.elapsed() < ELECTION_TIMEOUT {
             cfg.sleep_ms(1).await;
         }
-        // There and back, and through the state machine.
+        // Allow time for the round trip and for applying the entry.
         cfg.sleep_ms(10).await;
         if cfg.n_committed(index).0 > 0 {
             return true;

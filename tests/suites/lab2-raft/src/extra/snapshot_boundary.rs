@@ -1,4 +1,4 @@
-//! Extra tests for snapshots: the edge of the log, in elections and after them.
+//! Extra tests for the boundary between the snapshot and the log, during and after elections.
 
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
@@ -18,10 +18,13 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestSnapshotThenLeaderDies2D" snapshot_then_leader_dies_2d "Test (2D): the leader dies as soon as its snapshot has arrived";
 };
 
-/// Goal: index and term of the last entry in a snapshot stand for that entry, in elections as well as in log matching (§5.4.1, §7). Method: services
-/// take a snapshot after every entry. A leader that is cut off collects entries of an old term; the others commit some of a newer one, and
-/// their logs are empty. One of them and the old leader are a majority: the old leader must not win, and the other one must, within
-/// five seconds. Error: an empty log counts as term 0, or index 0.
+/// Goal: the index and term of a snapshot's last entry stand in for that entry, both in elections
+/// and in log matching (§5.4.1, §7).
+/// Method: services take a snapshot after every entry. A disconnected leader collects entries of an
+/// old term, while the others commit entries of a newer term and are left with empty logs. One of
+/// them then forms a majority with the old leader. It must win within five seconds, and the old
+/// leader must not win.
+/// Error: the last term or last index of an empty log is taken to be 0.
 async fn empty_logs_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
     for round in 0..8 {
@@ -55,9 +58,12 @@ async fn empty_logs_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a follower that lacks entries that are in snapshots only gets there, however few they are (§7). Method: a follower is cut off while one, two or three
-/// entries are committed, the last of which is the last one in every snapshot. When it is back, it must deliver them, with no command to help.
-/// Error: the leader compares with the wrong end of its log, and sends AppendEntries, or a snapshot, that does not fit.
+/// Goal: a follower catches up on entries that exist only in snapshots, however few it lacks (§7).
+/// Method: a follower is cut off while one, two or three entries are committed, and every snapshot
+/// ends with the last of them. When it returns, it must deliver them without the help of a new
+/// command.
+/// Error: the leader compares the follower's position with the wrong end of its log, and sends an
+/// AppendEntries or a snapshot that does not fit.
 async fn one_behind_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
     for round in 0..9 {
@@ -78,13 +84,18 @@ async fn one_behind_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: if a log does not agree with a snapshot, nothing of it stays, entries behind the snapshot included (Figure 13, 7). Method: a leader is
-/// cut off with ten commands that never commit; the others commit five, which are all in their snapshots. It comes back, gets the snapshot, and
-/// no command. Then it must win an election against the third server, which answers it and never campaigns: both logs end at the snapshot. Error: the
-/// entries behind stay, so that its log seems to end in an older term, and nobody votes for it any more.
+/// Goal: a log that conflicts with a snapshot is discarded entirely, including the entries after
+/// the snapshot (Figure 13, 7).
+/// Method: a leader is cut off with ten commands that never commit. The others commit five, which
+/// their snapshots cover. The old leader returns and receives the snapshot, but no new command. It
+/// must then win the vote of the third server, which replies but never starts an election, because
+/// both logs end at the snapshot.
+/// Error: the entries after the snapshot are kept, so the log seems to end in an older term and no
+/// server votes for its owner.
 async fn conflict_dropped_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
-    // One that gives no vote for a while after each start, because it may have heard a leader before, elects nobody here.
+    // A solution may refuse to vote for a while after each restart, in case it had heard from a
+    // leader just before. With such a solution, no server could be elected here.
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.crash(leader);
     if !is_elected_by(&cfg, (leader + 1) % 3, (leader + 2) % 3).await {
@@ -119,7 +130,8 @@ async fn conflict_dropped_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Whether a server wins with the vote of another one, which answers, and is started again so often that it never campaigns.
+/// Returns whether `candidate` wins with the vote of `voter`, which replies but is restarted so
+/// often that it never starts an election.
 async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
     let start = Instant::now();
     while !cfg.alive(candidate).get_state().1 {
@@ -133,9 +145,11 @@ async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
     true
 }
 
-/// Goal: the term of a snapshot is that of the last entry in it, whenever it is taken (§7). Method: a follower is cut off, so that its term grows; the
-/// others commit two entries more. Now its service gives it a snapshot. Leader gone, it and the third server are a majority: the third one must win,
-/// for only it holds the two entries. Error: the snapshot gets the current term, and makes a log look newer than it is.
+/// Goal: a snapshot's term is the term of its last entry, whenever the snapshot is taken (§7).
+/// Method: a follower is cut off, so that its term grows, while the others commit two more entries.
+/// Its service then takes a snapshot. The leader is cut off, and the follower forms a majority with
+/// the third server. The third server must win, because only it holds the two entries.
+/// Error: the snapshot gets the current term, which makes the log look newer than it is.
 async fn snapshot_in_isolation_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL }).begun().quick();
     for round in 0..6 {
@@ -148,7 +162,7 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
             let value = cfg.big();
             committed.push((cfg.one(value.clone(), 2, true).await, value));
         }
-        // With pre-vote its term stays as it is; what follows must hold all the same.
+        // With pre-vote its term does not grow, but the following checks must still hold.
         cfg.campaigns_beyond(alone, term + 1).await;
         cfg.alive(alone).snapshot(last, cfg.snapshot_of(alone, last));
         if round % 2 == 1 {
@@ -166,10 +180,13 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a server that has got a snapshot, and nothing else yet, has what is in it and no more, and goes on from there (Figure 13). Method: it has
-/// been away; a leader of a later term, whose last entries are of an older one, sends it a snapshot, which does not cover the last two entries; as soon
-/// as that has arrived, the leader is cut off. Of the other two, only one has those entries, and must win. Error: the snapshot travels with the leader's term
-/// instead of its own; or commit index and log do not fit afterwards.
+/// Goal: a server that has received only a snapshot holds exactly the snapshot's contents, and
+/// continues from there (Figure 13).
+/// Method: a server has been down. A leader whose last entries are from an earlier term sends it a
+/// snapshot that omits the last two entries, and is cut off as soon as the snapshot arrives. Only
+/// one of the two remaining servers has those entries, and it must win.
+/// Error: the snapshot is sent with the leader's term instead of its own, or the commit index and
+/// the log are inconsistent afterwards.
 async fn snapshot_then_leader_dies_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL }).begun().quick();
     cfg.one(ballast(MIDDLE), 3, true).await;
@@ -201,7 +218,7 @@ async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bo
     for i in others {
         cfg.alive(i).snapshot(middle, cfg.snapshot_of(i, middle));
     }
-    // A leader of a later term, which adds nothing of its own.
+    // Elect a leader of a later term, which appends no entries of its own.
     let (old, _) = cfg.require_leader(&others).await;
     cfg.restart(old);
     let (leader, _) = cfg.require_leader(&others).await;
@@ -229,7 +246,7 @@ async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bo
     cfg.connect(away);
     cfg.require_leader(&[away, third]).await;
     cfg.one(cfg.big(), 2, true).await;
-    // The old leader has begun again from its own snapshot.
+    // Expect only two servers, because the old leader has restarted from its own snapshot.
     cfg.still_there(&committed, 2, "two servers");
     Some(())
 }

@@ -1,4 +1,4 @@
-//! Extra tests for snapshots that direct single messages and calls.
+//! Extra tests for snapshots that control individual messages and calls.
 
 use std::time::Duration;
 
@@ -20,15 +20,18 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestLostSnapshot2D" lost_snapshot_2d "Test (2D): a snapshot that is lost";
 };
 
-/// Goal: a leader's snapshot that comes while the service is busy waits for it (Figure 13, 8). Method: one server's service takes half a second for
-/// some commands; while it is at it, its server is away, misses more than the others have in their logs, and gets their snapshot.
-/// Error: a snapshot is delivered only if the service is free at that moment.
+/// Goal: a snapshot from the leader that arrives while the service is busy is delivered once the
+/// service is free (Figure 13, 8).
+/// Method: one server's service takes up to half a second per command. While it is busy, the server
+/// is disconnected, misses more entries than the others keep in their logs, and receives their
+/// snapshot.
+/// Error: a snapshot is delivered only if the service is free when it arrives.
 async fn snapshot_while_busy_2d(sim: Sim) {
     const BUSY: usize = 2;
     let pace: Paces =
         |i| Pace { interval: 2, before_message: if i == BUSY { 500 } else { 0 }, ..Pace::OFFICIAL };
     let cfg = Config::paced(&sim, 3, true, pace).begun();
-    // On disks, a new group begins only when all of its servers are there.
+    // With real disks, a new group starts only when all of its servers are reachable.
     cfg.one(cfg.big(), 3, true).await;
     cfg.disconnect(BUSY);
     cfg.one(cfg.big(), 2, true).await;
@@ -48,9 +51,11 @@ async fn snapshot_while_busy_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a snapshot is as good as a heartbeat: it announces the leader and its term (Figure 13, and *Rules for Servers*). Method: a server
-/// comes back after an election it knows nothing of, and nothing but snapshots gets through to it, as often as the leader sends them.
-/// Error: the election timer goes on, or the term is not taken over.
+/// Goal: a snapshot counts as a heartbeat, because it announces the leader and its term (Figure 13,
+/// and *Rules for Servers*).
+/// Method: a server restarts after an election that it missed. Only snapshots reach it, as often as
+/// the leader sends them.
+/// Error: InstallSnapshot does not reset the election timer, or the server does not adopt its term.
 async fn only_snapshots_arrive_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
     cfg.one(ballast(MIDDLE), 3, true).await;
@@ -78,10 +83,11 @@ async fn only_snapshots_arrive_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// No election time-out may be shorter: leaders send ten heartbeats per second at most (lab page).
+/// A lower bound on election timeouts, because the lab page allows at most ten heartbeats per
+/// second.
 const QUIET: Duration = Duration::from_millis(100);
 
-/// Returns how many requests have come.
+/// Returns how many requests `behind` has received.
 async fn hears_of_snapshots(cfg: &Config, leader: usize, behind: usize, term: Term) -> usize {
     let (start, mut heard_at, mut heard) = (Instant::now(), None::<Instant>, 0);
     while start.elapsed() < Duration::from_millis(1500) {
@@ -94,7 +100,8 @@ async fn hears_of_snapshots(cfg: &Config, leader: usize, behind: usize, term: Te
             (heard, heard_at) = (count, Some(Instant::now()));
         }
         let known = cfg.alive(behind).get_state().0;
-        // It has not been given anything for a while: then it may campaign, and all is different.
+        // If it has received nothing for a while, it may start an election, and the check no longer
+        // applies.
         let Some(at) = heard_at.filter(|at| at.elapsed() < QUIET) else {
             if known > term {
                 break;
@@ -105,15 +112,18 @@ async fn hears_of_snapshots(cfg: &Config, leader: usize, behind: usize, term: Te
         let message = format!(
             "server {behind} is in term {known}, {ago} ms after it was sent a snapshot by the leader of term {term}"
         );
-        // A moment to take it in.
+        // Allow a few milliseconds for handling the request.
         cfg.sim().check(known == term || (known < term && ago < 5), message);
     }
     usize::try_from(heard).expect("not so many")
 }
 
-/// Goal: `snapshot()` takes what is new, and nothing else: an index at or below the last snapshot, or beyond what was handed to the service, changes
-/// nothing; nor does a call for a server that has been killed. Method: such calls, and a look at storage after each; then all servers crash
-/// and go on. Error: the log is cut at whatever index is given, or an older snapshot takes the place of a newer one.
+/// Goal: `snapshot()` accepts only a newer snapshot. A call changes nothing if its index is at or
+/// below the last snapshot or beyond the entries delivered to the service, or if the server has
+/// been killed.
+/// Method: the test makes such calls and inspects the storage after each. Then every server
+/// crashes, restarts and continues.
+/// Error: the log is trimmed at any index that is given, or an older snapshot replaces a newer one.
 async fn snapshot_calls_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1000, ..Pace::OFFICIAL }).begun();
     for _ in 0..4 {
@@ -142,9 +152,9 @@ async fn snapshot_calls_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// What the last valid call has brought must be there soon, and be all.
+/// Checks that the stored snapshot soon equals `expected`, the snapshot of the last valid call.
 async fn is_stored(cfg: &Config, i: usize, expected: &Bytes, after: &str) {
-    // It need not have happened when the call returns, and a disk may be busy.
+    // The save need not be complete when the call returns, and a disk may be busy.
     for _ in 0..10 {
         cfg.sleep_ms(20).await;
         if cfg.stored_snapshot(i) == *expected {
@@ -159,9 +169,12 @@ async fn is_stored(cfg: &Config, i: usize, expected: &Bytes, after: &str) {
     cfg.sim().check(stored == *expected, message);
 }
 
-/// Goal: a snapshot that is lost is sent again, by the same leader (§5.1: servers retry). Method: a server comes back and needs a snapshot; what the leader sends it
-/// leads nowhere for 300 ms. Then all gets through. The server is started again and again, so that it never campaigns, and the leader stays the same.
-/// Error: a note that a snapshot is under way, which only an answer takes away; the next leader begins with a clean slate, so elections hide it.
+/// Goal: the same leader resends a snapshot that was lost (§5.1: servers retry).
+/// Method: a server restarts and needs a snapshot. For 300 ms the leader's snapshots do not arrive,
+/// and after that everything does. The server is restarted repeatedly, so that it never starts an
+/// election and the leader stays the same.
+/// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
+/// bug, because a new leader starts without the flag.
 async fn lost_snapshot_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
     cfg.one(ballast(MIDDLE), 3, true).await;
@@ -183,7 +196,7 @@ async fn lost_snapshot_2d(sim: Sim) {
             }
             cfg.start_server(behind);
             cfg.link(leader, behind, true);
-            // A real server asks before it takes part.
+            // A real server contacts its peers before it takes part.
             cfg.link(behind, leader, true);
             cfg.sleep_ms(100).await;
             if cfg.alive(leader).get_state() != (term, true) || cfg.stored_snapshot(behind) != before {

@@ -1,4 +1,4 @@
-//! Extra tests about stable storage: what was answered is in it, and nothing is anywhere else.
+//! Extra tests of stable storage: a server saves before it replies, and keeps no state elsewhere.
 
 use simulator::{Case, Sim, cases};
 use tokio::time::Instant;
@@ -12,8 +12,9 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestTwoGroups2C" two_groups_2c "Test (2C): two groups that know nothing of each other";
 };
 
-/// Goal: what is committed is in the storage of a majority (§5.1, §5.4). Method: as soon as somebody has delivered a command, all servers crash at
-/// once, and start again. Error: entries are saved a little later, or a follower answers first.
+/// Goal: a committed entry is in the storage of a majority (§5.1, §5.4).
+/// Method: as soon as any server delivers a command, all servers crash and restart.
+/// Error: entries are saved after a delay, or a follower replies before it saves.
 async fn committed_survives_2c(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -36,8 +37,10 @@ async fn committed_survives_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a log is saved whenever it changes, also if its length does not. Method: a leader that is cut off gets one entry; the next leader replaces it, and commits
-/// its own with that server alone, which then crashes and goes on with the third one. Error: a follower saves only if its log has grown.
+/// Goal: the log is saved whenever it changes, even if its length stays the same.
+/// Method: a disconnected leader accepts one entry. The next leader overwrites it and commits its
+/// own entry with only that server, which then restarts and continues with the third server.
+/// Error: a follower saves only if its log has grown.
 async fn replaced_entry_saved_2c(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun().quick();
@@ -69,9 +72,11 @@ async fn replaced_entry_saved_2c(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: a vote is saved before it is given, also in a term that the voter has known and saved before (§5.2). Method: of three servers, the old leader
-/// F learns from a reply that A is in a newer term T; A and B have both asked it for their vote in T, but these requests are held. F gets that of A,
-/// which is elected; F crashes, comes back, and gets that of B. Error: a vote is saved together with a new term only.
+/// Goal: a vote is saved before it is sent, even if the voter has already saved that term (§5.2).
+/// Method: of three servers, the old leader F learns from a reply that A is in a newer term T. A
+/// and B have both requested F's vote in T, but their requests are held. F receives A's request,
+/// and A is elected. F then restarts and receives B's request.
+/// Error: a vote is saved only together with a new term.
 async fn vote_in_known_term_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let watch = cfg.watch_election_safety();
@@ -114,14 +119,15 @@ async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Opt
     cfg.start_server(f);
     cfg.link(b, f, true);
     net.release(cfg.end_of(b, f));
-    // There and back. The watch of the elections sees the rest.
+    // Allow time for the round trip. The election safety watcher does the checking.
     cfg.sleep_ms(20).await;
     both_stand.then_some(())
 }
 
-/// Goal: a server's state is its own: in memory while it lives, in its storage when it has crashed. Method: two groups of servers with the same
-/// numbers, in the same program, each with its own network and its own storage; they crash and start again in turn. Error: a `static` holds
-/// what should be saved, or what should have been sent.
+/// Goal: a server keeps its state only in its own memory and, across a crash, in its own storage.
+/// Method: two groups with the same server IDs run in one process, each with its own network and
+/// storage. Their servers crash and restart in turn.
+/// Error: a `static` holds data that should be saved or sent.
 async fn two_groups_2c(sim: Sim) {
     let servers = 3;
     let (one, other) = (Config::make(&sim, servers, true, false), Config::second_group(&sim, "b", servers));

@@ -1,4 +1,4 @@
-//! Extra tests for what puts an election off, and what does not.
+//! Extra tests of which events reset the election timer and which do not.
 
 use std::time::Duration;
 
@@ -19,10 +19,13 @@ pub(super) const CASES: &[Case] = cases! {
     "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
 };
 
-/// Goal: a leader of an earlier term puts no election off (Figure 2, AppendEntries 1 and *Followers*). Method: a leader that is cut off goes on sending
-/// heartbeats, which are kept back; the others elect another one, which dies. Now the old heartbeats arrive at the server that is left, one every 50 ms. It must
-/// campaign all the same. And the new leader, which gets one before it dies, goes on leading. Error: the timer is reset, or the role given up, before the
-/// term is looked at.
+/// Goal: a leader of an earlier term does not reset the election timer (Figure 2, AppendEntries 1
+/// and *Followers*).
+/// Method: a disconnected leader keeps sending heartbeats, which are held back, while the others
+/// elect a new leader. The new leader receives one of them and must keep its role. It then crashes,
+/// and the remaining server receives an old heartbeat every 50 ms. That server must still start an
+/// election.
+/// Error: a server resets its timer or steps down before it checks the term.
 async fn deposed_heartbeats_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     let mut played = 0;
@@ -38,7 +41,7 @@ async fn deposed_heartbeats_2a(sim: Sim) {
         let (leader, term) = cfg.require_leader(&others).await;
         let left = others[0] + others[1] - leader;
         let end = cfg.end_of(old, left);
-        // Until there are enough of them.
+        // Wait until enough heartbeats are held.
         cfg.sleep_ms(2000).await;
         if cfg.alive(left).get_state() == (term, false) {
             played += 1;
@@ -49,7 +52,8 @@ async fn deposed_heartbeats_2a(sim: Sim) {
             );
             sim.check(cfg.alive(leader).get_state() != (term, false), message);
             cfg.crash(leader);
-            // A question to the others, whatever it is called, shows that it campaigns.
+            // Any request to another server, whatever its name, shows that it has started an
+            // election.
             cfg.link(left, old, true);
             let (start, asked) = (Instant::now(), cfg.rpc_count(old));
             while cfg.alive(left).get_state().0 == term && cfg.rpc_count(old) == asked {
@@ -69,9 +73,11 @@ async fn deposed_heartbeats_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: the leader of the current term is recognised, also by servers that voted for another (Figure 2, *Candidates*). Method: a server that is cut off votes for
-/// itself in a term, in which the others then elect somebody else; it comes back. For three seconds the leader must stay. Error: a vote binds
-/// against the leader too.
+/// Goal: a server accepts the leader of the current term even if it voted for another candidate
+/// (Figure 2, *Candidates*).
+/// Method: a disconnected server votes for itself, and the others elect a leader in the same term.
+/// After the server reconnects, the leader must keep its role for three seconds.
+/// Error: a server rejects a leader that it did not vote for.
 async fn voter_hears_leader_2a(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun().quick();
     let mut played = 0;
@@ -108,12 +114,16 @@ async fn voter_hears_leader_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// No election time-out may be shorter: leaders send ten heartbeats per second at most (lab page).
+/// A lower bound on election timeouts, because the lab page allows at most ten heartbeats per
+/// second.
 const QUIET: Duration = Duration::from_millis(100);
 
-/// Goal: granting a vote puts the own candidacy off (Figure 2, *Followers*). Method: a candidate gets the vote of another server again and again, and never
-/// hears of it; the third one is cut off. For twenty seconds, the voter may not campaign within 100 ms after a vote. Error: the timer goes on, so
-/// that voters stand against the candidate they have just voted for.
+/// Goal: granting a vote resets the voter's election timer (Figure 2, *Followers*).
+/// Method: one server repeatedly votes for a candidate, which never receives the replies. The third
+/// server is cut off. For twenty seconds, the voter must not start an election within 100 ms of a
+/// vote.
+/// Error: the timer keeps running, so voters compete with the candidate that they have just voted
+/// for.
 async fn vote_puts_election_off_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -126,7 +136,8 @@ async fn vote_puts_election_off_2a(sim: Sim) {
         if start.elapsed() > Duration::from_secs(20) {
             break;
         }
-        // A candidate that hears of a loss asks again at once.
+        // Report lost replies only every 20 ms, because a candidate may retry as soon as a call
+        // fails.
         if ms % 20 == 0 {
             cfg.net().lose_held(&end);
             cfg.net().hold_replies(&end);
@@ -154,7 +165,8 @@ async fn vote_puts_election_off_2a(sim: Sim) {
     cfg.end("");
 }
 
-/// The leader that these servers elect in `term`, if they do in that one. Meanwhile another one is started again and again, so that it stays in its term.
+/// Waits until `servers` elect a leader, and returns it if it leads `term`. Meanwhile `waiting` is
+/// restarted repeatedly, so that it stays in its term.
 async fn elected_meanwhile(cfg: &Config, servers: &[usize], waiting: usize, term: u64) -> Option<usize> {
     loop {
         cfg.start_server(waiting);
@@ -167,8 +179,11 @@ async fn elected_meanwhile(cfg: &Config, servers: &[usize], waiting: usize, term
     }
 }
 
-/// Goal: the leader of the current term puts an election off, whether its entries fit or not (Figure 2, *Followers*; §5.2). Method: a follower lacks
-/// an entry, and the leader does not hear its refusals: they are lost. For three seconds nobody may campaign. Error: only entries that fit count.
+/// Goal: a request from the current leader resets the election timer, whether or not its entries
+/// match the log (Figure 2, *Followers*; §5.2).
+/// Method: a follower lacks an entry, and all its refusals are lost. No server may start an
+/// election for three seconds.
+/// Error: only a request that matches the log resets the timer.
 async fn refused_entries_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     let mut played = 0;
@@ -176,17 +191,19 @@ async fn refused_entries_2b(sim: Sim) {
         cfg.one(cfg.big(), 3, true).await;
         let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [behind, other] = [1, 2].map(|k| (old + k) % 3);
-        // It must not hear of the command, nor campaign: heartbeats go on.
+        // The follower must not receive the command. Heartbeats still reach it, so that it starts
+        // no election.
         let end = cfg.end_of(old, behind);
         cfg.net().keep_requests_from(&end, MIDDLE);
         cfg.one(ballast(MIDDLE), 2, true).await;
-        // Another leader, which begins behind its own last entry.
+        // Elect another leader, whose `next_index` starts after its own last entry.
         cfg.disconnect(old);
         let (leader, term) = cfg.require_leader(&[behind, other]).await;
         let end = cfg.end_of(leader, behind);
         if leader == other {
             let (start, mut leads) = (Instant::now(), true);
-            // It may give up by itself, as one that hears of no majority: then there is nothing to see.
+            // A leader may step down by itself if it does not hear from a majority. The round then
+            // proves nothing.
             while leads && start.elapsed() < Duration::from_secs(3) {
                 cfg.net().lose_held(&end);
                 cfg.net().hold_replies(&end);
@@ -210,9 +227,11 @@ async fn refused_entries_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: all that is committed is applied, with no further event to wake anybody (Figure 2, *All Servers*). Method: a follower is cut off while three
-/// hundred commands are committed; it comes back, and nobody starts anything. Error: the applier delivers so many entries at most, and then waits for the
-/// next commit.
+/// Goal: all committed entries are applied without any further event to wake the applier (Figure 2,
+/// *All Servers*).
+/// Method: a follower is cut off while three hundred commands are committed. It reconnects, and no
+/// further command is submitted.
+/// Error: the applier delivers a limited batch of entries, and then waits for the next commit.
 async fn catches_up_alone_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     for _ in 0..3 {
@@ -231,9 +250,10 @@ async fn catches_up_alone_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Goal: every follower hears from the leader at the interval, whatever else the leader has to do (§5.2). Method: one follower's answers are held back; the
-/// leader gets a command every 20 ms, which it can commit with the other. For two seconds nobody may campaign. Error: one timer for all heartbeats, set again
-/// by whatever is sent to anybody.
+/// Goal: every follower gets regular heartbeats, however busy the leader is (§5.2).
+/// Method: one follower's replies are held back. The leader gets a command every 20 ms, which it
+/// can commit with the other follower. No server may start an election for two seconds.
+/// Error: all followers share one heartbeat timer, which is reset by a request to any of them.
 async fn busy_leader_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     for _ in 0..3 {
