@@ -1,4 +1,5 @@
-//! Bounded scenarios for `lab explore`, see those of Lab 2 (`tests/suites/lab2-raft/src/bounded.rs`): two clients, one key, and every fault that can happen meanwhile.
+//! Bounded scenarios for `lab explore`, with two clients, one key, and every possible fault. See
+//! `tests/suites/lab2-raft/src/bounded.rs` for how they work.
 
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};
@@ -12,13 +13,14 @@ pub(super) const CASES: &[Case] = cases! {
 
 const SERVERS: usize = 3;
 
-/// Goal: every request is carried out once, and every answer is of the present (§8). Method: two clients append and read, and call again when they get
-/// no answer.
+/// Goal: every request is executed once, and no reply is stale (§8).
+/// Method: two clients append and read, and retry when they get no reply.
 async fn clients_3a(sim: Sim) {
     live(sim, None).await;
 }
 
-/// Goal: the same over snapshots. Method: the log is trimmed all the time, and one server begins far behind.
+/// Goal: with snapshots too, every request is executed once and no reply is stale.
+/// Method: the log is trimmed constantly, and one server starts far behind.
 async fn snapshots_3b(sim: Sim) {
     live(sim, Some(100)).await;
 }
@@ -53,7 +55,7 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
     cfg.finish();
 }
 
-/// One client, one call after the other.
+/// Runs the operations of one client in sequence.
 async fn work(cfg: Config, me: usize, ops: &[Op]) {
     let mut client = cfg.make_client(&cfg.all()).logged(cfg.log(), me);
     for (place, op) in ops.iter().enumerate() {

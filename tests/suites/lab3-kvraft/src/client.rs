@@ -1,4 +1,4 @@
-//! A clerk as the tests use it: counts its operations, and writes them down if asked to.
+//! The tests' wrapper for a clerk. It counts operations, and can record them in a history.
 
 use std::{fmt::Debug, panic::Location};
 
@@ -21,7 +21,8 @@ pub struct Client {
 }
 
 impl Config {
-    /// A new clerk, which reaches the servers in `to` only. It has all of them in an order of its own.
+    /// Creates a clerk that can reach only the servers in `to`. It knows all servers, in its own
+    /// random order.
     pub fn make_client(&self, to: &[usize]) -> Client {
         let (number, ends) = self.next_clerk(to);
         let caller = Caller::new(format!("client {number}"));
@@ -30,7 +31,8 @@ impl Config {
 }
 
 impl<S: Server> Harness<S> {
-    /// Waits for the answer to a call of a clerk of another service. The call is counted, is in the trace, and has a name if it hangs.
+    /// Awaits a call of another service's clerk. The call is counted and traced, and is named in
+    /// the report if it hangs.
     #[track_caller]
     pub fn call<T: Debug>(
         &self,
@@ -52,17 +54,19 @@ impl<S: Server> Harness<S> {
 }
 
 impl Client {
-    /// Names its ends in the network: what [`Harness::connect_client`] and [`Harness::disconnect_client`] want to know.
+    /// Returns the number that identifies this clerk's network ends, for
+    /// [`Harness::connect_client`] and [`Harness::disconnect_client`].
     pub fn number(&self) -> u64 {
         self.number
     }
 
-    /// The clerk itself, for calls that are neither counted nor written down.
+    /// Returns the underlying clerk, for calls that should be neither counted nor recorded.
     pub fn bare(&mut self) -> &mut KvClerk {
         &mut self.clerk
     }
 
-    /// From here on, reports and events call it by this number: the one in the [`element`]s that it appends.
+    /// Sets the number by which reports and events refer to this client. It should be the number in
+    /// the [`element`]s that the client appends.
     #[must_use]
     pub fn called(mut self, client: usize) -> Self {
         self.caller.name = format!("client {client}");
@@ -70,13 +74,13 @@ impl Client {
         self
     }
 
-    /// The same, and its operations are written down as those of `client`.
+    /// Like `called`, but also records the operations in `log` as those of `client`.
     pub fn logged(mut self, log: &Log, client: usize) -> Self {
         self.caller.log = Some((log.clone(), client));
         self.called(client)
     }
 
-    /// The value of a key, empty if there is none.
+    /// Returns the value of a key, which is empty if the key does not exist.
     pub async fn get(&mut self, key: &str) -> String {
         self.call(Op::Get, key, "").await
     }
@@ -122,15 +126,16 @@ impl Client {
     }
 }
 
-/// The text a client appends: its number and a running number.
+/// Returns the text that a client appends, which contains its number and a sequence number.
 pub fn element(client: usize, j: usize) -> String {
     format!("x {client} {j} y")
 }
 
-/// All elements of `client` up to `count` are in `value`, once, in their order. Other text is tolerated.
+/// Checks that `value` contains the first `count` elements of `client` exactly once and in order.
+/// Other text is tolerated.
 ///
 /// # Errors
-/// Says what is wrong, in the course's words.
+/// Describes the problem with the course's error message.
 pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), String> {
     if are_in_order(client, value, count) {
         return Ok(());
@@ -164,8 +169,9 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
     Ok(())
 }
 
-/// Whether the client's elements in `value` are those wanted, one after the other, and no others. Reads a long value once; what is wrong with it, the
-/// search for each element finds.
+/// Returns whether `value` contains exactly the expected elements of the client, in order. This
+/// fast path scans a long value only once. If it fails, the caller searches for each element to
+/// find the problem.
 fn are_in_order(client: usize, value: &str, count: usize) -> bool {
     let (begin, mut found) = (format!("x {client} "), 0);
     for (at, _) in value.match_indices(&begin) {
@@ -177,7 +183,7 @@ fn are_in_order(client: usize, value: &str, count: usize) -> bool {
     found == count
 }
 
-/// What is in a long text around this place.
+/// Returns an excerpt of `text` around the byte offset `at`.
 fn around(text: &str, at: usize) -> String {
     const CHARACTERS: usize = 60;
     let before: Vec<char> = text[..at].chars().rev().take(CHARACTERS).collect();

@@ -21,7 +21,8 @@ use super::interface::Server;
 /// The harness of the key/value service.
 pub type Config = Harness<KvServer>;
 
-/// The harness of one test: a group of these servers, and clerks. Clones are the same harness.
+/// The harness of one test, with a group of servers of type `S` and their clerks. Clones share the
+/// same harness.
 pub struct Harness<S: Server> {
     shared: Arc<Shared<S>>,
 }
@@ -36,8 +37,8 @@ struct Shared<S: Server> {
     sim: Sim,
     cluster: Cluster<S>,
     raft_state_bytes_max: Option<usize>,
-    /// What the clients do, how the servers are split, and in which order a clerk knows them: a stream each, or a change in
-    /// one would reshuffle the others.
+    /// The workload, the faults and each clerk's order of servers use separate random streams, so
+    /// that a change in one does not reshuffle the others.
     workload: Lock<SmallRng>,
     faults: Lock<SmallRng>,
     clerks: Lock<SmallRng>,
@@ -48,19 +49,20 @@ struct Shared<S: Server> {
 }
 
 impl<S: Server> Harness<S> {
-    /// Starts and connects all servers on a reliable network, which then becomes what it should be. Without a limit of the Raft state there
-    /// are no snapshots.
+    /// Starts and connects all servers on a reliable network, and then makes it unreliable if
+    /// requested. Without `raft_state_bytes_max`, the servers take no snapshots.
     ///
-    /// Clients of Lab 3 never pause. With hops of 0 to 6 ms one makes some 400 operations in the five seconds of an iteration,
-    /// as the course's do; see [`Latency::Slow`]. That holds on both clocks: without it, a client in real time makes fifty
-    /// thousand, every Get returns a megabyte, and the history fills the memory.
+    /// Lab 3 clients never pause. With a latency of 0 to 6 ms per hop, a client completes about 400
+    /// operations in a five-second iteration, as in the course (see [`Latency::Slow`]). The latency
+    /// applies on both clocks. Without it, a client on the real clock completes fifty thousand
+    /// operations, every Get returns a megabyte, and the history exhausts memory.
     pub fn make(sim: &Sim, servers: usize, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Self {
         let net = sim.network_always_with(Latency::Slow);
         Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
-    /// The same for a client that is alone: with hops of a millisecond at most it makes as many operations as the course's does. Several of them
-    /// would make ten times as many.
+    /// Like `make`, but for a single client. With at most a millisecond per hop, it completes as
+    /// many operations as in the course. Several clients would complete ten times as many.
     pub fn make_for_one(
         sim: &Sim,
         servers: usize,
@@ -71,7 +73,8 @@ impl<S: Server> Harness<S> {
         Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
-    /// The same on a network that adds nothing in real time: for tests with a fixed number of operations.
+    /// Like `make`, but the network adds no latency on the real clock. This is for tests with a
+    /// fixed number of operations.
     pub fn make_fast(
         sim: &Sim,
         servers: usize,
@@ -120,17 +123,17 @@ impl<S: Server> Harness<S> {
         config
     }
 
-    /// The run.
+    /// Returns the simulation that runs this test.
     pub fn sim(&self) -> &Sim {
         &self.shared.sim
     }
 
-    /// Number of servers.
+    /// Returns the number of servers.
     pub fn servers(&self) -> usize {
         self.shared.cluster.len()
     }
 
-    /// The numbers of all servers.
+    /// Returns the IDs of all servers.
     pub fn all(&self) -> Vec<usize> {
         (0..self.servers()).collect()
     }
@@ -140,7 +143,8 @@ impl<S: Server> Harness<S> {
         self.shared.raft_state_bytes_max
     }
 
-    /// Starts server `i` from its storage, after a crash if it is alive. It is not connected by this.
+    /// Starts server `i` from its storage, crashing it first if it is running. This does not
+    /// connect it.
     pub fn start_server(&self, i: usize) {
         let cluster = &self.shared.cluster;
         if cluster.is_alive(i) {
@@ -152,7 +156,8 @@ impl<S: Server> Harness<S> {
         let server = cluster.on_behalf_of(i, || S::start(ends, i, persister, most));
         self.log().note(AnnotationKind::Restart, format!("server {i} starts"));
         if let Some(state) = views::watch_state(server.raft()) {
-            // Not `tokio::spawn`: where the harness waits is of no use in the report of a hang.
+            // Avoid `tokio::spawn`, so that this harness task does not appear in the report of a
+            // hang.
             Handle::current().spawn(note_leadership(self.log().clone(), i, state));
         }
         let killed = server.clone();
@@ -160,18 +165,18 @@ impl<S: Server> Harness<S> {
         cluster.install(i, server, controls);
     }
 
-    /// A server comes back that a schedule has crashed.
+    /// Restarts and connects a server that a schedule has crashed.
     fn revive(&self, i: usize) {
         self.start_server(i);
         self.shared.cluster.connect(i);
     }
 
-    /// What the clients do, and what happens to the servers meanwhile.
+    /// Returns the history of client operations and server events.
     pub fn log(&self) -> &Log {
         &self.shared.log
     }
 
-    /// Crashes server `i`: network first, then its storage is cut off, then it is killed.
+    /// Crashes server `i`: disconnects it, detaches its storage, and then kills it.
     pub fn shutdown_server(&self, i: usize) {
         if self.sim().may_inject("crash", &self.shared.cluster.name(i)) {
             self.crash(i);
@@ -188,23 +193,24 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.is_alive(i)
     }
 
-    /// Server `i` crashes when it has saved so many times more, in the middle of whatever it is doing.
+    /// Makes server `i` crash after `saves` more saves, in the middle of whatever it is doing.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
         self.shared.cluster.crash_after_saves(i, saves);
     }
 
-    /// What [`Harness::crash_after_saves`] has announced will not come.
+    /// Cancels the crashes that [`Harness::crash_after_saves`] has scheduled.
     pub fn crash_no_more(&self) {
         self.all().into_iter().for_each(|i| self.shared.cluster.crash_no_more(i));
     }
 
-    /// Connects all servers with each other. Clerks are not concerned.
+    /// Connects all servers with each other. Clerks are not affected.
     pub fn connect_all(&self) {
         self.log().end_partition();
         self.shared.cluster.connect_all();
     }
 
-    /// Splits the servers; those of neither side stay as they are. Takes effect link by link. Clerks are not concerned.
+    /// Partitions the servers, one link at a time. Clerks and servers on neither side are not
+    /// affected.
     pub fn partition(&self, one: &[usize], other: &[usize]) {
         if !self.sim().may_inject("split", "the servers") {
             return self.connect_all();
@@ -214,7 +220,7 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.partition(one, other);
     }
 
-    /// A majority without the leader, and a minority with it.
+    /// Returns a majority without the leader and a minority that contains it.
     pub fn make_partition(&self) -> (Vec<usize>, Vec<usize>) {
         let leader = self.shared.cluster.leader().unwrap_or(0);
         let others: Vec<usize> = self.all().into_iter().filter(|&i| i != leader).collect();
@@ -222,7 +228,8 @@ impl<S: Server> Harness<S> {
         (majority.to_vec(), [rest, &[leader]].concat())
     }
 
-    /// The number of the next clerk, and its ends to all servers in an order of its own. They reach the servers in `to` only.
+    /// Returns the next clerk's number and its ends to all servers, in random order. Only the ends
+    /// to the servers in `to` are connected.
     pub fn next_clerk(&self, to: &[usize]) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
         let ends = self.shared.cluster.clerk_ends(number, &mut self.shared.clerks.lock());
@@ -234,12 +241,12 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.name_clerk(clerk, name);
     }
 
-    /// Lets a clerk, known by its number, reach more servers.
+    /// Connects clerk `number` to these servers as well.
     pub fn connect_client(&self, number: u64, to: &[usize]) {
         self.shared.cluster.connect_clerk(number, to);
     }
 
-    /// Cuts a clerk, known by its number, off from these servers.
+    /// Disconnects clerk `number` from these servers.
     pub fn disconnect_client(&self, number: u64, from: &[usize]) {
         self.shared.cluster.disconnect_clerk(number, from);
     }
@@ -249,17 +256,17 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.clerk_end(number, i)
     }
 
-    /// The network.
+    /// Returns the network.
     pub fn net(&self) -> &labrpc::Network {
         &self.shared.cluster.net
     }
 
-    /// The first living server, by number, that believes it leads.
+    /// Returns the running server with the lowest ID that believes it is the leader.
     pub fn leader(&self) -> Option<usize> {
         self.shared.cluster.leader()
     }
 
-    /// The living server `i`: for what no clerk can see or do.
+    /// Returns server `i`, which must be running, for checks and calls that a clerk cannot make.
     #[track_caller]
     pub fn server(&self, i: usize) -> S {
         let server = self.shared.cluster.replica(i);
@@ -273,7 +280,7 @@ impl<S: Server> Harness<S> {
         persister.unwrap_or_else(|| self.sim().fail(format!("server {i} has never been started")))
     }
 
-    /// What the Raft server of an idle server `i` is doing.
+    /// Returns the Raft status of server `i`, which must be idle.
     #[track_caller]
     pub fn raft_status(&self, i: usize) -> raft::Status {
         self.needs_status();
@@ -281,7 +288,7 @@ impl<S: Server> Harness<S> {
         status.unwrap_or_else(|| self.sim().fail(format!("server {i} is busy")))
     }
 
-    /// Skips the test if the servers do not say what Raft is doing.
+    /// Skips the test if the solution does not report a Raft status.
     pub fn needs_status(&self) {
         self.shared.cluster.needs_status(self.sim());
     }
@@ -305,17 +312,18 @@ impl<S: Server> Harness<S> {
         self.largest(Persister::snapshot_size)
     }
 
-    /// A client's choice: a uniformly distributed number from `0..=most`.
+    /// Returns a uniformly distributed number in `0..=most` from the workload's random stream.
     pub fn random(&self, most: u64) -> u64 {
         self.shared.workload.lock().random_range(0..=most)
     }
 
-    /// A client's choice: true with probability `percent` in 100.
+    /// Returns true with a probability of `percent` in 100, using the workload's random stream.
     pub fn chance(&self, percent: u64) -> bool {
         self.random(99) < percent
     }
 
-    /// A random choice for faults, of partitions and crashes: a uniformly distributed number from `0..=most`.
+    /// Returns a uniformly distributed number in `0..=most` from the random stream for partitions
+    /// and crashes.
     pub fn random_fault(&self, most: u64) -> u64 {
         self.shared.faults.lock().random_range(0..=most)
     }
@@ -325,20 +333,20 @@ impl<S: Server> Harness<S> {
         self.shared.operations.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The same, with the test's section begun: its row in `CASES` has the title.
+    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
         self
     }
 
-    /// Announces a section and notes the counters.
+    /// Announces a section and records the counters.
     pub fn begin(&self, title: &str) {
         self.shared.operations.store(0, Ordering::Relaxed);
         *self.shared.baseline.lock() = Baseline::begin(self.sim(), &self.shared.cluster.net, title);
     }
 
-    /// Ends a section well, with its figures.
+    /// Reports that the current section has passed, with its statistics.
     pub fn end(&self) {
         let operations = self.shared.operations.load(Ordering::Relaxed);
         let net = &self.shared.cluster.net;
@@ -348,19 +356,19 @@ impl<S: Server> Harness<S> {
         self.sim().passed(Section { line, ..section });
     }
 
-    /// Ends the last section well, and the test.
+    /// Reports that the last section has passed, and ends the test.
     pub fn finish(&self) {
         self.end();
         self.cleanup();
     }
 
-    /// Ends the test: kills the servers and ends the network.
+    /// Ends the test by killing the servers and shutting down the network.
     pub fn cleanup(&self) {
         self.shared.cluster.cleanup();
     }
 }
 
-/// Writes down whenever server `i` becomes a leader, until it is gone.
+/// Records each time that server `i` becomes leader, until the server is dropped.
 async fn note_leadership(log: Log, i: usize, mut state: tokio::sync::watch::Receiver<(raft::Term, bool)>) {
     while state.changed().await.is_ok() {
         let (term, is_leader) = *state.borrow_and_update();

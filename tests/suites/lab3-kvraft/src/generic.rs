@@ -22,34 +22,35 @@ use super::{
 /// A server is expected to finish an election within about this time.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// At least three operations per heartbeat interval of 100 ms, a thousand of them.
+/// The time allowed for a thousand operations, at three operations per heartbeat interval of
+/// 100 ms.
 const SPEED_LIMIT: Duration = Duration::from_nanos(33_333_333 * 1000);
 const SPEED_OPERATIONS: usize = 1000;
 const SPEED_SERVERS: usize = 3;
-/// Before so many operations, a mean of their work says little.
+/// The mean CPU time is not meaningful for fewer operations than this.
 const WORK_OPERATIONS_MIN: usize = 20;
 
-/// What happens in a generic test.
+/// The parameters of a generic test.
 #[derive(Clone, Copy)]
 pub struct Generic {
-    /// Clients at work.
+    /// The number of clients.
     pub clients: usize,
-    /// Servers.
+    /// The number of servers.
     pub servers: usize,
     /// The network loses and delays messages.
     pub unreliable: bool,
-    /// All servers crash, and return, in every iteration.
+    /// All servers crash and restart in every iteration.
     pub crash: bool,
-    /// The servers are split at random, again and again.
+    /// The servers are repeatedly partitioned at random.
     pub partitions: bool,
     /// The labs' `maxraftstate`; `None` stands for its -1: no snapshots.
     pub raft_state_bytes_max: Option<usize>,
-    /// Every client works on all keys, not on its own alone.
+    /// Every client uses all keys instead of only its own.
     pub random_keys: bool,
 }
 
 impl Generic {
-    /// One reliable server group and nothing special.
+    /// Returns the parameters for a test without faults or snapshots.
     pub const fn new(clients: usize, servers: usize) -> Self {
         Generic {
             clients,
@@ -62,7 +63,8 @@ impl Generic {
         }
     }
 
-    /// Three iterations of clients at work, with what the flags say happening meanwhile; then the whole history is checked.
+    /// Runs three iterations of client operations under the configured faults, and then checks the
+    /// whole history.
     pub async fn run(self, sim: Sim) {
         let make = if self.clients == 1 { Config::make_for_one } else { Config::make };
         let cfg = make(&sim, self.servers, self.unreliable, self.raft_state_bytes_max).begun();
@@ -85,8 +87,8 @@ impl Generic {
         cfg.cleanup();
     }
 
-    /// Lets clients work for five seconds, with partitions or a restart of all servers. The clients have been stopped, and
-    /// may still be in their last call.
+    /// Lets clients work for five seconds, with partitions or a restart of all servers. On return,
+    /// the clients have been told to stop but may still be in their last call.
     async fn iteration(self, cfg: &Config, log: &Log) -> Vec<JoinHandle<usize>> {
         let stop = Arc::new(AtomicBool::new(false));
         let clients = (0..self.clients)
@@ -104,7 +106,8 @@ impl Generic {
         stop_partitions.store(true, Ordering::Release);
         if let Some(partitioner) = partitioner {
             partitioner.await.expect("the partitioner ends well");
-            // Reconnect, and let the new configuration settle: clients may be waiting in a minority.
+            // Reconnect, and let the new configuration settle: clients may be waiting in a
+            // minority.
             cfg.connect_all();
             tokio::time::sleep(ELECTION_TIMEOUT).await;
         }
@@ -118,7 +121,8 @@ impl Generic {
         clients
     }
 
-    /// One client: operations without a pause until stopped. Returns how many elements it has made.
+    /// Runs one client's operations without a pause until it is stopped. Returns how many elements
+    /// it has written.
     async fn client(self, cfg: Config, log: Log, me: usize, stop: Arc<AtomicBool>) -> usize {
         cfg.sim().scatter().await;
         let mut clerk = cfg.make_client(&cfg.all()).logged(&log, me);
@@ -153,7 +157,7 @@ impl Generic {
 }
 
 impl<S: Server> Harness<S> {
-    /// Puts every server on a random side, again and again. The last partition stays in force.
+    /// Repeatedly assigns every server to a random side. The last partition stays in effect.
     pub async fn partition_at_random(self, stop: Arc<AtomicBool>) {
         while !stop.load(Ordering::Acquire) {
             let (one, other): (Vec<usize>, Vec<usize>) =
@@ -163,7 +167,8 @@ impl<S: Server> Harness<S> {
         }
     }
 
-    /// Logs are trimmed if there are snapshots, and there are none if they are not wanted.
+    /// Checks that logs are trimmed if snapshots are enabled, and that there are no snapshots
+    /// otherwise.
     #[track_caller]
     pub fn check_sizes(&self) {
         if let Some(max) = self.raft_state_bytes_max() {
@@ -180,12 +185,13 @@ impl<S: Server> Harness<S> {
     }
 }
 
-/// Goal: operations do not wait for heartbeats. Method: a thousand appends, one after the other.
+/// Goal: operations do not wait for heartbeats.
+/// Method: one client makes a thousand appends in sequence.
 pub(super) async fn speed(sim: Sim, raft_state_bytes_max: Option<usize>) {
     speed_with(sim, raft_state_bytes_max, || ()).await;
 }
 
-/// The same with more work for each operation.
+/// Like `speed`, but also calls `work` for each operation.
 pub(super) async fn speed_with(sim: Sim, raft_state_bytes_max: Option<usize>, work: impl Fn() + Send) {
     let cfg = Config::make_fast(&sim, SPEED_SERVERS, false, raft_state_bytes_max).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -209,8 +215,9 @@ pub(super) async fn speed_with(sim: Sim, raft_state_bytes_max: Option<usize>, wo
     cfg.finish();
 }
 
-/// The virtual clock does not count work. But what would take too long even if each server had a processor of its own cannot be fast
-/// enough on any clock; and what would take too long on one processor may be, which is only reported.
+/// Checks the CPU time, which the virtual clock does not count. A solution that would be too slow
+/// even with one CPU per server cannot be fast enough on any clock, and fails. A solution that is
+/// too slow only on a single CPU may be fast enough, so it just gets a note.
 fn check_work(sim: &Sim, work: Duration, operations: usize) {
     let real = sim.clock() == Clock::Real;
     if real || operations < WORK_OPERATIONS_MIN {
@@ -234,7 +241,7 @@ fn check_work(sim: &Sim, work: Duration, operations: usize) {
     }
 }
 
-/// Tests that are nothing but [`Generic`], with these flags.
+/// Defines tests that only run [`Generic`] with the given parameters.
 macro_rules! generic {
     ($($test:ident: $flags:expr;)*) => {
         $(async fn $test(sim: simulator::Sim) {

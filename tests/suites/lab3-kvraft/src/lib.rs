@@ -1,15 +1,18 @@
 //! Lab 3: harness, the 23 official tests, extra tests, and scenarios.
 //!
-//! For a test of one's own (the page *A test of your own* has an example):
+//! To write your own test, use these items. The page *A test of your own* has an example.
 //!
-//! * [`Config`] is the harness: servers of the key/value service, crashes and partitions. [`Harness`] is the same for any other service on Raft that
-//!   has an [`interface::Server`].
-//! * [`Client`] is a clerk that the tests can follow: `get`, `put`, `append` and `check`.
-//! * [`Generic`] is what most official tests consist of: clients at work, with what its flags say happening meanwhile.
-//! * [`element`] and [`check_appends`] are what clients append, and whether all of it is there.
+//! * [`Config`] is the harness. It starts, crashes and partitions the servers of the key/value
+//!   service. [`Harness`] does the same for any other service on Raft that implements
+//!   [`interface::Server`].
+//! * [`Client`] is a clerk whose calls the tests can record: `get`, `put`, `append` and `check`.
+//! * [`Generic`] is the body of most official tests. Clients work while the configured faults
+//!   happen.
+//! * [`element`] builds the text that clients append, and [`check_appends`] checks that all of it
+//!   is present.
 //!
-//! This crate must not know how Raft agrees, nor how the service is built: all that it needs of a solution is in [`interface`]. Start reading
-//! at `generic.rs`: the body of most tests.
+//! This crate must not depend on how Raft or the service is built. Everything that it needs from a
+//! solution is in [`interface`]. Start reading at `generic.rs`, the body of most tests.
 
 #![warn(clippy::disallowed_methods)]
 

@@ -1,4 +1,4 @@
-//! The tests of Lab 3 as a program: `lab` starts it, or a debugger.
+//! The Lab 3 tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
     simulator::program(kvraft_suite::cases())

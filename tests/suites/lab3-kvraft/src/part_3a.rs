@@ -48,7 +48,8 @@ async fn speed_3a(sim: Sim) {
     speed(sim, None).await;
 }
 
-/// Goal: appends of several clients to one key are all there, each once. Method: five clients, ten appends each, lossy network.
+/// Goal: every append of several clients to one key takes effect exactly once.
+/// Method: five clients make ten appends each on a lossy network.
 async fn unreliable_one_key_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, true, None).begun();
     let mut checker = cfg.make_client(&cfg.all()).called(5);
@@ -73,7 +74,8 @@ async fn unreliable_one_key_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a majority goes on, a minority does not even with the old leader in it, and completes when it is healed.
+/// Goal: a majority makes progress. A minority does not, even if it contains the old leader, and
+/// its operations complete once the partition heals.
 async fn one_partition_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None);
     let mut clerk = cfg.make_client(&cfg.all());
@@ -112,7 +114,7 @@ async fn one_partition_3a(sim: Sim) {
         completed.is_ok(),
         "Put did not complete\nfour seconds after all servers and clerks were connected again",
     );
-    // The original means to wait for the Get as well, but does not; an extra test would.
+    // The original test intends to wait for the Get as well, but does not. An extra test does.
     clerk.check("1", "15").await;
     cfg.finish();
 }

@@ -29,7 +29,8 @@ pub(super) const CASES: &[Case] = cases! {
 
 const MANY: Generic = Generic { raft_state_bytes_max: MAX, ..Generic::new(5, 5) };
 
-/// Goal: a server that lags behind a snapshot is brought up by it. Method: server 2 misses fifty entries, then it is needed.
+/// Goal: a server that lags behind a snapshot catches up through it.
+/// Method: server 2 misses fifty entries, and is then needed for a majority.
 async fn snapshot_rpc_3b(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, MAX).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -43,7 +44,7 @@ async fn snapshot_rpc_3b(sim: Sim) {
     }
     tokio::time::sleep(Duration::from_secs(1)).await;
     majority.put("b", "B").await;
-    // The majority partition has thrown away most of its log, also with a server that does not answer.
+    // The majority must have discarded most of its log, even though one server does not answer.
     cfg.check_sizes();
     // Now a group that needs the lagging server, so that it has to catch up.
     cfg.partition(&[0, 2], &[1]);
@@ -62,7 +63,8 @@ async fn snapshot_rpc_3b(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: neither log nor snapshot grow with the number of requests. Method: eight hundred operations on one key.
+/// Goal: neither the log nor the snapshot grows with the number of requests.
+/// Method: one client runs eight hundred operations on one key.
 async fn snapshot_size_3b(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, MAX).begun();
     let mut clerk = cfg.make_client(&cfg.all());

@@ -1,4 +1,4 @@
-//! Where `lab play` plays: a key/value service that is left alone, but for what a schedule does to it, and what it lets clients ask for.
+//! The key/value tests that `lab play` runs. Faults and client requests come only from a schedule.
 
 use clients::play::{Call, Unanswered};
 use linearizability::kv::Op;
@@ -11,15 +11,17 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Extra slow "TestPlay3B" play_3b "Test: servers to play with (3B)";
 };
 
-/// Snapshots come after every few commands.
+/// Small enough for a snapshot every few commands.
 const RAFT_STATE_BYTES_MAX: usize = 300;
 
-/// Goal: what clients see is linearizable, whatever a schedule does. Method: a service that nobody asks for anything, but for a schedule.
+/// Goal: the clients' history is linearizable under any schedule.
+/// Method: the service gets no requests except those in the schedule.
 async fn play_3a(sim: Sim) {
     play(sim, None).await;
 }
 
-/// Goal: the same over snapshots. Method: as in 3A.
+/// Goal: with snapshots too, the clients' history is linearizable under any schedule.
+/// Method: the service gets no requests except those in the schedule.
 async fn play_3b(sim: Sim) {
     play(sim, Some(RAFT_STATE_BYTES_MAX)).await;
 }

@@ -1,4 +1,4 @@
-//! Moments in which nothing is on its way, and what may begin there.
+//! Helpers that wait until the group is idle, and then cut off its leader.
 
 use std::time::Duration;
 
@@ -7,13 +7,15 @@ use futures::future::join_all;
 
 use super::{client::Client, config::Config};
 
-/// How long an operation may take when a majority can communicate: to elect a leader, and for a clerk to find it, five seconds each.
+/// How long an operation may take when a majority can communicate: five seconds to elect a leader,
+/// and five for a clerk to find it.
 pub(super) const HEALED_WITHIN: Duration = Duration::from_secs(10);
 
-/// Empties the key, lets all servers know of it, and cuts off the leader, with one follower. Returns it, and the others.
+/// Empties the key, waits until all servers have applied their logs, and cuts off the leader
+/// together with one follower. Returns the leader and the majority.
 ///
-/// All must know: a new leader that finds an entry it does not know to be committed appends a no-op, and that would stand where the
-/// command of the test is waited for.
+/// The wait matters because a new leader appends a no-op if it has an entry that it does not know
+/// to be committed. That no-op would take the index at which the test's command waits.
 pub(super) async fn cut_off_leader(cfg: &Config, clerk: &mut Client) -> (usize, Vec<usize>) {
     clerk.put("k", "").await;
     let knows_all = |status: &raft::Status| status.last_applied == status.last_index;
@@ -23,7 +25,8 @@ pub(super) async fn cut_off_leader(cfg: &Config, clerk: &mut Client) -> (usize, 
     (minority[1], majority)
 }
 
-/// Waits until Raft on server `i` is as `reached` says. Looks every 10 ms: there is no event when Raft stores an entry.
+/// Waits until the Raft status of server `i` satisfies `reached`. It polls every 10 ms, because
+/// Raft emits no event when it stores an entry.
 pub(super) async fn until(cfg: &Config, i: usize, reached: impl Fn(&raft::Status) -> bool) {
     cfg.needs_status();
     let server = cfg.server(i);

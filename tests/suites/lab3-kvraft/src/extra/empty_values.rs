@@ -1,4 +1,5 @@
-//! Extra test: keys that are missing, and values that are empty. `tests/suites/README.md` has it as the example to copy.
+//! An extra test of missing keys and empty values. `tests/suites/README.md` uses it as the example
+//! to copy.
 
 use simulator::{Case, Sim, cases};
 
@@ -9,8 +10,10 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Extra "TestEmptyValues3A" empty_values_3a "Test: missing keys and empty values (3A)";
 };
 
-/// Goal: a missing key reads as empty, an Append to it acts as a Put, and an empty value replaces another. Method: one client does each, and reads
-/// the keys again after all servers have restarted. Error: an empty value is taken for "no change", or an Append needs its key to exist.
+/// Goal: a missing key reads as empty, an Append to it acts as a Put, and an empty value overwrites
+/// another value.
+/// Method: one client tries each case, and reads the keys again after all servers have restarted.
+/// Error: an empty value is treated as "no change", or an Append requires its key to exist.
 async fn empty_values_3a(sim: Sim) {
     // Three servers, a network that loses nothing, no snapshots.
     let cfg = Config::make(&sim, 3, false, None).begun();

@@ -18,8 +18,10 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Extra "TestCrashAfterSnapshotStrict3B" crash_after_snapshot_3b "Test: all servers crash just after a snapshot (3B)";
 };
 
-/// Goal: an operation that was stuck in a minority completes when it is healed, a Get no less than a Put. Method: as the official
-/// test, whose look at the Get comes too early to find anything.
+/// Goal: an operation that was stuck in a minority completes once the partition heals, whether it
+/// is a Get or a Put.
+/// Method: the test follows the official one, but waits for the Get, which the official test checks
+/// too early to find anything.
 async fn healed_get_3a(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None);
     let mut clerk = cfg.make_client(&cfg.all());
@@ -42,9 +44,11 @@ async fn healed_get_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a clerk that reaches all servers does not wait for ever for a leader that is cut off from the others. The course allows that
-/// only to a clerk which is cut off with it. Method: ten times, the leader it has just used is cut off, and the network is not
-/// repaired until the clerk has been served. The official tests repair it after a while, which helps a clerk that waits.
+/// Goal: a clerk that can reach all servers does not wait forever for a leader that is cut off from
+/// the others. The course allows that only if the clerk is cut off too.
+/// Method: ten times, the leader that the clerk has just used is cut off, and the partition heals
+/// only after the clerk has been served. The official tests heal it after a while, which helps a
+/// clerk that just waits.
 async fn silent_leader_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -61,9 +65,11 @@ async fn silent_leader_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a leader that is cut off from the others does not answer a Get from what it has. Method: twenty times, a Get is sent to the
-/// old leader's side the moment it is cut off, while the other side writes.
-/// Error: a Get does not go through the log; or its handler takes another client's entry at its index for its own.
+/// Goal: a leader that is cut off from the others does not answer a Get from its local state.
+/// Method: twenty times, the leader is cut off, the other side writes, and a Get is sent to the old
+/// leader's side right away.
+/// Error: a Get does not go through the log, or its handler mistakes another client's entry at the
+/// same index for its own.
 async fn stale_leader_3a(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -85,8 +91,10 @@ async fn stale_leader_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: what `TestSnapshotRPC3B` is meant to show: the log is trimmed although a server lags, and that server is brought up by a
-/// snapshot. Method: entries so large that an untrimmed log cannot pass, and a look at the lagging server itself.
+/// Goal: the log is trimmed even though a server lags, and that server catches up through a
+/// snapshot, as `TestSnapshotRPC3B` is meant to show.
+/// Method: the entries are so large that an untrimmed log cannot pass, and the test inspects the
+/// lagging server directly.
 async fn lagging_server_3b(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, Some(1000)).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -117,9 +125,10 @@ async fn lagging_server_3b(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: trimmed log and snapshot reach storage in one step. Saved one after the other, a crash in between leaves a server that
-/// lacks what it has forgotten. Method: twenty times, all servers crash as soon as the leader is seen to have trimmed its log, a
-/// few milliseconds later; what was written must be there.
+/// Goal: the trimmed log and the snapshot are saved atomically. If they are saved separately, a
+/// crash in between loses the trimmed entries.
+/// Method: twenty times, all servers crash a few milliseconds after the leader trims its log. Every
+/// written value must survive.
 async fn crash_after_snapshot_3b(sim: Sim) {
     const KEYS: usize = 5;
     let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begun();
@@ -135,7 +144,7 @@ async fn crash_after_snapshot_3b(sim: Sim) {
             let value = format!("{round} {i} {}", "x".repeat(200));
             clerk.put(&(i % KEYS).to_string(), &value).await;
             written[i % KEYS] = Some(value);
-            // A server that is busy cannot say: the next put asks again.
+            // A busy server reports no status, so check again after the next put.
             if first_index() > untrimmed {
                 break;
             }

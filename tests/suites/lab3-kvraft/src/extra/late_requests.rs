@@ -1,4 +1,5 @@
-//! Extra tests: requests that arrive when their clients have had their answers. What random lateness finds seldom is directed here.
+//! Extra tests in which requests arrive after their clients have received a reply. They stage cases
+//! that random delays seldom produce.
 
 use std::{pin::pin, time::Duration};
 
@@ -12,12 +13,12 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Extra "TestLateAfterSnapshotStrict3B" late_after_snapshot_3b "Test: a late request meets an installed snapshot (3B)";
 };
 
-/// How often a test looks whether something has come about.
+/// How often a test polls for a condition.
 const LOOK_INTERVAL: Duration = Duration::from_millis(1);
-/// A late request has been carried out by then, or never will be.
+/// After this time, a late request has either been executed or never will be.
 const CARRIED_OUT: Duration = Duration::from_millis(200);
 
-/// Carries a call out; its first attempt at this end is kept back.
+/// Runs a call while holding back its first attempt on `end`.
 async fn first_kept<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -> T {
     let before = cfg.net().kept(end);
     cfg.net().keep_requests(end, 0);
@@ -38,7 +39,7 @@ async fn first_kept<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -
     }
 }
 
-/// Lets what was kept back arrive, one request after the other.
+/// Delivers the held requests one at a time.
 async fn let_arrive(cfg: &Config, end: &str) {
     while cfg.net().kept(end) > 0 {
         cfg.net().deliver_kept_all_the_same(end, 1);
@@ -46,10 +47,13 @@ async fn let_arrive(cfg: &Config, end: &str) {
     }
 }
 
-/// Goal: a request that has been answered changes nothing any more, however late it comes, and whatever has come late before it. Method: a Get and
-/// then an Append of one client are kept back at their first attempts, and carried out at their next; then both arrive, in that order. The same
-/// with a Put that another client's Put has overwritten. Error: a repetition is known by the last request only, and a late Get makes it
-/// forget; or only Appends are remembered.
+/// Goal: a request that has been answered has no further effect, however late it arrives and
+/// whatever late requests precede it.
+/// Method: the first attempts of one client's Get and Append are held back, and their retries are
+/// executed. Then both held requests arrive, in that order. The same is done with a Put that
+/// another client's Put has overwritten.
+/// Error: duplicates are detected only by comparing with the last request, which a late Get
+/// replaces, or only Appends are remembered.
 async fn late_requests_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, None).begun();
     let (mut late, mut other) = (cfg.make_client(&cfg.all()), cfg.make_client(&cfg.all()));
@@ -73,9 +77,11 @@ async fn late_requests_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a server that has been brought up by a snapshot knows what has been carried out, as all others do. Method: an Append is kept back on its way
-/// to a server that is then cut off; the others carry it out, and go on until their logs are trimmed. That server gets their snapshot,
-/// becomes the leader, and then the Append arrives there. Error: the state is taken from a snapshot, and the session table is not.
+/// Goal: a server that has caught up through a snapshot knows which requests have been executed.
+/// Method: an Append is held back on its way to a server, which is then cut off. The others execute
+/// the Append and continue until their logs are trimmed. The server receives their snapshot and
+/// becomes leader, and then the held Append arrives.
+/// Error: the data is restored from a snapshot, but the session table is not.
 async fn late_after_snapshot_3b(sim: Sim) {
     const BYTES_MAX: usize = 1000;
     let cfg = Config::make_fast(&sim, 3, false, Some(BYTES_MAX)).begun();
@@ -112,17 +118,19 @@ async fn late_after_snapshot_3b(sim: Sim) {
     cfg.finish();
 }
 
-/// After so long a time without it, some twenty elections, a certain server of three never leads: some may always be slower than others.
+/// If a given server of three has not led within this time, about twenty elections, it is assumed
+/// never to lead. Some servers may always be slower than others.
 const LEADS_WITHIN: Duration = Duration::from_secs(60);
 
-/// Cuts off the leader, until this server does, and has applied what the others have. Skips the test if that does not come about.
+/// Cuts off each leader in turn until `wanted` leads and has applied as much as the others. Skips
+/// the test if that does not happen.
 async fn lead(cfg: &Config, wanted: usize) {
     let mut client = cfg.make_client(&cfg.all());
     let start = Instant::now();
     while start.elapsed() < LEADS_WITHIN {
         cfg.connect_all();
         client.put("probe", "").await;
-        // Old leaders hear of it.
+        // Give old leaders time to learn of the new one.
         sleep(CARRIED_OUT).await;
         let Some(leader) = cfg.leader() else { continue };
         if leader == wanted {

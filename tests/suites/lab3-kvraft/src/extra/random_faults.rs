@@ -1,4 +1,5 @@
-//! Extra tests that are a [`Mix`]: clients work on five keys while faults happen, and the history must be linearizable.
+//! Extra tests that are each defined by a [`Mix`]. Clients work on five keys while faults happen,
+//! and the history must be linearizable.
 
 use std::{
     sync::{Arc, atomic::AtomicBool, atomic::Ordering},
@@ -18,20 +19,27 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Extra "TestRoughStrict3B" random_faults_3b "Test: the same with snapshots (3B)";
 };
 
-/// Goal: crashes of single servers, and of leaders only, lose and repeat nothing; the official tests always crash all at once.
-/// Method: clients on random keys while one server after the other crashes and returns, every second one the leader.
+/// Goal: no operation is lost or repeated when single servers crash, including the leader. The
+/// official tests always crash all servers at once.
+/// Method: clients use random keys while one server at a time crashes and restarts. Every second
+/// crash hits the leader.
 async fn single_crashes_3a(sim: Sim) {
     run(sim, Mix { servers: 5, network: None, rounds: Rounds::Crashes(20), ..ANY }).await;
 }
 
-/// Goal: every request is carried out once, however often and late it comes (§8). Method: five clients on five keys, under random faults; the history must
-/// be linearizable. Error: a repetition is recognised by anything but client and serial number, or an old one is carried out.
+/// Goal: every request is executed once, however often and however late it arrives (§8).
+/// Method: five clients use five keys under random faults, and the history must be linearizable.
+/// Error: duplicates are not identified by client and serial number, or an old request is executed.
 async fn random_faults_3a(sim: Sim) {
     run(sim, ANY).await;
 }
 
-/// Goal: the same over snapshots: what is remembered of requests is in them, and both are of the same moment. Method: the same with a limit of 1000
-/// bytes. Error: session table and map are not saved as one, or a restored server forgets or repeats.
+/// Goal: every request is executed once with snapshots too, which contain the session table and the
+/// data as of the same moment.
+/// Method: five clients use five keys under random faults, with the Raft state limited to 1000
+/// bytes.
+/// Error: the session table and the data are not saved together, or a restored server loses or
+/// repeats an operation.
 async fn random_faults_3b(sim: Sim) {
     run(sim, Mix { raft_state_bytes_max: Some(1000), ..ANY }).await;
 }
@@ -45,29 +53,30 @@ const ANY: Mix = Mix {
     rounds: Rounds::OneOf(&[Fault::Crash, Fault::CrashBetweenSaves, Fault::CutOff, Fault::Nothing]),
 };
 
-/// Which servers and clients there are, and which faults.
+/// The servers, clients and faults of one test.
 struct Mix {
     servers: usize,
     clients: usize,
-    /// The labs' `maxraftstate`; `None`: no snapshots.
+    /// The labs' `maxraftstate`. `None` disables snapshots.
     raft_state_bytes_max: Option<usize>,
-    /// Messages are lost, doubled and late, with these chances in per cent; `None`: the unreliable network of the official tests.
+    /// The percentages of lost, duplicated and delayed messages. `None` selects the unreliable
+    /// network of the official tests.
     network: Option<Faults>,
     rounds: Rounds,
 }
 
-/// What happens to servers: in each round one has a fault, and is repaired.
+/// The server faults. In each round, one server fails and is then repaired.
 enum Rounds {
-    /// So many crashes, every second one of the leader.
+    /// This many crashes, of which every second hits the leader.
     Crashes(usize),
-    /// For twenty seconds: a random fault of these, at a random server.
+    /// Faults chosen at random from this list, each at a random server, for twenty seconds.
     OneOf(&'static [Fault]),
 }
 
 enum Fault {
     Crash,
     CrashBetweenSaves,
-    /// From the other servers, not from clerks.
+    /// Disconnects the server from the other servers, but not from clerks.
     CutOff,
     Nothing,
 }
@@ -91,7 +100,7 @@ async fn run(sim: Sim, mix: Mix) {
         client.await.expect("the client ends well");
     }
     if let Some(network) = mix.network {
-        // What was late has come by then.
+        // Wait until all delayed messages have arrived.
         sleep(network.late_up_to).await;
         let mut reader = cfg.make_client(&cfg.all()).logged(cfg.log(), mix.clients);
         for key in 0..KEYS {
@@ -144,7 +153,7 @@ async fn one_of(cfg: &Config, faults: &[Fault]) {
         }
         sleep(Duration::from_millis(cfg.random_fault(300))).await;
         repair(cfg);
-        // Time to elect, and to do some work.
+        // Leave time for an election and for some operations.
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
     cfg.crash_no_more();

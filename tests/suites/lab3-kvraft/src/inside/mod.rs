@@ -1,5 +1,6 @@
-//! Tests that know how the reference is built: they submit requests on its servers themselves, and look at their session tables. Where another solution
-//! is tested, the feature `inside` is off, and they are skipped.
+//! Tests that depend on the reference solution's internals. They submit requests directly on its
+//! servers and inspect the session tables. For other solutions the feature `inside` is off, and
+//! these tests are skipped.
 
 #[cfg(feature = "redis")]
 mod redis;
@@ -14,7 +15,7 @@ use simulator::{Case, cases};
 
 #[cfg(feature = "redis")]
 pub(super) use self::redis::CASES as REDIS;
-/// Tests with Redis clients, where the servers know them.
+/// Tests with Redis clients, if the servers support them.
 #[cfg(not(feature = "redis"))]
 pub(super) const REDIS: &[Case] = &[];
 
@@ -39,7 +40,7 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Scenario "ScenarioForgetRequests" forget_requests "Scenario: when a server may forget a request";
 };
 
-/// What takes the place of each.
+/// Replaces each of these tests when the feature is off.
 #[cfg(not(feature = "inside"))]
 async fn skipped(sim: simulator::Sim) {
     sim.skip("only the reference's service can be tested so; whether yours does this is not known");

@@ -1,5 +1,5 @@
-//! Clients of the real servers: the protocol of Redis, and behind it clerks that work for all clients of a server. The port is missing; all else runs
-//! here as it does there.
+//! Tests of the real servers' Redis front end, in which all clients of a server share a pool of
+//! clerks. Everything runs as on a real server, except that there is no TCP port.
 
 use std::{
     io,
@@ -28,23 +28,28 @@ pub(crate) const CASES: &[Case] = cases! {
 
 const CLIENTS: usize = 5;
 const FAULTS_FOR: Duration = Duration::from_secs(10);
-/// Commands and answers of one client that are on their way.
+/// The buffer size of one client's connection, for commands and replies in flight.
 const WIRE_BYTES: usize = 1 << 16;
 
-/// Goal: what a Redis client is answered is true, and each of its commands is carried out at most once, whichever server leads and whichever it asks. Method: clients on
-/// five keys, each connected to one server until that breaks; servers crash and are cut off. What was not answered may have been done, once, and so may what is
-/// uncertain. Error: a clerk is given back while its call is under way, a server answers from its own state though another one leads, or something is done that was
-/// refused.
+/// Goal: a Redis client gets correct replies, and each of its commands is executed at most once,
+/// whichever server leads and whichever it contacts.
+/// Method: clients use five keys, and each stays connected to one server until the connection
+/// breaks. Servers crash and are cut off. A command with no reply or an uncertain reply may have
+/// been executed once.
+/// Error: a clerk returns to the pool while its call is in progress, a server answers from its own
+/// state although another server leads, or a refused command is executed.
 async fn redis_3a(sim: Sim) {
     live(sim, None).await;
 }
 
-/// Goal: the same over snapshots. Method: the same with a limit of 1000 bytes.
+/// Goal: with snapshots too, a Redis client gets correct replies and each command is executed at
+/// most once.
+/// Method: the test runs like `TestRedisClients3A`, with the Raft state limited to 1000 bytes.
 async fn redis_3b(sim: Sim) {
     live(sim, Some(1000)).await;
 }
 
-/// The door of a living server, and the connections that it has.
+/// The Redis front end of a running server, and its connections.
 type Open = (KvDoor, JoinSet<io::Result<()>>);
 
 /// All servers, as their clients see them.
@@ -53,7 +58,8 @@ struct Doors {
     open: Lock<Vec<Option<Open>>>,
     is_over: AtomicBool,
     answered: AtomicUsize,
-    /// The number of the next client. One that does not know what became of a command goes on as another one.
+    /// The number of the next client. A client that does not know the outcome of a command
+    /// continues under a new number.
     next: AtomicUsize,
 }
 
@@ -73,7 +79,7 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
         doors.fault();
         sleep(Duration::from_millis(cfg.random_fault(1500))).await;
         doors.repair();
-        // Time to elect, and to do some work.
+        // Leave time for an election and for some operations.
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
     doors.is_over.store(true, Ordering::Release);
@@ -97,7 +103,7 @@ impl Doors {
         let victim = self.cfg.random_fault(self.cfg.servers() as u64 - 1) as usize;
         if self.cfg.random_fault(1) == 0 {
             self.cfg.shutdown_server(victim);
-            // With it, its connections end.
+            // The crash also closes the server's connections.
             self.open.lock()[victim] = None;
         } else {
             let others: Vec<usize> = self.cfg.all().into_iter().filter(|&i| i != victim).collect();
@@ -117,7 +123,7 @@ impl Doors {
         self.cfg.connect_all();
     }
 
-    /// A connection to some server, if it is there.
+    /// Connects to a random server. Returns `None` if that server is down.
     fn connect(&self) -> Option<BufReader<DuplexStream>> {
         let server = self.cfg.random(self.cfg.servers() as u64 - 1) as usize;
         let mut open = self.open.lock();
@@ -167,13 +173,13 @@ async fn client(doors: Arc<Doors>, mut me: usize) {
     }
 }
 
-/// What a client knows afterwards.
+/// The outcome of a command, as far as the client knows.
 enum Answer {
-    /// The value that was read, or nothing.
+    /// The value that was read, or an empty string for a write.
     Done(String),
-    /// Nothing was done.
+    /// The command was not executed.
     Refused,
-    /// Its server has crashed, or does not know either.
+    /// The server has crashed, or does not know the outcome either.
     Unknown { is_connected: bool },
 }
 
@@ -187,7 +193,7 @@ async fn ask(wire: &mut BufReader<DuplexStream>, input: &Input) -> Answer {
     }
 }
 
-/// What the server says: an answer, or an error.
+/// Sends a command, and returns the server's reply or error message.
 async fn answer(wire: &mut BufReader<DuplexStream>, input: &Input) -> io::Result<Result<String, String>> {
     let words = match input.op {
         Op::Get => vec!["GET", &input.key],

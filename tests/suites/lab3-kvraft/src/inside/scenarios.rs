@@ -1,6 +1,8 @@
-//! Questions of the lectures about requests that come twice, played and checked. `lab scenario` shows them; the documentation explains them.
+//! Scenarios that act out and check the lectures' questions about duplicate requests.
+//! `lab scenario` shows them, and the documentation explains them.
 //!
-//! Requests are submitted on the servers themselves: a clerk would never send an old one again at the moment we want it.
+//! Requests are submitted directly on the servers, because a clerk would never resend an old
+//! request at the right moment.
 
 use std::time::Duration;
 
@@ -25,9 +27,12 @@ use crate::{
 /// How long a group may take to elect a leader and carry a request out.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
 
-/// Goal: a duplicate goes into the log like the original, and is known when it is applied (the paper's §8). Method: both at once on one
-/// leader; then the original on a leader that is cut off, and the duplicate on its successor.
-/// Error: the handler decides; requests are not known by client and serial number.
+/// Goal: a duplicate goes into the log like the original, and is detected when it is applied (the
+/// paper's §8).
+/// Method: first both are submitted at once on one leader. Then the original goes to a leader that
+/// is cut off, and the duplicate to its successor.
+/// Error: duplicates are detected in the handler, or requests are not identified by client and
+/// serial number.
 pub(super) async fn duplicate_in_flight(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -56,7 +61,8 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
     cfg.finish();
 }
 
-/// Original and duplicate are both in the leader's log before either is committed; both must get the same answer.
+/// Puts the original and the duplicate into the leader's log before either is committed. Both must
+/// get the same reply.
 async fn both_on_one_leader(cfg: &Config, request: Request<Command>) {
     let (leader, _) = ask(cfg, &cfg.all(), &Identity::new().request(append(""))).await;
     until(cfg, leader, |status| status.last_applied == status.last_index).await;
@@ -78,10 +84,11 @@ async fn both_on_one_leader(cfg: &Config, request: Request<Command>) {
     ));
 }
 
-/// Goal: an answer may go when the client has made a newer call; that the old call *was* made may not go as long as a copy of it can
-/// come. Method: late copies, before and after all servers have crashed behind a snapshot; and one more to a machine that has
-/// the data and has forgotten the rest.
-/// Error: the session table is not in the snapshot; an old serial number counts as new.
+/// Goal: a server may discard a reply once the client has made a newer call, but must remember that
+/// the old call was made as long as a copy can still arrive.
+/// Method: late copies arrive before and after all servers restart from a snapshot. One more goes
+/// to a state machine that has the data but no session table.
+/// Error: the session table is not in the snapshot, or an old serial number counts as new.
 pub(super) async fn forget_requests(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -120,7 +127,8 @@ pub(super) async fn forget_requests(sim: Sim) {
     cfg.finish();
 }
 
-/// The answer of the older one is gone, but not that it was carried out.
+/// Resends both requests. The server has discarded the older one's reply, but must remember that it
+/// was executed.
 async fn late_copies(cfg: &Config, first: &Request<Command>, second: &Request<Command>) {
     let (server, old) = ask(cfg, &cfg.all(), first).await;
     let (_, last) = ask(cfg, &cfg.all(), second).await;
@@ -154,7 +162,8 @@ async fn until_snapshot(cfg: &Config, clerk: &mut Client) {
     }
 }
 
-/// What the key becomes if a late copy comes to a machine with the same data that has forgotten its sessions.
+/// Returns the key's value after applying a late copy to a state machine that has the same data but
+/// no sessions.
 fn without_sessions(cfg: &Config, late: Request<Command>) -> String {
     let data: Kv = cfg.server(0).rsm().inspect(|machine| machine.machine().clone());
     let mut forgetful = ExactlyOnce::new(data);
@@ -167,7 +176,7 @@ fn append(value: &str) -> Command {
     Command::Append { key: "k".into(), value: value.into() }
 }
 
-/// Submits a request on server `i` itself. `client_name` is what the trace calls the client.
+/// Submits a request directly on server `i`. `client_name` is the client's name in the trace.
 async fn submit(
     cfg: Config,
     client_name: &str,
@@ -181,7 +190,8 @@ async fn submit(
     answer
 }
 
-/// Asks these servers until one has carried the request out, or knows it. Returns which one, and its answer.
+/// Tries these servers until one executes the request or recognises it as a duplicate. Returns that
+/// server and its reply.
 async fn ask(cfg: &Config, servers: &[usize], request: &Request<Command>) -> (usize, Option<String>) {
     let asking = async {
         loop {

@@ -4,8 +4,9 @@ use simulator::Sim;
 
 use crate::config::Config;
 
-/// Goal: the session table is bounded by the number of clients, not of requests. Method: ten thousand clients make three calls
-/// each; every server remembers each of them once, in few bytes.
+/// Goal: the size of the session table depends on the number of clients, not of requests.
+/// Method: ten thousand clients make three calls each. Every server keeps at most one small record
+/// per client.
 pub(super) async fn many_sessions_3b(sim: Sim) {
     const CLIENTS: usize = 10_000;
     const BATCH: usize = 500;
@@ -37,7 +38,7 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
     cfg.finish();
 }
 
-/// How many clients each living server remembers.
+/// Returns how many clients each running server remembers.
 fn sessions(cfg: &Config) -> Vec<usize> {
     let living = cfg.all().into_iter().filter(|&i| cfg.is_alive(i));
     living.map(|i| cfg.server(i).rsm().inspect(|machine| machine.sessions().len())).collect()

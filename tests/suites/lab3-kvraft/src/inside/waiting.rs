@@ -1,5 +1,6 @@
-//! Extra tests about handlers that wait for an index. A clerk asks another server after half a second, and so hides what becomes of
-//! the request it has left behind; here requests are submitted on a server itself, without a timeout.
+//! Extra tests of handlers that wait for an index. A clerk tries another server after half a
+//! second, which hides what happens to the abandoned request. These tests therefore submit requests
+//! directly on a server, without a timeout.
 
 use std::time::Duration;
 
@@ -14,19 +15,23 @@ use crate::{
     quiet::{HEALED_WITHIN, cut_off_leader, until},
 };
 
-/// How long three servers may take to elect a leader and to agree on one entry. Split votes included.
+/// How long three servers may take to elect a leader and to agree on one entry. Split votes
+/// included.
 const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 
-/// What a server says to a request.
+/// A server's reply to a request.
 type Answer = Result<Option<String>, NotLeader>;
 
-/// Goal: a handler that waits at an index is not answered when another's command is applied there. Method: ten times, three appends are
-/// submitted on a leader that has just been cut off; the others commit their own at those indices; then the network is repaired.
+/// Goal: a handler that waits for an index does not report success when a different command is
+/// applied there.
+/// Method: ten times, three appends are submitted on a leader that has just been cut off. The
+/// others commit their own commands at those indices, and then the partition heals.
 ///
-/// A server that compares nothing is caught if the index is all it goes by. One that learns of the new term as well has two guards:
-/// on one thread the news of the term always comes first, as Raft announces it before it delivers the entry, to tasks that run
-/// in the order of their waking. On several threads (the real clock) the entry may overtake it, and then only the
-/// comparison keeps the answer true.
+/// This catches a server that relies on the index alone. A server that also watches the term has
+/// two guards. On one thread the term change is always seen first, because Raft announces it before
+/// it delivers the entry and tasks run in the order in which they wake. On several threads (the
+/// real clock) the entry may arrive first, and then only comparing the commands keeps the reply
+/// correct.
 pub(super) async fn another_at_index_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -47,9 +52,10 @@ pub(super) async fn another_at_index_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a leader that has lost its leadership answers its waiters, also if nothing is ever applied at their indices. Method: five
-/// times, a command is submitted on a leader that has just been cut off; the others elect another, to which nobody sends
-/// anything; then the network is repaired.
+/// Goal: a deposed leader answers its waiting handlers, even if nothing is ever applied at their
+/// indices.
+/// Method: five times, a command is submitted on a leader that has just been cut off. The others
+/// elect a new leader, which gets no commands, and then the partition heals.
 pub(super) async fn deposed_leader_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -64,9 +70,11 @@ pub(super) async fn deposed_leader_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: an entry that a new leader has inherited is committed although nobody sends a new command (the no-op; §5.4.2 forbids to commit it
-/// by itself). Method: an append reaches one follower, too few to commit it; all crash, and those two return with a third, which
-/// cannot win. The append must be applied on all three. The handler that waited at the crashed leader must have been answered, too.
+/// Goal: an entry that a new leader has inherited is committed even if no client sends a new
+/// command. This takes a no-op, because §5.4.2 forbids committing the entry by itself.
+/// Method: an append reaches one follower, too few to commit it. All servers crash, and those two
+/// restart with a third, which cannot win. All three must apply the append, and the handler that
+/// waited on the crashed leader must have been answered.
 pub(super) async fn inherited_entry_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -104,7 +112,7 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
     cfg.finish();
 }
 
-/// Submits an append on server `i` itself, as a new client.
+/// Submits an append directly on server `i`, as a new client.
 fn submit_append(cfg: &Config, i: usize) -> JoinHandle<Answer> {
     let server = cfg.server(i);
     let append = Command::Append { key: "k".into(), value: "lost".into() };
@@ -112,7 +120,8 @@ fn submit_append(cfg: &Config, i: usize) -> JoinHandle<Answer> {
     tokio::spawn(async move { server.rsm().submit(request).await })
 }
 
-/// The answer comes in time, and says that this server cannot know.
+/// Checks that the reply arrives in time and is `NotLeader`, because the server cannot know the
+/// outcome.
 pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &str) {
     match timeout(HEALED_WITHIN, task).await {
         Ok(answer) => {
