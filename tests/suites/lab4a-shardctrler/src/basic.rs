@@ -1,4 +1,4 @@
-//! `TestBasic`: one group at a time, one cluster for six sections.
+//! `TestBasic`, which changes one group at a time. Its six sections share one cluster.
 
 use shardctrler::{Config as ShardConfig, Gid, N_SHARDS};
 use simulator::{Case, Sim, cases};
@@ -16,7 +16,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// How many clerks work at once, and how many groups they leave behind.
 const CLERKS: u64 = 10;
 
-/// Goal: configurations come and go as they should, one group at a time. Method: six sections, each with its own.
+/// Goal: configurations change correctly when one group joins or leaves at a time.
+/// Method: the test has six sections, each with its own goal.
 async fn basic(sim: Sim) {
     let cfg = Config::make(&sim, 3, false);
     let mut ck = cfg.make_client(&cfg.all());
@@ -31,11 +32,12 @@ async fn basic(sim: Sim) {
     cfg.cleanup();
 }
 
-/// Goal: shards go to the groups there are, and a Query sees every finished change. Method: two groups come, two go. Returns the
-/// configurations seen.
+/// Goal: shards are assigned to the existing groups, and a Query sees every completed change.
+/// Method: two groups join, and both leave. Returns the configurations seen.
 async fn leave_join(cfg: &Config, ck: &mut Client) -> [ShardConfig; 6] {
     cfg.begin(cfg.sim().title());
-    // Number 3 is never set, as in the original: comparing it later with Query(0) verifies configuration 0.
+    // Number 3 is never set, as in the original: comparing it later with Query(0) verifies
+    // configuration 0.
     let mut seen: [ShardConfig; 6] = Default::default();
     seen[0] = ck.newest().await;
     check(cfg.sim(), &[], &ck.newest().await);
@@ -57,8 +59,8 @@ async fn leave_join(cfg: &Config, ck: &mut Client) -> [ShardConfig; 6] {
     seen
 }
 
-/// Goal: old configurations are kept, unchanged, by every server and over its crash. Method: one server after the other is away
-/// while they are asked for.
+/// Goal: every server keeps old configurations unchanged, even across a crash.
+/// Method: each server in turn is down while the old configurations are queried.
 async fn historical_queries(cfg: &Config, ck: &mut Client, seen: &[ShardConfig]) {
     cfg.begin("Test: Historical queries");
     for s in cfg.all() {
@@ -72,8 +74,9 @@ async fn historical_queries(cfg: &Config, ck: &mut Client, seen: &[ShardConfig])
     cfg.end();
 }
 
-/// Goal: Move gives a shard to a group and makes a configuration; nothing undoes it before the next Join or Leave. Method: five
-/// shards to each of two groups.
+/// Goal: Move assigns a shard to a group and creates a configuration, and nothing undoes it before
+/// the next Join or Leave.
+/// Method: five shards are moved to each of two groups.
 async fn moves(cfg: &Config, ck: &mut Client) {
     const GROUPS: [Gid; 2] = [503, 504];
     cfg.begin("Test: Move");
@@ -98,8 +101,8 @@ async fn moves(cfg: &Config, ck: &mut Client) {
     cfg.end();
 }
 
-/// Goal: concurrent changes are neither lost nor made twice. Method: ten clerks, each of which joins two groups and takes one
-/// away. Returns the groups that are left.
+/// Goal: concurrent changes are neither lost nor applied twice.
+/// Method: each of ten clerks adds two groups and removes one. Returns the remaining groups.
 async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
     cfg.begin("Test: Concurrent leave/join");
     let groups: Vec<Gid> = (0..CLERKS).map(|i| 100 + 10 * i).collect();
@@ -124,7 +127,7 @@ async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     cfg.begin("Test: Minimal transfers after joins");
     let before = ck.newest().await;
     for gid in 11..=15 {
-        // The third name repeats the second: so it does in the course's test.
+        // The third name repeats the second, as in the course's test.
         ck.join(numbered(gid, &["a", "b", "b"])).await;
     }
     let after = ck.newest().await;
@@ -133,14 +136,15 @@ async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     after
 }
 
-/// The same for groups that go.
+/// Like `minimal_after_joins`, but for groups that leave.
 async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfig) {
     cfg.begin("Test: Minimal transfers after leaves");
     for gid in 11..=15 {
         ck.leave(&[gid]).await;
     }
     let after = ck.newest().await;
-    // The original looks at the groups of the earlier configuration here: a group that had a shard still has it.
+    // Here the original test starts from the earlier configuration: a group that had a shard must
+    // still have it.
     check_minimal_as_in_the_course(cfg.sim(), &after, before, "non-minimal transfer after Leave()s");
     cfg.end();
 }

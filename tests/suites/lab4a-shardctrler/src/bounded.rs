@@ -1,4 +1,5 @@
-//! A bounded scenario for `lab explore`, see those of Lab 2 (`tests/suites/lab2-raft/src/bounded.rs`): a few changes, and every fault that can happen meanwhile.
+//! A bounded scenario for `lab explore`, with a few changes and every possible fault. See
+//! `tests/suites/lab2-raft/src/bounded.rs` for how it works.
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
@@ -10,7 +11,8 @@ pub(super) const CASES: &[Case] = cases! {
 
 const SERVERS: usize = 3;
 
-/// Goal: every change is made once, and shards stay even (§8). Method: two clerks change something at the same time, and again if they get no answer.
+/// Goal: every change is applied once, and the shards stay balanced (§8).
+/// Method: two clerks make changes at the same time, and retry if they get no reply.
 async fn changes_4a(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, false).begun();
     cfg.make_client(&cfg.all()).newest().await;

@@ -1,10 +1,11 @@
-//! What the official tests ask of configurations, in the course's words.
+//! The official tests' checks of configurations, with the course's error messages.
 
 use shardctrler::{Config, Gid, N_SHARDS};
 use simulator::Sim;
 
-/// These groups are there, every shard belongs to one of them, and none has two shards more than another. Without groups only
-/// their absence is checked, as in the original.
+/// Checks that exactly these groups exist, that every shard belongs to one of them, and that their
+/// shard counts differ by at most one. If `groups` is empty, only the absence of groups is checked,
+/// as in the original.
 #[track_caller]
 pub fn check(sim: &Sim, groups: &[Gid], config: &Config) {
     let (wanted, got) = (groups.len(), config.groups.len());
@@ -33,7 +34,7 @@ fn count(config: &Config, gid: Gid) -> usize {
     config.shards.iter().filter(|&&owner| owner == gid).count()
 }
 
-/// Two configurations are the same one.
+/// Checks that two configurations are equal.
 #[track_caller]
 pub fn check_same_config(sim: &Sim, one: &Config, other: &Config) {
     let seen = || format!(": the same configuration, asked for twice\n  {one:?}\n  {other:?}");
@@ -53,7 +54,7 @@ pub fn check_same_config(sim: &Sim, one: &Config, other: &Config) {
     }
 }
 
-/// A group's servers are these, in this order.
+/// Checks that a group has exactly these servers, in this order.
 #[track_caller]
 pub fn check_servers(sim: &Sim, config: &Config, gid: Gid, wanted: &[&str]) {
     let servers = config.groups.get(&gid).map(Vec::as_slice).unwrap_or_default();
@@ -63,11 +64,12 @@ pub fn check_servers(sim: &Sim, config: &Config, gid: Gid, wanted: &[&str]) {
     );
 }
 
-/// What the groups 1 to 10 have in `two` they have had in `one`.
+/// Checks that every shard that one of the groups 1 to 10 owns in `two` was already its shard in
+/// `one`.
 ///
-/// **It cannot fail:** none of those groups is there where the official tests ask. Their groups are 100 to 190, or 1000 to 1009, and
-/// 11 to 15, so the course's own check looks at nobody's shards. It stays as it is; `TestMinimalTransfersStrict4A` asks about
-/// the groups that are there.
+/// **This check cannot fail**, because none of those groups exists when the official tests call it.
+/// Their groups are 100 to 190, or 1000 to 1009, and 11 to 15. It is kept as in the course.
+/// `TestMinimalTransfersStrict4A` checks the groups that do exist.
 #[track_caller]
 pub(super) fn check_minimal_as_in_the_course(sim: &Sim, one: &Config, two: &Config, message: &str) {
     for gid in 1..=10 {

@@ -1,4 +1,5 @@
-//! A clerk as the tests use it: a refusal is a failure, and a call that hangs has a name.
+//! The tests' wrapper for a clerk. A refusal fails the test, and a call that hangs is named in the
+//! report.
 
 use std::{collections::BTreeMap, panic::Location};
 
@@ -19,11 +20,12 @@ pub struct Client {
     number: u64,
 }
 
-/// Groups and their servers, as Join wants them.
+/// Groups and their servers, in the form that Join takes.
 pub type Groups = BTreeMap<Gid, Vec<String>>;
 
 impl Config {
-    /// A new clerk, which reaches the servers in `to` only. It has all of them in an order of its own.
+    /// Creates a clerk that can reach only the servers in `to`. It knows all servers, in its own
+    /// random order.
     pub fn make_client(&self, to: &[usize]) -> Client {
         let (number, ends) = self.next_clerk();
         self.connect_client(number, to);
@@ -36,7 +38,8 @@ impl Client {
         Client { config, clerk: shardctrler::Clerk::new(ends), number }
     }
 
-    /// Names its ends in the network: what [`Config::connect_client`] and [`Config::disconnect_client`] want to know.
+    /// Returns the number that identifies this clerk's network ends, for [`Config::connect_client`]
+    /// and [`Config::disconnect_client`].
     pub fn number(&self) -> u64 {
         self.number
     }
@@ -47,7 +50,7 @@ impl Client {
         self.query(NEWEST)
     }
 
-    /// The configuration of this number, or the newest.
+    /// Returns configuration `num`, or the newest one if `num` is too large.
     #[track_caller]
     pub fn query(&mut self, num: ConfigNum) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
@@ -59,7 +62,7 @@ impl Client {
         }
     }
 
-    /// Adds groups. Returns the configuration this has made, which the course's Join does not.
+    /// Adds groups. Unlike the course's Join, it returns the resulting configuration.
     #[track_caller]
     pub fn join(&mut self, groups: Groups) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
@@ -71,7 +74,7 @@ impl Client {
         }
     }
 
-    /// Takes groups away. Returns the configuration this has made.
+    /// Removes groups. Returns the resulting configuration.
     #[track_caller]
     pub fn leave(&mut self, gids: &[Gid]) -> impl Future<Output = ShardConfig> + Send {
         let (at, gids) = (Location::caller(), gids.to_vec());
@@ -83,7 +86,7 @@ impl Client {
         }
     }
 
-    /// Gives one shard to one group. Returns the configuration this has made.
+    /// Assigns one shard to one group. Returns the resulting configuration.
     #[track_caller]
     pub fn move_shard(&mut self, shard: usize, gid: Gid) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
@@ -95,7 +98,7 @@ impl Client {
         }
     }
 
-    /// The clerk itself, for calls that are to be refused.
+    /// Returns the underlying clerk, for calls that are expected to be refused.
     pub fn bare(&mut self) -> &mut shardctrler::Clerk {
         &mut self.clerk
     }
@@ -105,8 +108,9 @@ impl Client {
         self.config.sim().step_at(what, at)
     }
 
-    /// What the tests ask for is in order: a controller that refuses it has lost count of the groups. One that does not return what the change has made is
-    /// asked for the newest configuration.
+    /// Fails the test on a refusal. The tests' requests are valid, so a controller that refuses one
+    /// has lost track of its groups. If the reply does not contain the resulting configuration,
+    /// this queries the newest one.
     async fn accepted(&mut self, what: &str, answer: Answer, at: &'static Location<'static>) -> ShardConfig {
         match answer {
             Ok(Some(made)) => made,
@@ -118,12 +122,12 @@ impl Client {
     }
 }
 
-/// One group, with servers of these names.
+/// Returns one group with these server names.
 pub fn group(gid: Gid, servers: &[&str]) -> Groups {
     Groups::from([(gid, servers.iter().map(|&server| server.to_owned()).collect())])
 }
 
-/// One group whose servers are called after it: its gid and one of these endings.
+/// Returns one group whose server names are its gid followed by each of `endings`.
 pub fn numbered(gid: Gid, endings: &[&str]) -> Groups {
     Groups::from([(gid, endings.iter().map(|ending| format!("{gid}{ending}")).collect())])
 }

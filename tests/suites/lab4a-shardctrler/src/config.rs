@@ -14,7 +14,7 @@ use simulator::{Lock, Sim};
 
 use super::interface::Server;
 
-/// The harness of one test. Clones are the same harness.
+/// The harness of one test. Clones share the same harness.
 #[derive(Clone)]
 pub struct Config {
     shared: Arc<Shared>,
@@ -23,7 +23,7 @@ pub struct Config {
 struct Shared {
     sim: Sim,
     cluster: Cluster<ShardCtrlerServer>,
-    /// In which order each clerk knows the servers.
+    /// The random stream that orders each clerk's servers.
     clerks: Lock<SmallRng>,
     next_clerk: AtomicU64,
     calls: AtomicU64,
@@ -31,7 +31,8 @@ struct Shared {
 }
 
 impl Config {
-    /// Starts and connects all servers on a reliable network, which then becomes what it should be.
+    /// Starts and connects all servers on a reliable network, and then makes it unreliable if
+    /// requested.
     pub fn make(sim: &Sim, servers: usize, unreliable: bool) -> Config {
         let shared = Arc::new(Shared {
             sim: sim.clone(),
@@ -60,7 +61,7 @@ impl Config {
         config
     }
 
-    /// The run.
+    /// Returns the simulation that runs this test.
     pub fn sim(&self) -> &Sim {
         &self.shared.sim
     }
@@ -70,55 +71,57 @@ impl Config {
         &self.shared.cluster
     }
 
-    /// The numbers of all servers.
+    /// Returns the IDs of all servers.
     pub fn all(&self) -> Vec<usize> {
         (0..self.cluster().len()).collect()
     }
 
-    /// Starts server `i` from its storage, after a crash if it is alive. It is not connected by this.
+    /// Starts server `i` from its storage, crashing it first if it is running. This does not
+    /// connect it.
     pub fn start_server(&self, i: usize) {
         start_server(self.cluster(), i);
     }
 
-    /// Crashes server `i`: network first, then its storage is cut off, then it is killed.
+    /// Crashes server `i`: disconnects it, detaches its storage, and then kills it.
     pub fn shutdown_server(&self, i: usize) {
         if self.sim().may_inject("crash", &self.cluster().name(i)) {
             self.cluster().crash(i);
         }
     }
 
-    /// Connects all servers with each other. Clerks are not concerned.
+    /// Connects all servers with each other. Clerks are not affected.
     pub fn connect_all(&self) {
         self.cluster().connect_all();
     }
 
-    /// The first living server, by number, that believes it leads.
+    /// Returns the running server with the lowest ID that believes it is the leader.
     pub fn leader(&self) -> Option<usize> {
         self.cluster().leader()
     }
 
-    /// The number of the next clerk, and its ends to all servers in an order of its own.
+    /// Returns the next clerk's number and its ends to all servers, in random order.
     pub(super) fn next_clerk(&self) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
         (number, self.cluster().clerk_ends(number, &mut self.shared.clerks.lock()))
     }
 
-    /// Lets a clerk, known by its number, reach more servers.
+    /// Connects clerk `number` to these servers as well.
     pub fn connect_client(&self, number: u64, to: &[usize]) {
         self.cluster().connect_clerk(number, to);
     }
 
-    /// Cuts a clerk, known by its number, off from these servers.
+    /// Disconnects clerk `number` from these servers.
     pub fn disconnect_client(&self, number: u64, from: &[usize]) {
         self.cluster().disconnect_clerk(number, from);
     }
 
-    /// Splits the servers; those of neither side stay as they are. Takes effect link by link. Clerks are not concerned.
+    /// Partitions the servers, one link at a time. Clerks and servers on neither side are not
+    /// affected.
     pub fn partition(&self, one: &[usize], other: &[usize]) {
         self.cluster().partition(one, other);
     }
 
-    /// What the Raft server of an idle server `i` is doing.
+    /// Returns the Raft status of server `i`, which must be idle.
     #[track_caller]
     pub fn raft_status(&self, i: usize) -> raft::Status {
         self.cluster().needs_status(self.sim());
@@ -126,8 +129,8 @@ impl Config {
         status.unwrap_or_else(|| self.sim().fail(format!("server {i} is dead or busy")))
     }
 
-    /// There are the configurations from 0 to `newest`, and no other. Where the servers can be looked at, each of them has them; otherwise a clerk
-    /// asks for all of them.
+    /// Checks that exactly the configurations 0 to `newest` exist. With the feature `inside`, each
+    /// server is inspected. Otherwise a clerk queries every configuration.
     pub async fn same_history(&self, newest: ConfigNum) {
         #[cfg(feature = "inside")]
         self.same_on_all_servers(newest).await;
@@ -148,7 +151,7 @@ impl Config {
         self.shared.calls.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The same, with the test's section begun: its row in `CASES` has the title.
+    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
@@ -161,26 +164,27 @@ impl Config {
         *self.shared.baseline.lock() = Baseline::begin(self.sim(), &self.cluster().net, title);
     }
 
-    /// Ends a section well. This lab prints no figures.
+    /// Reports that the current section has passed. This lab prints no statistics.
     pub fn end(&self) {
         let (net, calls) = (&self.cluster().net, self.shared.calls.load(Ordering::Relaxed));
         let section = self.shared.baseline.lock().section(self.sim(), net, self.cluster().len(), calls);
         self.sim().passed(Section { line: "  ... Passed".into(), ..section });
     }
 
-    /// Ends the last section well, and the test.
+    /// Reports that the last section has passed, and ends the test.
     pub fn finish(&self) {
         self.end();
         self.cleanup();
     }
 
-    /// Ends the test: kills the servers and ends the network.
+    /// Ends the test by killing the servers and shutting down the network.
     pub fn cleanup(&self) {
         self.cluster().cleanup();
     }
 }
 
-/// Starts server `i` of a controller from its storage, after a crash if it is alive. It is not connected by this.
+/// Starts controller server `i` from its storage, crashing it first if it is running. This does not
+/// connect it.
 pub fn start_server(cluster: &Cluster<ShardCtrlerServer>, i: usize) {
     if cluster.is_alive(i) {
         cluster.crash(i);

@@ -1,13 +1,15 @@
 //! Lab 4A: harness, the two official tests, and extra tests.
 //!
-//! For a test of one's own (the page *A test of your own* has an example):
+//! To write your own test, use these items. The page *A test of your own* has an example.
 //!
-//! * [`Config`] is the harness: the servers of the controller, crashes, partitions.
-//! * [`Client`] is a clerk; [`group`] and [`numbered`] write down what it lets join.
-//! * [`check`] and its like ask of a configuration what the course's tests ask; [`Config::same_history`] compares what all servers have.
+//! * [`Config`] is the harness. It starts, crashes and partitions the controller's servers.
+//! * [`Client`] is a clerk. [`group`] and [`numbered`] build the arguments of its joins.
+//! * [`check`] and the related functions check a configuration as the course's tests do.
+//!   [`Config::same_history`] compares the configurations of all servers.
 //!
-//! This crate must not know how a configuration is made, only what it must be like; all that it needs of a solution is in [`interface`]. Start
-//! reading at `basic.rs`, then `checks.rs`.
+//! This crate must not depend on how a configuration is computed, only on the properties that it
+//! must have. Everything that it needs from a solution is in [`interface`]. Start reading at
+//! `basic.rs`, and continue with `checks.rs`.
 
 #![warn(clippy::disallowed_methods)]
 

@@ -1,4 +1,4 @@
-//! `TestMulti`: several groups at a time, one cluster for five sections.
+//! `TestMulti`, which changes several groups at a time. Its five sections share one cluster.
 
 use shardctrler::{Config as ShardConfig, Gid};
 use simulator::{Case, Sim, cases};
@@ -16,7 +16,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// How many clerks work at once, and how many groups they leave behind.
 const CLERKS: u64 = 10;
 
-/// Goal: the same with several groups in one change. Method: five sections, each with its own.
+/// Goal: configurations change correctly when several groups join or leave at once.
+/// Method: the test has five sections, each with its own goal.
 async fn multi(sim: Sim) {
     let cfg = Config::make(&sim, 3, false);
     let mut ck = cfg.make_client(&cfg.all());
@@ -30,7 +31,8 @@ async fn multi(sim: Sim) {
     cfg.cleanup();
 }
 
-/// Goal: several groups come or go in one change. Method: two come, then one; two go, then one.
+/// Goal: several groups can join or leave in one change.
+/// Method: two groups join, and then a third. Two leave, and then the last.
 async fn leave_join(cfg: &Config, ck: &mut Client) {
     cfg.begin(cfg.sim().title());
     ck.newest().await;
@@ -53,8 +55,9 @@ async fn leave_join(cfg: &Config, ck: &mut Client) {
     cfg.end();
 }
 
-/// Goal: concurrent changes of several groups, up to thirty of them at once, are neither lost nor made twice. Method: ten clerks,
-/// each of which joins three groups and takes two away. Returns the groups that are left.
+/// Goal: concurrent changes of several groups, with up to thirty groups at once, are neither lost
+/// nor applied twice.
+/// Method: each of ten clerks adds three groups and removes two. Returns the remaining groups.
 async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
     cfg.begin("Test: Concurrent multi leave/join");
     let groups: Vec<Gid> = (0..CLERKS).map(|i| 1000 + i).collect();
@@ -85,7 +88,7 @@ async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     after
 }
 
-/// The same for groups that go.
+/// Like `minimal_after_joins`, but for groups that leave.
 async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfig) {
     cfg.begin("Test: Minimal transfers after multileaves");
     ck.leave(&[11, 12, 13, 14, 15]).await;
@@ -94,21 +97,23 @@ async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfi
     cfg.end();
 }
 
-/// Goal: what one server says, another says too. Method: the leader goes for good, and the next one is asked.
+/// Goal: different servers report the same configuration.
+/// Method: the leader is shut down for good, and the next leader is queried.
 async fn same_config_on_servers(cfg: &Config, ck: &mut Client) {
     cfg.begin("Test: Check Same config on servers");
     let leader = cfg.leader().unwrap_or_else(|| cfg.sim().fail("Leader not found"));
     let config = ck.newest().await;
     cfg.shutdown_server(leader);
-    // Meant was "wait for a new leader"; but the original asks once, goes on if there is none, and if there is one, sleeps
-    // for two seconds and fails. So it demands that at the moment the leader falls nobody else claims to lead, and so
-    // do we, without the sleep. Waiting is left to the Query.
+    // The original test means to wait for a new leader, but it checks only once. It continues if
+    // there is no leader, and otherwise sleeps for two seconds and fails. So it requires that no
+    // other server claims to lead at the moment the leader is shut down. This test requires the
+    // same, without the sleep. The Query does the waiting.
     cfg.sim().check(cfg.leader().is_none(), "Leader not found");
     check_same_config(cfg.sim(), &config, &ck.newest().await);
     cfg.end();
 }
 
-/// Several groups, for one call.
+/// Merges several groups into the argument of one call.
 fn all(groups: impl IntoIterator<Item = Groups>) -> Groups {
     groups.into_iter().flatten().collect()
 }

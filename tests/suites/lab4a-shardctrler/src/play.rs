@@ -1,4 +1,5 @@
-//! Where `lab play` plays: a shard controller that is left alone, but for what a schedule does to it, and what it lets clients ask for.
+//! The shard controller test that `lab play` runs. Faults and client requests come only from a
+//! schedule.
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
@@ -11,7 +12,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Extra slow "TestPlay4A" play_4a "Test: servers to play with (4A)";
 };
 
-/// Goal: no invariant breaks, whatever a schedule does. Method: a controller that nobody asks for anything, but for a schedule.
+/// Goal: no schedule breaks an invariant.
+/// Method: the controller gets no requests except those in the schedule.
 async fn play_4a(sim: Sim) {
     let cfg = Config::make(&sim, sim.servers().unwrap_or(3), false).begun();
     sim.allow_faults(AllowedFaults::All);
@@ -35,7 +37,8 @@ async fn play_4a(sim: Sim) {
     cfg.finish();
 }
 
-/// The configuration that this has made, or found; none, if nobody can ask so.
+/// Runs one call of a schedule, and returns the configuration that it created or read. Returns
+/// `None` if the call cannot be parsed.
 async fn ask(client: &mut Client, call: &str) -> Option<shardctrler::Config> {
     let words: Vec<&str> = call.split_whitespace().collect();
     let number = |place: usize| words.get(place)?.parse::<u64>().ok();

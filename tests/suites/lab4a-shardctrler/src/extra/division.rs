@@ -1,4 +1,4 @@
-//! Which group gets which shard: even, and with as few moves as possible.
+//! Extra tests of rebalancing: shards must be divided evenly, with as few moves as possible.
 
 use rand::{RngExt, rngs::SmallRng, seq::IteratorRandom};
 use shardctrler::{Config as ShardConfig, Gid, N_SHARDS};
@@ -19,8 +19,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestLastGroupLeavesStrict4A" last_group_leaves_4a "Test: no shard stays with a group that is gone (4A)";
 };
 
-/// Goal: what the official checks of minimal transfers are meant to show. Method: the same steps; but asked are the ten groups that
-/// have the shards. There are as many of them as shards, so nothing needs to move at all.
+/// Goal: joins and leaves move no shard needlessly, as the official checks of minimal transfers are
+/// meant to show.
+/// Method: the test follows the official steps, but checks the ten groups that own the shards.
+/// There are as many of them as there are shards, so no shard needs to move.
 async fn minimal_transfers_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
@@ -50,8 +52,9 @@ fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, wha
     sim.check(moved.is_empty(), seen);
 }
 
-/// Goal: a group that comes takes only what it gets, and one that goes gives away only what it had. Method: that of a test the
-/// course has added in 2024.
+/// Goal: a join moves shards only to the new group, and a leave moves only the shards of the group
+/// that left.
+/// Method: the test follows one that the course added in 2024.
 async fn minimal_movement_4a(sim: Sim) {
     const MOVED_MAX: usize = N_SHARDS / 3 + 1;
     let cfg = Config::make(&sim, 3, false).begun();
@@ -91,8 +94,9 @@ fn check_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConfig, most: usi
     );
 }
 
-/// Goal: every Join and Leave, whatever Moves came before it, ends even and moves exactly as many shards as it must. Method: a
-/// hundred random changes among twenty groups, compared with an oracle.
+/// Goal: after any Moves, every Join and Leave balances the shards and moves exactly as many as
+/// necessary.
+/// Method: a hundred random changes among twenty groups are compared with an oracle.
 async fn fewest_moves_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
@@ -117,7 +121,7 @@ async fn fewest_moves_4a(sim: Sim) {
     cfg.finish();
 }
 
-/// Joins or takes away one to three groups, or moves a shard.
+/// Adds or removes one to three groups, or moves a shard.
 pub(crate) async fn random_change(ck: &mut Client, rng: &mut SmallRng, before: &ShardConfig) -> ShardConfig {
     let absent = (1..=20).filter(|gid| !before.groups.contains_key(gid));
     let present = before.groups.keys().copied();
@@ -139,8 +143,9 @@ pub(crate) async fn random_change(ck: &mut Client, rng: &mut SmallRng, before: &
     }
 }
 
-/// Goal: when no group is left, all shards are nobody's, and the next group gets them all. Method: the last two groups go, first one
-/// by one, then at once.
+/// Goal: when no group is left, all shards are unassigned, and the next group to join gets them
+/// all.
+/// Method: the last two groups leave, first one by one and then together.
 async fn last_group_leaves_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());

@@ -1,4 +1,5 @@
-//! Lost messages, crashes and partitions, none of which the official tests of 4A have.
+//! Extra tests with lost messages, crashes and partitions, which the official 4A tests do not
+//! cover.
 
 use std::{
     sync::{
@@ -24,8 +25,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// How many clerks work at once.
 pub(super) const CLERKS: Gid = 5;
 
-/// Goal: requests that are lost, and answers that are lost, and requests that come late, add no change and drop none. Method: clerks
-/// join, move and leave on a lossy network; in the end there are exactly as many configurations as changes.
+/// Goal: lost requests, lost replies and late requests neither repeat nor drop a change.
+/// Method: clerks join, move and leave on a lossy network. In the end there must be exactly one new
+/// configuration per change.
 async fn unreliable_4a(sim: Sim) {
     const ROUNDS: u64 = 5;
     let cfg = Config::make(&sim, 3, true).begun();
@@ -39,7 +41,8 @@ async fn unreliable_4a(sim: Sim) {
     cfg.finish();
 }
 
-/// Each of the clerks joins, moves and leaves so often, all at once. In the end the groups are `1..=CLERKS`. Returns how many changes that makes.
+/// Runs all clerks concurrently, each with `rounds` rounds of join, move and leave. The final
+/// groups are `1..=CLERKS`. Returns the total number of changes.
 pub(super) async fn changes(cfg: &Config, rounds: u64) -> u64 {
     let clerks = (1..=CLERKS).map(|gid| {
         let cfg = cfg.clone();
@@ -61,8 +64,10 @@ pub(super) async fn changes(cfg: &Config, rounds: u64) -> u64 {
     CLERKS * (rounds * 4 + 1)
 }
 
-/// Goal: a leader that is cut off from the others, and does not know it, answers no Query from what it has. Method: ten times, a clerk
-/// that reaches only the old leader asks while the other side makes a change.
+/// Goal: a leader that has been cut off without noticing does not answer a Query from its local
+/// state.
+/// Method: ten times, the other side makes a change, and a clerk that can reach only the old leader
+/// sends a Query.
 async fn stale_leader_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
@@ -87,8 +92,9 @@ async fn stale_leader_4a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: changes survive the leader that was making them, and are made once. Method: clerks join and leave without end while one leader
-/// after the other crashes and returns; in the end there are exactly as many configurations as changes.
+/// Goal: changes survive the crash of the leader that was making them, and are applied once.
+/// Method: clerks join and leave continuously while successive leaders crash and restart. In the
+/// end there must be exactly one new configuration per change.
 async fn leader_crash_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let stop = Arc::new(AtomicBool::new(false));
@@ -115,7 +121,7 @@ async fn leader_crash_4a(sim: Sim) {
     cfg.finish();
 }
 
-/// Joins and leaves until stopped. Returns how many changes it has made; its group is there in the end.
+/// Joins and leaves until stopped, ending with a join. Returns the number of changes.
 async fn come_and_go(cfg: Config, gid: Gid, stop: Arc<AtomicBool>) -> u64 {
     cfg.sim().scatter().await;
     let mut ck = cfg.make_client(&cfg.all());
@@ -125,7 +131,8 @@ async fn come_and_go(cfg: Config, gid: Gid, stop: Arc<AtomicBool>) -> u64 {
         ck.leave(&[gid]).await;
         ck.join(numbered(gid, &["a"])).await;
         changes += 2;
-        // In real time a call takes no time, and ten thousand configurations show no more than a few hundred.
+        // Pause, because calls are almost instant on the real clock, and ten thousand
+        // configurations test no more than a few hundred do.
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     changes

@@ -1,4 +1,5 @@
-//! The same configurations on every server, looked at directly: the official tests compare what two leaders say of the newest.
+//! An extra test that inspects every server's configurations directly. The official tests compare
+//! only the newest configuration, as reported by two leaders.
 
 use rand::RngExt;
 use simulator::{Case, Sim, cases};
@@ -10,9 +11,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestSameConfigsStrict4A" same_configs_4a "Test: all configurations are the same on every server (4A)";
 };
 
-/// Goal: every server has come to the same configurations, all of them, and comes to them again after a crash. Method: random
-/// changes, some while a server is away; in the end a look at each server. Every hash map has a seed of its own, so a division that
-/// depends on the order of one is different on every server, and after every restart.
+/// Goal: every server computes the same configurations, and computes them again after a crash.
+/// Method: the test makes random changes, some while a server is down, and inspects each server.
+/// Every hash map has its own seed, so a rebalancing that depends on iteration order differs
+/// between servers and after every restart.
 async fn same_configs_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());

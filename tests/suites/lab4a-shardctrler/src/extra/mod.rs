@@ -1,4 +1,5 @@
-//! Extra tests: what the official ones seem to check, but let through. They are ours, not the course's.
+//! Extra tests for bugs that the official tests seem to cover but miss. They are not part of the
+//! course.
 
 mod division;
 mod faults;
@@ -32,7 +33,7 @@ pub(super) fn cases() -> Vec<Case> {
     .concat()
 }
 
-/// Tests of what the course does not ask for.
+/// Tests of behaviour that the course does not require.
 const OF_THE_REFERENCE: &[Case] = cases! {
     "4A" Extra "TestRefusalsStrict4A" refusals_4a "Test: bad arguments change nothing (4A)";
     "4A" Extra "TestLaggingServerStrict4A" lagging_server_4a "Test: a lagging server gets all configurations in a snapshot (4A)";
@@ -41,13 +42,14 @@ const OF_THE_REFERENCE: &[Case] = cases! {
 #[cfg(not(feature = "inside"))]
 use self::{skipped as lagging_server_4a, skipped as refusals_4a};
 
-/// What takes the place of each.
+/// Replaces each of these tests when the feature `inside` is off.
 #[cfg(not(feature = "inside"))]
 async fn skipped(sim: Sim) {
     sim.skip("the course does not ask for this, and here is another solution than the reference");
 }
 
-/// `after` divides the shards evenly among its groups, and no division that does could be reached from `before` by moving fewer.
+/// Checks that `after` divides the shards evenly among its groups, and that no even division could
+/// be reached from `before` with fewer moves.
 #[track_caller]
 pub(super) fn check_division(sim: &Sim, before: &ShardConfig, after: &ShardConfig) {
     let groups: Vec<Gid> = after.groups.keys().copied().collect();
@@ -57,13 +59,14 @@ pub(super) fn check_division(sim: &Sim, before: &ShardConfig, after: &ShardConfi
     sim.check(moved == fewest, seen);
 }
 
-/// The shards that have changed hands.
+/// Returns the shards whose owner has changed.
 fn moved(before: &ShardConfig, after: &ShardConfig) -> Vec<usize> {
     (0..N_SHARDS).filter(|&shard| before.shards[shard] != after.shards[shard]).collect()
 }
 
-/// How many shards must move until `groups` have them evenly: those that nobody of them has, and what each has above its due.
-/// The groups with most shards are the ones that may keep one more.
+/// Returns how many shards must move to divide them evenly among `groups`: those that none of the
+/// groups owns, plus each group's surplus over its share. The groups with the most shards get the
+/// larger shares.
 fn fewest_moves(before: &ShardConfig, groups: &[Gid]) -> usize {
     if groups.is_empty() {
         return before.shards.iter().filter(|&&gid| gid != NO_GROUP).count();
@@ -71,7 +74,7 @@ fn fewest_moves(before: &ShardConfig, groups: &[Gid]) -> usize {
     let count = |gid: &Gid| before.shards.iter().filter(|&owner| owner == gid).count();
     let mut counts: Vec<usize> = groups.iter().map(count).collect();
     counts.sort_unstable_by_key(|&count| Reverse(count));
-    // Dealt out one by one, the first ones get the odd shards.
+    // Deal the shards out one by one, so that the first groups get the remainder.
     let due = |place: usize| (place..N_SHARDS).step_by(groups.len()).count();
     let surplus: usize =
         counts.iter().enumerate().map(|(place, &count)| count.saturating_sub(due(place))).sum();

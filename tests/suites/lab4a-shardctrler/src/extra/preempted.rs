@@ -1,4 +1,4 @@
-//! A handler's thread is preempted, and the group goes on without it.
+//! An extra test that preempts a handler's thread while the rest of the group keeps running.
 
 use clients::PreemptedLeader;
 use simulator::{Case, Sim, cases};
@@ -13,8 +13,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestPreemptedHandler4A" preempted_handler_4a "Test: a handler is preempted after Start() (4A)";
 };
 
-/// Goal: a handler gets its result however soon the command is applied. Method: its thread stands still after each call of Raft in turn, until the
-/// command has been applied. Error: it enters the table of waiters after Start() has returned, under a lock of its own.
+/// Goal: a handler gets its result however soon the command is applied.
+/// Method: its thread is paused after each call into Raft in turn, until the command has been
+/// applied.
+/// Error: it registers as a waiter only after Start() has returned, in a separate critical section.
 async fn preempted_handler_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut client = cfg.make_client(&cfg.all());

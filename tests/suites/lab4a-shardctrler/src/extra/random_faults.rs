@@ -1,4 +1,5 @@
-//! Random faults: requests come late and twice as well, and servers crash between two saves.
+//! An extra test with random faults: requests are also delayed and duplicated, and servers crash
+//! between two saves.
 
 use std::time::Duration;
 
@@ -18,13 +19,17 @@ pub(super) const CASES: &[Case] = cases! {
 const NETWORK: Faults = Faults { lost: 5, doubled: 30, late: 15, late_up_to: Duration::from_millis(900) };
 const ROUNDS: u64 = 6;
 
-/// Goal: a request that comes twice, or late, adds no change and drops none; and a server that has crashed has the same configurations as before (§8).
-/// Method: clerks join, move and leave under random faults; in the end there are exactly as many configurations as changes, the same on each server. Error:
-/// requests are distinguished by less than client and serial number, or by what is lost in a crash.
+/// Goal: a duplicated or late request neither repeats nor drops a change, and a restarted server
+/// has the same configurations as before (§8).
+/// Method: clerks join, move and leave under random faults. In the end every server must have the
+/// same configurations, with exactly one new configuration per change.
+/// Error: requests are not identified by both client and serial number, or duplicate detection
+/// relies on state that a crash loses.
 async fn random_faults_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     cfg.cluster().net.faults(Some(NETWORK));
-    // Dropped, it causes none any more. That it went well is part of the test.
+    // Dropping this future stops the faults. It runs in the test's own task, so any failure in it
+    // fails the test.
     let faults = inject_faults(cfg.clone(), sim.rng("faults"));
     let made = tokio::select! {
         biased;
@@ -36,7 +41,7 @@ async fn random_faults_4a(sim: Sim) {
     repair(&cfg);
     let mut ck = cfg.make_client(&cfg.all());
     check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
-    // A request that is still on its way has come by then.
+    // Wait until all delayed requests have arrived.
     sleep(NETWORK.late_up_to).await;
     cfg.same_history(made).await;
     cfg.finish();

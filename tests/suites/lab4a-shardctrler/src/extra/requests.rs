@@ -1,4 +1,4 @@
-//! What each request does, and what a bad one does not.
+//! Extra tests of the effect of each request.
 
 use shardctrler::Config as ShardConfig;
 use simulator::{Case, Sim, cases};
@@ -16,9 +16,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestReusedGidStrict4A" reused_gid_4a "Test: a gid is used again (4A)";
 };
 
-/// Goal: Join, Leave and Move make exactly one configuration each; a Move to the present owner too. Old numbers give what there was,
-/// and numbers too large give the newest. A Move changes one shard, and the next Join divides all of them again. Method: one of each,
-/// and a look at all numbers after it.
+/// Goal: every Join, Leave and Move creates exactly one configuration, even a Move to the current
+/// owner. A Query returns the old configuration for an old number, and the newest for a number that
+/// is too large. A Move changes one shard, and the next Join rebalances them all.
+/// Method: the test makes each kind of change, and then queries every number.
 async fn numbers_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
@@ -46,8 +47,9 @@ async fn numbers_4a(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a group that has left may come again, on other servers; the old configurations still name the old ones. Method: just that,
-/// three times.
+/// Goal: a group that has left may rejoin with other servers, and the old configurations still list
+/// its old servers.
+/// Method: one group joins and leaves three times.
 async fn reused_gid_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());

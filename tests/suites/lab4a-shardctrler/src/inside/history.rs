@@ -1,4 +1,4 @@
-//! What each server has, looked at directly.
+//! Inspects each server's configurations directly.
 
 use std::time::Duration;
 
@@ -6,12 +6,13 @@ use shardctrler::{Config as ShardConfig, ConfigNum, ShardCtrlerServer};
 
 use crate::config::Config;
 
-/// How long a server may take to learn what the others know: a few elections, and the heartbeat after them.
+/// How long a server may take to catch up. This allows for a few elections and the heartbeat after
+/// them.
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(5);
 
 impl Config {
-    /// Waits until every living server has configuration `newest`, and looks at each directly: they have the same configurations from 0
-    /// to `newest`, and no other.
+    /// Waits until every running server has configuration `newest`. Then checks directly that all
+    /// have the same configurations from 0 to `newest`, and no others.
     pub(crate) async fn same_on_all_servers(&self, newest: ConfigNum) {
         let histories = self.caught_up(newest).await;
         for (server, history) in histories.iter().enumerate() {
@@ -29,7 +30,8 @@ impl Config {
         }
     }
 
-    /// All configurations of each living server, as soon as they are at `newest`: only the leader knows at once what is committed.
+    /// Waits until each running server has reached `newest`, and returns all their configurations.
+    /// The wait is needed because followers learn of a commit later than the leader.
     async fn caught_up(&self, newest: ConfigNum) -> Vec<Vec<ShardConfig>> {
         let since = self.sim().now();
         loop {
@@ -46,7 +48,7 @@ impl Config {
         }
     }
 
-    /// Looks at all configurations of each living server.
+    /// Calls `look` on the configurations of each running server.
     fn histories<T>(&self, look: impl Fn(&[ShardConfig]) -> T) -> Vec<T> {
         let look = |server: &ShardCtrlerServer| server.rsm().inspect(|it| look(it.machine().configs()));
         self.cluster().replicas().iter().map(look).collect()

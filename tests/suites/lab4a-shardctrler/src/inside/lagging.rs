@@ -1,16 +1,18 @@
-//! Snapshots, which the labs do not ask of the controller.
+//! Tests the controller's snapshots, which the labs do not require.
 
 use shardctrler::N_SHARDS;
 use simulator::Sim;
 
 use crate::{client::numbered, config::Config, extra::random_change};
 
-/// After so many changes, the log must have been cut: about twice as many as the reference needs.
+/// The log must have been trimmed after this many changes, about twice as many as the reference
+/// needs.
 const MOVES_MAX: usize = 3000;
 
-/// Goal: a snapshot holds all configurations, and a server that has missed entries which are no longer in the log gets it. Method:
-/// one server is cut off while the others change configurations until the log has been cut. Changes and not queries, which need not
-/// are in the log.
+/// Goal: a snapshot holds all configurations, and is sent to a server that has missed entries that
+/// are no longer in the log.
+/// Method: one server is cut off while the others change configurations until the log is trimmed.
+/// The test uses changes because queries need not go through the log.
 pub(crate) async fn lagging_server_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
@@ -25,7 +27,7 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
     }
     let gid = 21;
     newest = majority.join(numbered(gid, &["a"])).await;
-    // From here on configurations are small, or a thousand of them would take their time.
+    // Keep the configurations small from here on, because a thousand large ones would be slow.
     let others: Vec<_> = newest.groups.into_keys().filter(|&other| other != gid).collect();
     if !others.is_empty() {
         majority.leave(&others).await;
@@ -46,7 +48,7 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
         first > behind + 1,
         format!("server 2 has come from {behind} without a snapshot: log from {first}"),
     );
-    // All at once, so that each has only what it has saved.
+    // Crash all servers at once, so that each has only its saved state.
     cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
     cfg.all().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();

@@ -1,5 +1,5 @@
-//! What knows how the reference is built: its servers are looked at directly, and its answers to bad arguments are known. Where another solution
-//! is tested, the feature `inside` is off.
+//! Tests that depend on the reference solution's internals. They inspect its servers directly and
+//! expect its replies to bad arguments. For other solutions the feature `inside` is off.
 
 mod history;
 mod lagging;

@@ -1,4 +1,5 @@
-//! What the course leaves open, as the reference answers it: every bad argument is refused with a word of its own.
+//! Tests how the reference handles bad arguments, which the course leaves unspecified. Each kind is
+//! refused with its own error.
 
 use shardctrler::{Command, Config as ShardConfig, Gid, Refusal};
 use simulator::Sim;
@@ -10,8 +11,9 @@ use crate::{
     extra::check_division,
 };
 
-/// Goal: a bad argument is refused with the right word, and changes nothing, not even the part of it that is good. Method: every kind
-/// of it, each followed by a look.
+/// Goal: a request with a bad argument is refused with the right error and changes nothing, even if
+/// part of it is valid.
+/// Method: the test sends every kind of bad argument, and queries the configuration after each.
 pub(crate) async fn refusals_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
@@ -27,7 +29,7 @@ pub(crate) async fn refusals_4a(sim: Sim) {
         );
         check_same_config(&sim, &before, &ck.newest().await);
     }
-    // The next good one gets the next number.
+    // The next valid change gets the next number.
     let after = ck.join(group(3, &["d"])).await;
     sim.check(
         after.num == before.num + 1,
@@ -38,7 +40,7 @@ pub(crate) async fn refusals_4a(sim: Sim) {
     cfg.finish();
 }
 
-/// To groups 1 and 2.
+/// Returns commands that are invalid when only groups 1 and 2 exist, with the expected refusals.
 fn bad_arguments() -> Vec<(Command, Refusal)> {
     let join = |gids: &[(Gid, &[&str])]| Command::Join {
         servers: gids.iter().flat_map(|(gid, servers)| group(*gid, servers)).collect(),
