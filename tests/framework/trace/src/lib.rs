@@ -1,6 +1,8 @@
-//! The events of a run: their fields and words, the invariants that they must keep, and their diagram.
+//! The events of a run: their fields and wording, the invariants that they must satisfy, and their
+//! diagram.
 //!
-//! A trace has one JSON object per line: a [`Header`], then the events. `docs/src/trace.md` describes the format.
+//! A trace has one JSON object per line: a [`Header`], then the events. `docs/src/trace.md`
+//! describes the format.
 //!
 //! | module | its question |
 //! | --- | --- |
@@ -13,7 +15,7 @@
 //! | [`fold`] | what only repeats? |
 //! | [`diagram`] | how does it look on a page? |
 //!
-//! This crate must not know how a run is made, nor any lab. Start reading at `table.rs`.
+//! This crate must not depend on any lab or on how a run is executed. Start reading at `table.rs`.
 
 pub mod diagram;
 pub mod fold;
@@ -44,13 +46,13 @@ pub use words::{Sentence, cut, paper_name, seconds};
 /// The version of the format. A reader refuses any other.
 pub const VERSION: u32 = 1;
 
-/// How a run begins to say that its events could not all be written down; why follows.
+/// The prefix of a run's note that not all of its events could be written. The reason follows it.
 pub const NOT_WHOLE: &str = "note: the trace is not whole: ";
 
-/// Ends the name of the trace of a run that `lab shrink` has made small, see [`shrunk`] and [`file_name`].
+/// The file name suffix of a trace that `lab shrink` produced. See [`shrunk`] and [`file_name`].
 pub const SHRUNK: &str = "-shrunk";
 
-/// The group of a server of Lab 4B, by its name: 100 of `server-100-2`.
+/// Returns the group in the name of a Lab 4B server, such as 100 for `server-100-2`.
 pub fn gid_of(server: &str) -> Option<u64> {
     server.strip_prefix("server-")?.split_once('-')?.0.parse().ok()
 }
@@ -68,13 +70,13 @@ pub struct Header {
     pub seed: u64,
     /// `virtual` or `real`.
     pub clock: protocol::Clock,
-    /// The schedule by which the run went, a decision per line; empty if chance decided.
+    /// The schedule that the run followed, one decision per line. Empty if its faults were random.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub schedule: Vec<String>,
 }
 
 impl Header {
-    /// As it is in a file, with the end of the line.
+    /// Returns the header's line in a file, including the newline.
     pub fn to_line(&self) -> Vec<u8> {
         let mut line = serde_json::to_vec(self).expect("plain data always encodes");
         line.push(b'\n');
@@ -82,29 +84,32 @@ impl Header {
     }
 }
 
-/// Where the traces of failed runs are kept, and the pages that belong to them: next to the other results of the build, if this is a
-/// workspace.
+/// Returns the folder for the traces of failed runs and their pages. In a workspace, it is next to
+/// the other build output.
 pub fn folder() -> PathBuf {
     if Path::new("Cargo.toml").exists() { PathBuf::from("target/lab") } else { env::temp_dir().join("lab") }
 }
 
-/// How the trace of a failed run is called there. `suffix` distinguishes what would have the same name.
+/// Returns the file name of a failed run's trace. `suffix` distinguishes traces that would
+/// otherwise have the same name.
 pub fn file_name(part: &str, test: &str, seed: u64, suffix: &str) -> String {
     format!("{part}-{}-{seed}{suffix}.jsonl", test.replace(' ', "-"))
 }
 
-/// Where `lab shrink` keeps the events of the smallest cause of a run, next to those of the run.
+/// Returns the path, next to the original trace, at which `lab shrink` stores the trace of the
+/// minimized run.
 pub fn shrunk(trace: &Path) -> PathBuf {
     let name = trace.file_stem().unwrap_or_default().to_string_lossy();
     trace.with_file_name(format!("{name}{SHRUNK}.jsonl"))
 }
 
-/// The page of `lab view` for a trace, unless another one is asked for.
+/// Returns the default path of the page that `lab view` writes for a trace.
 pub fn view_page(trace: &Path) -> PathBuf {
     trace.with_extension("html")
 }
 
-/// The page that shows why the history of a run is not linearizable. It must not be the one that `lab view` writes.
+/// Returns the path of the page that shows why a run's history is not linearizable. It must differ
+/// from the page of `lab view`.
 pub fn history_page(trace: &Path) -> PathBuf {
     let name = trace.file_stem().unwrap_or_default().to_string_lossy();
     trace.with_file_name(format!("{name}-history.html"))
@@ -114,7 +119,7 @@ pub fn history_page(trace: &Path) -> PathBuf {
 mod tests {
     use super::*;
 
-    /// Goal: no file of a run replaces another one, and each name is one word for a shell.
+    /// A run's files all have different names, and each name is a single shell word.
     #[test]
     fn the_files_of_a_run_have_names_of_their_own() {
         let trace = PathBuf::from(file_name("labrpc", "a test", 7, ""));

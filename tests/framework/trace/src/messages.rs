@@ -1,36 +1,36 @@
-//! The index of messages: which events belong to one request and its reply.
+//! An index that groups the events of each request and its reply.
 
 use rustc_hash::FxHashMap;
 
 use crate::{Event, Name, What};
 
-/// One request and its reply. Events are given by their places in the list of which the index was made.
+/// One request and its reply. Events are identified by their position in the indexed list.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Message<'a> {
     /// The sender; empty if the test has not named it.
     pub from: &'a str,
     /// The receiver.
     pub to: &'a str,
-    /// Without the name of its service.
+    /// The method, without the name of its service.
     pub method: &'a str,
     /// Counts the requests of this method between these two, from 1.
     pub number: u64,
-    /// The request leaves.
+    /// The event at which the request is sent.
     pub sent: usize,
-    /// Its handler begins; of a duplicated request, for the last time.
+    /// The event at which its handler starts. For a duplicated request, this is the last delivery.
     pub delivered: Option<usize>,
     /// Whether the network has delivered it more than once.
     pub is_duplicated: bool,
-    /// The reply leaves the server.
+    /// The event at which the reply leaves the server.
     pub replied: Option<usize>,
-    /// The reply reaches the caller.
+    /// The event at which the reply reaches the caller.
     pub returned: Option<usize>,
-    /// The caller learns that there is no reply.
+    /// The event at which the caller learns that there is no reply.
     pub dropped: Option<usize>,
 }
 
 impl Message<'_> {
-    /// As a fault schedule names it: `request_vote 2 from 1 to 2`.
+    /// Returns the message's name in a schedule, such as `request_vote 2 from 1 to 2`.
     pub fn name(&self) -> String {
         format!("{} {} from {} to {}", self.method, self.number, self.from, self.to)
     }
@@ -38,14 +38,14 @@ impl Message<'_> {
 
 /// All messages of a run. Those whose `send` is on a damaged line are left out.
 pub struct Messages<'a> {
-    /// In the order in which they were sent.
+    /// The messages, in the order in which they were sent.
     pub list: Vec<Message<'a>>,
-    /// Places in the list, by the field `call`.
+    /// Maps the field `call` to an index in the list.
     places: FxHashMap<u64, usize>,
 }
 
 impl<'a> Messages<'a> {
-    /// Makes the index of these events.
+    /// Builds the index of these events.
     pub fn new(events: impl IntoIterator<Item = &'a Event>) -> Self {
         let mut messages = Messages { list: Vec::new(), places: FxHashMap::default() };
         let mut numbers: FxHashMap<_, u64> = FxHashMap::default();
@@ -71,7 +71,7 @@ impl<'a> Messages<'a> {
         messages
     }
 
-    /// The message to which an event belongs.
+    /// Returns the message to which an event belongs.
     pub fn of(&self, event: &Event) -> Option<&Message<'a>> {
         Some(&self.list[self.place(event)?])
     }

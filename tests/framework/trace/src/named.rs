@@ -1,17 +1,17 @@
-//! What an event says, by name.
+//! An event's fields, accessed by name.
 
 use std::hash::{DefaultHasher, Hash};
 
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
-/// All fields of an event, in the order of their names. There are a dozen, and readers ask for each again and again: to look through them takes
-/// less time than any tree.
+/// All fields of an event, sorted by name. There are only about a dozen and they are read
+/// repeatedly, so a linear search is faster than a tree.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NamedValues(Vec<(String, Value)>);
 
 impl NamedValues {
-    /// The value of a field.
+    /// Returns the value of a field.
     pub fn get(&self, name: &str) -> Option<&Value> {
         self.iter().find(|(known, _)| *known == name).map(|(_, value)| value)
     }
@@ -20,13 +20,14 @@ impl NamedValues {
         self.0.iter().map(|(name, value)| (name, value))
     }
 
-    /// All but those of these names.
+    /// Returns all fields except those with these names.
     pub fn without(&self, left_out: &[&str]) -> Vec<(&str, &Value)> {
         let all = self.iter().map(|(name, value)| (name.as_str(), value));
         all.filter(|(name, _)| !left_out.contains(name)).collect()
     }
 
-    /// Takes all fields into a hash but those of these names, and those of the others that are numbers.
+    /// Hashes all fields except those in `left_out`, and those in `left_out_numbers` whose value is
+    /// a number.
     pub fn hash(&self, left_out: &[&str], left_out_numbers: &[&str], hasher: &mut DefaultHasher) {
         let mut fields = self.without(left_out);
         fields.retain(|(name, value)| !value.is_number() || !left_out_numbers.contains(name));
@@ -54,7 +55,8 @@ mod tests {
 
     use super::*;
 
-    /// Goal: events are alike if they differ in what is left out only. Method: a field that is left out, and one whose numbers are.
+    /// Events hash equally if they differ only in omitted fields. The test has one field that is
+    /// always omitted, and one that is omitted only as a number.
     #[test]
     fn only_numbers_of_a_field_can_be_left_out() {
         let hash = |fields: Value| {

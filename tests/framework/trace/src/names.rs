@@ -1,4 +1,5 @@
-//! The fields that [`What`](super::What) and the invariants ask an event for. A program knows them by number: a run asks a million times.
+//! The fields that [`What`](super::What) and the invariants read from an event. They are numbered,
+//! because a run looks them up a million times.
 
 macro_rules! names {
     ($($name:ident = $text:literal,)*) => {
@@ -10,10 +11,11 @@ macro_rules! names {
         }
 
         impl Name {
-            /// How many there are.
+            /// The number of names.
             pub const COUNT: usize = [$($text),*].len();
 
-            /// [`Name::of`] for the compiler: a row of the table with a field that is not listed here does not compile.
+            /// A compile-time [`Name::of`], so that a table row with an unlisted field does not
+            /// compile.
             pub(crate) const fn called(text: &str) -> Name {
                 $(if text.as_bytes().eq_ignore_ascii_case($text.as_bytes()) {
                     return Name::$name;
@@ -21,12 +23,12 @@ macro_rules! names {
                 panic!("add this field to names.rs")
             }
 
-            /// As it is in a trace.
+            /// Returns the field's name in a trace.
             pub fn text(self) -> &'static str {
                 [$($text),*][self as usize]
             }
 
-            /// The one that has this text in a trace.
+            /// Returns the field that has this name in a trace.
             pub fn of(text: &str) -> Option<Name> {
                 match text {
                     $($text => Some(Name::$name),)*
@@ -103,7 +105,7 @@ names! {
 mod tests {
     use super::{super::read::Event, Name};
 
-    /// Goal: a program that asks for a field as it is called in the trace goes on working.
+    /// A program that looks up a field by its name in the trace keeps working.
     #[test]
     fn a_field_has_its_name_and_its_text() {
         let fields = serde_json::from_str(r#"{"server": "a", "term": 3, "key": ""}"#).expect("an event");

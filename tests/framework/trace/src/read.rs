@@ -1,4 +1,4 @@
-//! Reading a trace back.
+//! Reads a trace from a file.
 
 use std::{
     fmt,
@@ -10,17 +10,18 @@ use serde_json::Value;
 
 use super::{Fields, Header, Name, VERSION, What, named::NamedValues};
 
-/// The largest trace that is read, in bytes: ten times what the longest official test writes. In memory it takes eleven times as much.
+/// The size limit for a trace, in bytes. It is ten times what the longest official test writes. A
+/// trace takes eleven times its size in memory.
 const BYTES_MAX: u64 = 256_000_000;
 
 /// A trace in memory.
 #[derive(Debug)]
 pub struct Trace {
-    /// Which run it is of.
+    /// Identifies the run.
     pub header: Header,
     /// All events, in their order.
     pub events: Vec<Event>,
-    /// What could not be read: the number of the line, and why. The rest is whole.
+    /// The number of each unreadable line, with the reason. All other lines are intact.
     pub broken: Vec<(usize, String)>,
 }
 
@@ -33,12 +34,12 @@ pub struct Event {
     pub fields: NamedValues,
 }
 
-/// Why a file is no trace that can be read.
+/// Why a file cannot be read as a trace.
 #[derive(Debug)]
 pub enum Refusal {
     /// The file cannot be opened or read.
     Io(io::Error),
-    /// It does not begin as a trace does.
+    /// The file does not begin with a trace's header.
     NoTrace,
     /// It was written in another version of the format.
     OtherVersion(u64),
@@ -71,16 +72,16 @@ impl Trace {
     /// Reads a whole trace.
     ///
     /// # Errors
-    /// If the file cannot be read, or does not begin with a header of this version. A line that cannot be read is no error:
-    /// it is noted in [`Trace::broken`].
+    /// Fails if the file cannot be read or does not begin with a header of this version. An
+    /// unreadable line is not an error, and is recorded in [`Trace::broken`].
     pub fn read(path: &Path) -> Result<Trace, Refusal> {
         Trace::hear(&*plain_text::read_damaged(path, BYTES_MAX)?)
     }
 
-    /// Reads a trace that may still be written, line by line.
+    /// Reads a trace line by line, possibly while it is still being written.
     ///
     /// # Errors
-    /// As [`Trace::read`].
+    /// Fails in the same cases as [`Trace::read`].
     pub fn hear(mut text: impl BufRead) -> Result<Trace, Refusal> {
         let (mut first, mut events, mut broken) = (None, Vec::new(), Vec::new());
         let mut bytes = Vec::new();
@@ -105,7 +106,7 @@ impl Trace {
         Ok(Trace { header: first.ok_or(Refusal::NoTrace)?, events, broken })
     }
 
-    /// The servers that do or suffer anything, in natural order.
+    /// Returns the servers that any event names, in natural order.
     pub fn servers(&self) -> Vec<String> {
         let mut servers: Vec<String> = Vec::new();
         for name in self.events.iter().filter_map(|event| event.text(Name::Server)) {
@@ -118,7 +119,7 @@ impl Trace {
     }
 }
 
-/// Names with numbers in them, as people count.
+/// Returns a sort key that orders the numbers in a name numerically.
 fn sort_key(name: &str) -> (String, Vec<u64>) {
     let letters = name.chars().filter(|c| !c.is_ascii_digit()).collect();
     let numbers = name.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok());
@@ -135,12 +136,13 @@ fn header(line: &[u8]) -> Result<Header, Refusal> {
 }
 
 impl Event {
-    /// A field that is text, by its [`Name`] or as it is called in the trace; empty text counts as missing.
+    /// Returns a text field, given its [`Name`] or its name in the trace. Empty text counts as
+    /// missing.
     pub fn text(&self, field: impl AsRef<str>) -> Option<&str> {
         self.fields.get(field.as_ref())?.as_str().filter(|text| !text.is_empty())
     }
 
-    /// A field that is a number, likewise.
+    /// Returns a numeric field, given its `Name` or its name in the trace.
     pub fn number(&self, field: impl AsRef<str>) -> Option<u64> {
         self.fields.get(field.as_ref())?.as_u64()
     }
@@ -150,32 +152,32 @@ impl Event {
         self.number("t").unwrap_or(0)
     }
 
-    /// What it is about.
+    /// Returns the event's topic.
     pub fn topic(&self) -> &str {
         self.text(Name::Topic).unwrap_or("")
     }
 
-    /// What happened.
+    /// Returns the event's name, which says what happened.
     pub fn name(&self) -> &str {
         self.text(Name::Event).unwrap_or("")
     }
 
-    /// Its row in the table, with the values of its fields.
+    /// Returns the event's variant in the table, with the values of its fields.
     pub fn what(&self) -> What<'_> {
         What::of(self)
     }
 
-    /// The server on which it happens; empty if there is none.
+    /// Returns the server on which the event happened, or an empty string if there is none.
     pub fn server(&self) -> &str {
         self.text(Name::Server).unwrap_or("")
     }
 
-    /// Whether it is a step of a message.
+    /// Returns whether the event is a stage of a message.
     pub fn is_of_message(&self) -> bool {
         self.topic() == "NET" && self.number(Name::Call).is_some()
     }
 
-    /// The method of a request, without the name of its service.
+    /// Returns a request's method, without the name of its service.
     pub(crate) fn method(&self) -> &str {
         self.text(Name::Method).and_then(|method| method.rsplit('.').next()).unwrap_or("")
     }
@@ -201,8 +203,8 @@ mod tests {
 
     const HEADER: &str = r#"{"trace": 1, "part": "4B", "test": "TestMine", "seed": 7, "clock": "virtual"}"#;
 
-    /// Goal: a damaged trace is read as far as it goes, and each line is found by its number. Method: an empty line, one that is cut off, and events of servers whose
-    /// names end with numbers.
+    /// The readable lines of a damaged trace are read, and keep their line numbers. The test has an
+    /// empty line, a truncated line, and events of servers whose names end in numbers.
     #[test]
     fn what_can_be_read_is_read() {
         let text = format!(

@@ -1,17 +1,17 @@
-//! The columns of the table of events, and the macro that makes code of its rows.
+//! The columns of the table of events, and the macro that generates code from its rows.
 
 use crate::{Event, Name};
 
-/// The fields of an event, whether its run goes on or is recorded.
+/// The fields of an event from a live or a recorded run.
 pub trait Fields {
-    /// A field that is text, which may be empty.
+    /// Returns a text field, which may be empty.
     fn any_text(&self, field: Name) -> Option<&str>;
-    /// A field that is a number.
+    /// Returns a numeric field.
     fn number(&self, field: Name) -> Option<u64>;
-    /// A field that is true or false.
+    /// Returns a Boolean field.
     fn flag(&self, field: Name) -> Option<bool>;
 
-    /// A field that is text; empty text counts as missing.
+    /// Returns a text field. Empty text counts as missing.
     fn text(&self, field: Name) -> Option<&str> {
         self.any_text(field).filter(|text| !text.is_empty())
     }
@@ -21,16 +21,19 @@ pub trait Fields {
 pub(crate) struct Row {
     pub(crate) lane: Lane,
     pub(crate) effect: Effect,
-    /// In `lab logs` and failure reports. Empty: the name and all fields.
+    /// The wording in `lab logs` and failure reports. If it is empty, the name and all fields are
+    /// shown.
     pub(crate) line: Text,
-    /// In the diagram of `lab view` and `lab play`.
+    /// The wording in the diagram of `lab view` and `lab play`.
     pub(crate) label: Text,
-    /// In the event summary of `lab shrink` and `lab explore`. Empty: the summary leaves it out.
+    /// The wording in the event summary of `lab shrink` and `lab explore`. If it is empty, the
+    /// summary omits the event.
     pub(crate) sentence: Text,
-    /// What follows the names of several servers that do this at once.
+    /// The wording after the names of several servers that do this at once.
     pub(crate) plural: Text,
     pub(crate) weight: Weight,
-    /// Whether a server does this with one entry after the other, so that a summary needs the last one only.
+    /// Whether a server does this for consecutive entries, so that a summary needs only the last
+    /// event.
     pub(crate) is_series: bool,
     pub(crate) tally: Tally,
 }
@@ -49,7 +52,8 @@ impl Row {
     };
 }
 
-/// Where an event is drawn or printed. One that names a server is on that server's lane in any case.
+/// Where an event is drawn or printed. An event that names a server is always on that server's
+/// lane.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lane {
     Server,
@@ -62,23 +66,23 @@ pub(crate) enum Lane {
     Shards,
 }
 
-/// What an event means for folding those that repeat.
+/// How an event affects the folding of repeated events.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// Before anything else has happened, it is part of the start of the servers; later, a step.
+    /// Part of the servers' start if nothing else has happened yet, and a step otherwise.
     Start,
     /// The title of the test.
     Title,
     /// Something has changed, so no later event repeats an earlier one.
     Step,
-    /// It may be repeated without end.
+    /// The event may repeat indefinitely.
     Routine,
 }
 
-/// How much a summary would lack without an event, from least to most.
+/// How important an event is in a summary, from least to most.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Weight {
-    /// What follows from other events.
+    /// A consequence of other events.
     Detail,
     /// A request, or a refusal.
     Minor,
@@ -86,7 +90,7 @@ pub enum Weight {
     Major,
     /// A change of the leader.
     Leadership,
-    /// What the test or a schedule does to servers and messages.
+    /// A fault that the test or a schedule injects into servers or messages.
     Fault,
     /// The failure of the run.
     Failure,
@@ -96,7 +100,7 @@ pub enum Weight {
 #[derive(Clone, Copy)]
 pub(crate) enum Text {
     Template(&'static str),
-    /// For what a template cannot express.
+    /// A function, for wording that a template cannot express.
     By(fn(&Event) -> Option<String>),
 }
 
@@ -109,7 +113,7 @@ impl From<&'static str> for Text {
 /// The wording of several events of one row that are folded away.
 pub(crate) struct Tally(pub(crate) fn(&[&Event]) -> Vec<String>);
 
-/// A type that a field can have in the table.
+/// A type that a field in the table can have.
 pub(crate) trait Field<'a>: Sized {
     fn read(event: &'a dyn Fields, name: Name) -> Option<Self>;
 }
@@ -144,14 +148,14 @@ impl<'a, T: Field<'a>> Field<'a> for Option<T> {
     }
 }
 
-/// Makes `TOPICS`, `What` and `Event::row` of the table.
+/// Generates `TOPICS`, `What` and `Event::row` from the table.
 macro_rules! events {
     ($($topic:literal $(, $topic_column:ident: $topic_value:expr)* => {$(
         $(#[$doc:meta])*
         $variant:ident $({ $($field:ident: $type:ty $(= $default:expr)?),* })? = $($name:literal)|+
         $(, $column:ident: $value:expr)* $(=> if $condition:ident $(, $case_column:ident: $case_value:expr)*)?;
     )*})*) => {
-        /// What events are about, in the order of the course's own log topics.
+        /// The topics of events, in the order of the course's own log topics.
         pub const TOPICS: [&str; [$($topic),*].len()] = [$($topic),*];
 
         /// What has happened.
@@ -164,7 +168,7 @@ macro_rules! events {
         }
 
         impl<'a> What<'a> {
-            /// The row of an event, with the values of its fields.
+            /// Returns an event's variant, with the values of its fields.
             pub fn of(event: &'a dyn Fields) -> What<'a> {
                 let known = || Some(match (event.text(Name::Topic)?, event.text(Name::Event)?) {
                     $($(($topic, $($name)|+) => What::$variant $({$(

@@ -1,8 +1,10 @@
-//! The table of events: for each its fields, its lane, and every wording of it. A new event is one row.
+//! The table of events, with each event's fields, lane and wordings. To add an event, add one row.
 //!
-//! A row is `Variant { fields } = "name in the trace", column: value, …;` with the columns of [`Row`]. A column that a row leaves out has the value
-//! of its topic, which also holds for events that a solution adds. Columns after `if` replace the others where the condition holds.
-//! In a text, `{field}` is the value of a field, and `[…]` is left out unless the event has all fields in it.
+//! A row has the form `Variant { fields } = "name in the trace", column: value, …;`, with the
+//! columns of [`Row`]. An omitted column takes its topic's value, as do events that a solution
+//! adds. Columns after `if` override the others when the condition holds. In a text, `{field}` is
+//! replaced by the field's value, and `[…]` is omitted unless the event has all the fields inside
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -28,11 +30,11 @@ events! {
             weight: Major, sentence: "{server} votes for {candidate} in term {term}", plural: "vote for {candidate} in term {term}"
             => if is_refusal, label: "no vote for {candidate}[: {why}]",
                 weight: Minor, sentence: "{server} does not vote for {candidate}[: {why}]", plural: "";
-        /// By its `status()`, a server has given its vote.
+        /// A server's `status()` shows that it has voted.
         HasVoted = "has voted", line: "has voted for {voted_for}", label: "has voted for {voted_for}";
     }
     "LEADER", effect: Step => {
-        /// A server leads its term, with a log up to there.
+        /// A server is elected leader, with a log up to `last_log_index`.
         Leads { last_log_index: u64 } = "elected", label: "leads term {term}",
             weight: Leadership, sentence: "{server} leads term {term}";
         /// A leader has become a follower.
@@ -40,22 +42,22 @@ events! {
             weight: Leadership, sentence: "{server} steps down: {why}";
     }
     "TERM", label: "term {term}" => {
-        /// A server has started, from its storage or with nothing.
+        /// A server has started, either from its storage or empty.
         ComesUp = "comes up", effect: Start;
-        /// A server follows, in a later term.
+        /// A server becomes a follower in a later term.
         SeesNewerTerm = "newer term seen";
     }
     "LOG" => {
-        /// A leader has got a command.
+        /// A leader has appended a command.
         Appends { index: u64 } = "appended as leader", label: "appends {index}", tally: Tally(uncommitted),
             weight: Minor, sentence: "{server} takes a command as entry {index} of term {term}", is_series: true;
         /// A follower's log has changed from `from` on.
         Stores { from: u64, last_log_index: u64 } = "stored", effect: Step, label: "stores {last_log_index}",
             sentence: "{server} stores entry {last_log_index}"
             => if is_range, label: "stores {from}–{last_log_index}", sentence: "{server} stores entries {from} to {last_log_index}";
-        /// The entry before the new ones does not match; at `at` the logs may still agree.
+        /// The entry before the new ones does not match. The logs may still agree at index `at`.
         RefusesEntries { prev: u64, at: u64 } = "append refused", label: "lacks entry {prev}";
-        /// By its `status()`, a server's log has another last entry.
+        /// A server's `status()` shows a new last log entry.
         LogEnds { index: u64 } = "log ends", line: "log ends with entry {index} of term {entry_term}", label: "log up to {index}";
     }
     "COMMIT", effect: Step, label: "commits {index}" => {
@@ -64,7 +66,7 @@ events! {
             weight: Major, sentence: "{server} commits entry {index}, which is of term {entry_term}", is_series: true;
         /// A follower has heard that the entry is committed.
         LearnsCommit { index: u64, entry_term: u64 } = "by leader", sentence: "{server} learns that entry {index} is committed";
-        /// By its `status()`, a server has another commit index.
+        /// A server's `status()` shows a new commit index.
         HasCommitted { index: u64 } = "committed", line: "committed up to {index}";
     }
     "APPLY", effect: Step => {
@@ -72,27 +74,28 @@ events! {
         Applies { from: u64, to: u64 } = "commands", label: "applies {to}" => if is_range, label: "applies {from}–{to}";
         /// The leader's snapshot goes to the service.
         AppliesSnapshot { index: u64 } = "snapshot", label: "takes over snapshot {index}";
-        /// By its `status()`, a server's service has got everything up to there.
+        /// A server's `status()` shows that its service has received everything up to `index`.
         HasApplied { index: u64 } = "applied", line: "applied up to {index}", label: "applies {index}";
     }
     "PERSIST", label: "saves" => {
-        /// Term, vote and so many entries go to storage.
+        /// The term, the vote and `entries` log entries are saved.
         Saves { from: u64, entries: u64, last_log_index: u64 } = "saved";
     }
     "SNAP", effect: Step, label: "installs snapshot {index}" => {
-        /// The log is discarded up to there.
+        /// The log is discarded up to `index`.
         TakesSnapshot { index: u64 } = "taken by the service", label: "snapshot up to {index}";
         /// The state is replaced by the leader's.
         InstallsSnapshot { index: u64 } = "installed from the leader",
             weight: Minor, sentence: "{server} installs a snapshot up to entry {index}";
-        /// By its `status()`, a server has another snapshot.
+        /// A server's `status()` shows a new snapshot.
         SnapshotEnds { index: u64 } = "snapshot ends", line: "snapshot up to {index}", label: "snapshot up to {index}";
     }
     "NET", weight: Fault => {
         /// A request leaves. All further events of this message have its number, `call`.
         Sends { call: u64, from: &'a str, to: &'a str, method: &'a str, bytes: u64 } = "send",
             lane: Sender, line: "#{call} → {to} {method}[: {says}]", tally: Tally(requests);
-        /// Its handler begins; late, if no caller waits for the reply.
+        /// The request's handler starts. The delivery is late if no caller is waiting for the
+        /// reply.
         Delivers { call: u64 } = "deliver" | "deliver late", lane: Receiver, line: "#{call} {event} ← {from}";
         /// The reply leaves the server.
         Replies { call: u64 } = "reply", lane: Receiver, line: "#{call} reply → {from}[: {says}]";
@@ -106,7 +109,7 @@ events! {
         Connects = "connect", effect: Start, sentence: "{server} is connected again", plural: "are connected again";
         /// The test cuts a server off.
         Disconnects = "disconnect", effect: Start, sentence: "{server} is cut off", plural: "are cut off";
-        /// The requests of one server to another, and their replies, are lost from now on, or arrive again.
+        /// One server's requests to another, and their replies, start or stop being lost.
         Link { from: &'a str, to: &'a str } = "link cut" | "link restored", label: "{event}: {from} → {to}";
         /// The test splits the servers.
         Partition { one: &'a str, other: &'a str } = "partition", effect: Step, label: "partition {one} | {other}";
@@ -117,27 +120,29 @@ events! {
         /// A server starts, from its storage.
         Starts = "start", effect: Start,
             sentence: "{server} starts again from its storage", plural: "start again from their storage";
-        /// Nothing is left of what a server had saved.
+        /// Everything that a server had saved is gone.
         NewDisk = "new disk", sentence: "{server} gets a new disk";
     }
     "CLIENT", lane: Clients, effect: Step, label: "{op} [{key}]" => {
         /// An operation begins.
         Calls { client: &'a str, op: &'a str, key: &'a str, value: &'a str = "" } = "call",
             line: By(client), weight: Minor, sentence: By(client);
-        /// It ends.
+        /// An operation returns.
         IsAnswered { client: &'a str, op: &'a str, key: &'a str, output: &'a str = "" } = "return",
             line: By(client), weight: Major, sentence: By(client);
     }
     "SHARD", lane: Shards, effect: Step, label: "shard {shard} {event}", sentence: "{server}: {event}" => {
-        /// The controller has made this configuration, or the leader of group `gid` puts it into its log. `shards` has the owner of each.
+        /// The controller has created this configuration, or the leader of group `gid` appends it
+        /// to its log. `shards` holds each shard's owner.
         Configuration { num: u64, gid: Option<u64>, shards: Vec<u64> } = "configuration", label: "configuration {num}"
             => if is_of_no_group, weight: Major, sentence: "there is configuration {num}";
         /// A server of a group has heard of this configuration.
         Hears { num: u64 } = "hears", label: "hears of configuration {num}", sentence: "{server} hears of configuration {num}";
-        /// A message from this server has brought `to` what clients have written to `keys`, which are in this shard.
+        /// A message from this server has delivered to `to` the data that clients wrote to `keys`,
+        /// which are in this shard.
         Carries { to: &'a str, shard: u64, keys: &'a str, bytes: u64 } = "carried",
             weight: Major, sentence: "the contents of shard {shard} come from {server} to {to}";
-        /// A group carries out a client's request; configuration `num` gives the shard to `owner`.
+        /// A group applies a client's request. Configuration `num` assigns the shard to `owner`.
         Serves { gid: u64, num: u64, shard: u64, owner: u64 } = "served";
         /// A step of a shard transfer.
         Moves { gid: u64, num: u64, shard: u64 } = "pulled" | "installed" | "deleted" | "settled";
@@ -145,9 +150,9 @@ events! {
     "TEST", effect: Step => {
         /// A section of the test begins.
         Begins { title: &'a str } = "begin", effect: Title, label: "{title}";
-        /// A scenario describes what it plays.
+        /// A scenario describes its current scene.
         Scene { text: &'a str } = "scene", label: "{text}";
-        /// This operation fits into no order. Times are in microseconds.
+        /// This operation cannot be linearized. Times are in microseconds.
         NotLinearizable { client: u64, op: &'a str, since: u64, until: u64 } = "not linearizable",
             label: "not linearizable: client {client}, {op}";
         /// The run has failed.
@@ -170,7 +175,7 @@ fn is_of_no_group(event: &Event) -> bool {
     event.number(Name::Gid).is_none()
 }
 
-/// The candidate, and why it is refused, or else where both logs end.
+/// Describes a vote: the candidate, and either the reason for a refusal or where both logs end.
 fn vote(event: &Event) -> Option<String> {
     let end = |index, term| match event.number(index)? {
         0 => Some("none".to_owned()),
@@ -200,15 +205,17 @@ fn client(event: &Event) -> Option<String> {
     }
 }
 
-/// Characters of a client's value in a trace, the last ones: of appended values, the beginning is known from earlier events.
+/// How many characters a trace keeps of the end of a client's value. The beginning of an appended
+/// value is known from earlier events.
 pub const VALUE_CHARACTERS: usize = 40;
 
-/// A client's value, with a sign if the trace may have only its end.
+/// Returns a client's value, with an ellipsis if the trace may have only its end.
 fn marked(value: &str) -> String {
     format!("{}{value}", if value.chars().count() == VALUE_CHARACTERS { "…" } else { "" })
 }
 
-/// What a client asks for, as the linearizability checker writes it: `get('k')`. Where the machine is no map, its command is all there is.
+/// Formats a call as the linearizability checker does, such as `get('k')`. For a state machine that
+/// is not a map, returns just the command.
 pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}')"),
@@ -217,7 +224,7 @@ pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
     }
 }
 
-/// The same with its answer: `get('k') -> 'v'`.
+/// Formats a call with its result, such as `get('k') -> 'v'`.
 pub(crate) fn result(op: &str, key: &str, output: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}') -> '{}'", marked(output)),
@@ -226,7 +233,8 @@ pub(crate) fn result(op: &str, key: &str, output: &str) -> String {
     }
 }
 
-/// The first line of the failure message, without the words that only announce the next one.
+/// Returns the first line of the failure message, without a final phrase that only introduces the
+/// next line.
 fn failure(event: &Event) -> Option<String> {
     let line = event.text(Name::Why)?.lines().next()?;
     let whole =
@@ -248,7 +256,8 @@ fn elections(events: &[&Event]) -> Vec<String> {
     )]
 }
 
-/// A commit would have ended the repetition.
+/// Summarizes repeated appends. None was committed, because a commit would have ended the
+/// repetition.
 fn uncommitted(events: &[&Event]) -> Vec<String> {
     let by_server = grouped(events, Event::server).into_iter().map(|(server, events)| {
         let entries = if events.len() == 1 { "entry" } else { "entries" };

@@ -1,4 +1,4 @@
-//! An event in words: its fields in the texts of its row in the table.
+//! Describes an event by filling its fields into the templates of its row in the table.
 
 use serde_json::Value;
 
@@ -11,25 +11,25 @@ use crate::{
 const COMMON: [&str; 11] =
     ["t", "target", "topic", "event", "server", "life", "term", "role", "voted_for", "commit", "log"];
 
-/// Characters of a label.
+/// The maximum number of characters in a label.
 const LABEL_MAX: usize = 120;
-/// Characters of a value on a page, which is no place for whole databases.
+/// The maximum number of characters in a value on a page, which should not hold whole databases.
 pub(crate) const VALUE_MAX: usize = 300;
 
-/// An event as a summary has it.
+/// An event's wording in a summary.
 pub struct Sentence {
     /// The whole sentence.
     pub text: String,
-    /// What follows the names of several servers that do this at once.
+    /// The wording after the names of several servers that do this at once.
     pub plural: Option<String>,
-    /// How much a summary would lack without it.
+    /// How important the event is in a summary.
     pub weight: Weight,
-    /// Whether a server does this with one entry after the other.
+    /// Whether a server does this for consecutive entries.
     pub is_series: bool,
 }
 
 impl Event {
-    /// For a log: the topic, the term, and what has happened.
+    /// Returns the event's log line, with the topic, the term and what happened.
     pub fn log_line(&self) -> String {
         let row = self.row();
         let has_line = self.what() != What::Other && !matches!(row.lane, Lane::Sender | Lane::Receiver);
@@ -42,7 +42,7 @@ impl Event {
         format!("{}{term} {line}", self.topic())
     }
 
-    /// For a log, of an event of this message: the end at which it happens, and what happens.
+    /// For an event of this message, returns the endpoint at which it happens and its log line.
     pub fn message_line<'a>(&self, message: &Message<'a>) -> Option<(&'a str, String)> {
         let (row, Message { from, to, .. }) = (self.row(), *message);
         let line = self.fill(row.line, &|field| match field {
@@ -53,19 +53,20 @@ impl Event {
         Some((if row.lane == Lane::Sender { from } else { to }, line.filter(|_| !from.is_empty())?))
     }
 
-    /// For a diagram: a few words.
+    /// Returns the event's short label in a diagram.
     pub(crate) fn label(&self) -> String {
         let label =
             self.fill(self.row().label, &|field| self.value(field)).unwrap_or_else(|| self.name().to_owned());
         cut(label.lines().next().unwrap_or_default(), LABEL_MAX)
     }
 
-    /// For a click in a diagram: every field that is not shown otherwise, one per line.
+    /// Returns the details that a click in a diagram shows: every field that is not shown
+    /// elsewhere, one per line.
     pub(crate) fn detail(&self) -> String {
         self.own_fields().map(|(field, value)| format!("{field}: {}\n", cut(&value, VALUE_MAX))).collect()
     }
 
-    /// For a summary, which leaves most events out.
+    /// Returns the event's wording in a summary. Most events have none.
     pub fn sentence(&self) -> Option<Sentence> {
         let row = self.row();
         let value = |field: &str| match field {
@@ -76,7 +77,8 @@ impl Event {
         Some(Sentence { text, plural, weight: row.weight, is_series: row.is_series })
     }
 
-    /// `None` if the text is empty, or needs a field that this event lacks.
+    /// Fills in a template. Returns `None` if the template is empty or needs a field that this
+    /// event lacks.
     fn fill(&self, text: Text, value: &dyn Fn(&str) -> Option<String>) -> Option<String> {
         let mut rest = match text {
             Text::By(function) => return function(self),
@@ -108,13 +110,13 @@ fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// The paper calls server 1 S1.
+/// Returns a server's name in the paper's style, such as S1 for server 1.
 pub fn paper_name(name: &str) -> String {
     let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
     format!("{}{name}", if is_number { "S" } else { "" })
 }
 
-/// The first characters, and a sign if there were more.
+/// Truncates a text to `characters_max` characters, and adds an ellipsis if it was longer.
 pub fn cut(text: &str, characters_max: usize) -> String {
     match text.char_indices().nth(characters_max) {
         Some((at, _)) => format!("{}…", &text[..at]),
@@ -122,7 +124,7 @@ pub fn cut(text: &str, characters_max: usize) -> String {
     }
 }
 
-/// A time of a run, given in microseconds: `1.250 s`.
+/// Formats a time in microseconds as seconds, such as `1.250 s`.
 pub fn seconds(micros: u64) -> String {
     format!("{:.3} s", micros as f64 / 1e6)
 }
@@ -137,7 +139,7 @@ mod tests {
         Event { line: 1, fields: serde_json::from_value(fields).expect("an object") }
     }
 
-    /// Goal: students write events of their own, under any topic and with any fields.
+    /// Students can emit their own events, with any topic and any fields.
     #[test]
     fn an_unknown_event_has_the_words_of_its_topic_or_its_name() {
         for (fields, line, label) in [

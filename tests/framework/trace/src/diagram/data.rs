@@ -1,4 +1,5 @@
-//! What the page knows: columns of numbers, and every text once. 200,000 objects with names in them would be ten times as long.
+//! The page's data, stored as columns of numbers with every string interned. 200,000 objects with
+//! named fields would be ten times as large.
 
 use std::thread;
 
@@ -13,7 +14,8 @@ use super::{
 };
 use crate::{Event, Name, TOPICS, Trace, fold};
 
-/// What events say: most say what others have said, also those of another run of the same test.
+/// The interned contents of events. Most events repeat the contents of others, including those of
+/// other runs of the same test.
 #[derive(Debug, Default, Serialize)]
 pub struct Said {
     pub(super) strings: Strings,
@@ -26,10 +28,10 @@ pub struct Said {
 pub(super) struct Page {
     pub(super) part: String,
     pub(super) test: String,
-    /// As text: JavaScript cannot count that far.
+    /// The seed as a string, because JavaScript's numbers cannot hold 64 bits.
     pub(super) seed: String,
     pub(super) clock: protocol::Clock,
-    /// Lines that are not in the picture.
+    /// The numbers of the damaged lines, which the diagram omits.
     pub(super) broken: Vec<usize>,
     pub(super) lanes: Vec<Lane>,
     pub(super) topics: Vec<String>,
@@ -41,11 +43,11 @@ pub(super) struct Page {
     pub(super) failure: Option<usize>,
     pub(super) suspects: Vec<Suspect>,
     pub(super) folds: Vec<Fold>,
-    /// Where the page about the clients' history is, as seen from this one.
+    /// The path of the clients' history page, relative to this page.
     pub(super) history: Option<String>,
 }
 
-/// Events that only repeat others, from the first to the last one.
+/// A range of events that only repeat earlier ones, including both ends.
 #[derive(Serialize)]
 pub(super) struct Fold {
     from: usize,
@@ -56,23 +58,23 @@ pub(super) struct Fold {
 /// One entry per event in every column.
 #[derive(Default, Serialize)]
 pub(super) struct Events {
-    /// Microseconds since the event before.
+    /// Microseconds since the previous event.
     pub(super) t: Vec<u64>,
-    /// Line in the trace, less that of the event before.
+    /// The event's line number in the trace, minus that of the previous event.
     pub(super) line: Vec<i64>,
-    /// What it says: a place in [`Said::rows`].
+    /// The event's contents, as an index into [`Said::rows`].
     pub(super) row: Vec<usize>,
 }
 
-/// What one event says.
+/// The contents of one event.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 pub(super) struct Row {
     topic: usize,
-    /// -1: none.
+    /// The lane's index, or -1 if there is none.
     lane: i64,
-    /// -1: the event does not say. Else a place in [`Said::states`].
+    /// An index into [`Said::states`], or -1 if the event reports no state.
     state: i64,
-    /// What happened, in the trace's words, in ours, and all the rest.
+    /// String indexes of the event's name in the trace, its label, and its remaining fields.
     name: usize,
     label: usize,
     detail: usize,
@@ -84,11 +86,12 @@ pub(super) struct State(u64, usize, Option<i64>, Option<u64>, Option<usize>);
 
 impl Page {
     pub(super) fn new(trace: &Trace, history: Option<String>, said: &mut Said) -> Page {
-        // Threads of a run on the real clock may have written out of order.
+        // On the real clock, threads may have written their events out of order.
         let mut order: Vec<&Event> = trace.events.iter().collect();
         order.sort_by_key(|event| event.micros());
         let lanes = Lanes::new(trace);
-        // The two halves take as long, and somebody waits for both.
+        // The two halves take about equally long and the user waits for both, so run them in
+        // parallel.
         let page = thread::scope(|scope| {
             let judged = scope.spawn(|| (judged(trace, &order), spans::spans(order.iter().copied(), &lanes)));
             let page = Page::of_events(trace, &order, &lanes, said);
@@ -98,7 +101,7 @@ impl Page {
         Page { lanes: lanes.list, ..page }
     }
 
-    /// All but what is thought of it.
+    /// Builds the page from the raw events, without the analysis.
     fn of_events(trace: &Trace, order: &[&Event], lanes: &Lanes, said: &mut Said) -> Page {
         let (topics, topic) = topics(order);
         Page {
@@ -121,14 +124,15 @@ impl Page {
     }
 }
 
-/// What is wrong, and what only repeats.
+/// Finds the suspect events and the ranges of repeated events.
 fn judged(trace: &Trace, order: &[&Event]) -> (Vec<Suspect>, Vec<Fold>) {
     let suspects = suspects::suspects(trace, order);
     let folds = folds(order, &suspects.iter().map(|suspect| suspect.at).collect::<Vec<_>>());
     (suspects, folds)
 }
 
-/// What is shorter than this, in microseconds, needs no fold: the start of the servers, for one.
+/// Ranges shorter than this many microseconds are not folded. The start of the servers is an
+/// example.
 const FOLD_MIN: u64 = 20_000;
 
 fn folds(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
@@ -143,7 +147,8 @@ fn folds(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
     folds.filter(|fold| order[fold.to].micros() - order[fold.from].micros() >= FOLD_MIN).collect()
 }
 
-/// All of them, the known ones first: a student's own ones are shown too. And the topic of each event.
+/// Returns all topics, with the known ones before a student's own, and the topic index of each
+/// event.
 fn topics(events: &[&Event]) -> (Vec<String>, Vec<usize>) {
     let mut topics = Strings::default();
     for topic in TOPICS {
@@ -153,7 +158,7 @@ fn topics(events: &[&Event]) -> (Vec<String>, Vec<usize>) {
     (topics.list, of_events)
 }
 
-/// All columns; `topics` has that of each event.
+/// Builds the event columns. `topics` holds the topic index of each event.
 fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) -> Events {
     let (mut columns, Said { strings, rows, states }) = (Events::default(), said);
     let (mut t, mut line, nothing) = (0, 0, strings.of(""));
@@ -162,7 +167,7 @@ fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) 
         columns.line.push(signed(event.line) - line);
         (t, line) = (event.micros(), signed(event.line));
         let name = strings.of(event.name());
-        // What is known of a message stands with the message.
+        // A message's details are stored with the message.
         let is_message = event.is_of_message();
         let (label, detail) = if is_message {
             (name, nothing)
@@ -179,7 +184,7 @@ fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) 
 fn state(event: &Event, strings: &mut Strings) -> Option<State> {
     let (term, role) = (event.number(Name::Term)?, event.text(Name::Role)?);
     let (commit, log) = (event.number(Name::Commit), event.text(Name::Log));
-    // Only an event with the whole state shows, by having no vote, that the server has not voted.
+    // A missing vote means that the server has not voted only if the event reports the whole state.
     let vote = event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).or(log.map(|_| -1));
     Some(State(term, strings.of(role), vote, commit, log.map(|log| strings.of(log))))
 }

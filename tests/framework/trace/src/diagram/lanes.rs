@@ -1,4 +1,5 @@
-//! Who has a line of its own: the clients together, every server, and in Lab 4 the shards of every group.
+//! The diagram's lanes: one for all clients, one for each server and, in Lab 4, one for the shards
+//! of each group.
 
 use std::collections::HashMap;
 
@@ -6,18 +7,19 @@ use serde::Serialize;
 
 use crate::{Event, Name, Trace, row};
 
-/// One line of the diagram.
+/// One lane of the diagram.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Lane {
-    /// The text in front of it.
+    /// The lane's label.
     pub(super) name: String,
-    /// Lanes of the same group are adjacent; empty where there is one group only.
+    /// The lane's group, or an empty string if there is only one group. Lanes of the same group are
+    /// adjacent.
     pub(super) group: String,
     /// `clients`, `server` or `shards`.
     pub(super) kind: &'static str,
 }
 
-/// All lanes from top to bottom, and where everybody is found.
+/// All lanes from top to bottom, with the lane of each server, group and client.
 pub(super) struct Lanes {
     pub(super) list: Vec<Lane>,
     servers: HashMap<String, usize>,
@@ -52,7 +54,8 @@ impl Lanes {
         self.list.len() - 1
     }
 
-    /// Where an event stands; `None`: it concerns everybody, or a message, which has two places.
+    /// Returns an event's lane. Returns `None` if the event concerns all lanes, or belongs to a
+    /// message, which has two lanes.
     pub(super) fn of(&self, event: &Event) -> Option<usize> {
         if let Some(server) = event.text(Name::Server) {
             return self.servers.get(server).copied();
@@ -64,13 +67,14 @@ impl Lanes {
         }
     }
 
-    /// The end of a message. Who is no server is a client; nobody is nobody.
+    /// Returns the lane of a message's sender or receiver. Any name that is not a server's belongs
+    /// to a client, and an empty name has no lane.
     pub(super) fn end(&self, name: &str) -> Option<usize> {
         self.servers.get(name).copied().or(self.clients).filter(|_| !name.is_empty())
     }
 }
 
-/// Those events name, then those who only ever got messages.
+/// Returns the servers that events name, followed by those that only receive messages.
 fn servers(trace: &Trace) -> Vec<String> {
     let mut servers = trace.servers();
     for name in trace.events.iter().filter_map(|event| event.text(Name::To)) {
@@ -101,7 +105,8 @@ fn gids(trace: &Trace) -> Vec<u64> {
     gids
 }
 
-/// `server-100-1` belongs to `group 100`, `ctrler0` to the `controller`, `0` to no group worth a name.
+/// Returns a server's group: `group 100` for `server-100-1`, `controller` for `ctrler0`, and an
+/// empty string for `0`.
 fn group(server: &str) -> String {
     match server.trim_end_matches(|c: char| c.is_ascii_digit()) {
         "" => String::new(),

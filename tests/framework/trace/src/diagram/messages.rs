@@ -5,11 +5,12 @@ use serde::Serialize;
 use super::{lanes::Lanes, once::Strings};
 use crate::{Event, Message, Name};
 
-/// Nobody.
+/// Marks a sender or receiver that has no lane.
 const NONE: i64 = -1;
 
-/// One entry per message in every column. Events are given by their places in the order of time: `send` by how far it is from the one before, the others by
-/// how far they are from their `send`; 0: there is no such event.
+/// One entry per message in every column. Events are identified by their index in time order.
+/// `send` is the offset from the previous message's `send`. The other events are offsets from their
+/// own `send`, where 0 means that there is no such event.
 #[derive(Default, Serialize)]
 pub(super) struct Messages {
     pub(super) send: Vec<usize>,
@@ -21,12 +22,13 @@ pub(super) struct Messages {
     pub(super) to: Vec<i64>,
     pub(super) method: Vec<usize>,
     pub(super) bytes: Vec<u64>,
-    /// Its fields, and those of its answer.
+    /// The fields of the request and of its reply.
     pub(super) says: Vec<usize>,
     pub(super) answer: Vec<usize>,
     /// Why it was lost.
     pub(super) why: Vec<usize>,
-    /// `from 0 to 2`, and how many-th message of its kind it is there: so a schedule names it.
+    /// The route, such as `from 0 to 2`, and the message's sequence number among those of its kind
+    /// on that route. A schedule identifies the message by these.
     pub(super) way: Vec<usize>,
     pub(super) number: Vec<u64>,
 }

@@ -1,4 +1,5 @@
-//! A trace as a space-time diagram: what a page knows of it, and the scripts that draw it.
+//! Renders a trace as a space-time diagram. This module has the page's data and the scripts that
+//! draw it.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -10,9 +11,10 @@
 //! | `suspects` | which events are wrong? |
 //! | `model.js`, `draw.js`, `texts.js`, `folds.js`, `arrows.js`, `state.js`, `find.js`, `controls.js` | and how does it look? |
 //!
-//! The scripts set texts as text, never as markup, and no `<` of a trace reaches the file: see [`json`].
+//! The scripts insert strings as text, never as markup, and no `<` from a trace reaches the file.
+//! See [`json`].
 //!
-//! This module must not know how a run is made. Start reading at [`page`].
+//! This module must not depend on how a run is executed. Start reading at [`page`].
 
 mod data;
 mod lanes;
@@ -43,7 +45,8 @@ pub const SCRIPT: &str = concat!(
     include_str!("controls.js")
 );
 
-/// The whole page, which opens from disk and loads nothing. `history`: where the page about the clients' history is, as seen from this one.
+/// Returns the whole page, which opens from disk and loads no other resources. `history` is the
+/// path of the clients' history page, relative to this page.
 ///
 /// # Errors
 /// If the trace cannot be encoded.
@@ -52,7 +55,8 @@ pub fn page(trace: &Trace, history: Option<String>) -> serde_json::Result<String
     Ok(assemble(TEMPLATE, &[("/*STYLE*/", STYLE), ("/*DATA*/", &data), ("/*SCRIPT*/", SCRIPT)]))
 }
 
-/// What the page knows of a trace, as JSON that is safe in an HTML script element: without `<` there is no `</script>` and no `<!--`.
+/// Returns the page's data as JSON that is safe inside an HTML script element. It contains no `<`,
+/// and therefore no `</script>` or `<!--`.
 ///
 /// # Errors
 /// If the trace cannot be encoded.
@@ -69,7 +73,7 @@ pub fn json(trace: &Trace, history: Option<String>) -> serde_json::Result<String
     Ok(serde_json::to_string(&Whole { page, said })?.replace('<', "\\u003c"))
 }
 
-/// The same for one of several runs, which have in common what is said in them.
+/// Returns the page's data for one of several runs that share their interned contents in `said`.
 ///
 /// # Errors
 /// If the trace cannot be encoded.
@@ -77,11 +81,11 @@ pub fn one_of_several(trace: &Trace, said: &mut Said) -> serde_json::Result<Valu
     serde_json::to_value(Page::new(trace, None, said))
 }
 
-/// Puts parts into a template, each in the place of its mark, which must come in this order. The template is cut before anything is put in: a part
-/// that contains a mark must not be replaced in turn.
+/// Replaces each marker in the template with its part. The markers must appear in the given order.
+/// Only the template is searched, so a marker inside a part is left alone.
 ///
 /// # Panics
-/// If a mark is missing.
+/// Panics if a marker is missing.
 pub fn assemble(template: &str, parts: &[(&str, &str)]) -> String {
     let (mut page, mut rest) = (String::new(), template);
     for (mark, part) in parts {

@@ -1,10 +1,10 @@
-//! Values that are kept once, and known by their places.
+//! Interning, which stores each value once and identifies it by its index.
 
 use std::{borrow::Borrow, collections::HashMap, hash::Hash};
 
 use serde::{Serialize, Serializer};
 
-/// Every value once.
+/// A list of distinct values.
 #[derive(Debug)]
 pub(super) struct Once<T> {
     pub(super) list: Vec<T>,
@@ -18,7 +18,7 @@ impl<T> Default for Once<T> {
 }
 
 impl<T: Clone + Eq + Hash> Once<T> {
-    /// The place of this value in the list.
+    /// Returns the value's index, adding the value to the list if it is new.
     pub(super) fn of<Q: ToOwned<Owned = T> + Eq + Hash + ?Sized>(&mut self, value: &Q) -> usize
     where
         T: Borrow<Q>,
@@ -38,5 +38,5 @@ impl<T: Serialize> Serialize for Once<T> {
     }
 }
 
-/// Texts.
+/// Interned strings.
 pub(super) type Strings = Once<String>;

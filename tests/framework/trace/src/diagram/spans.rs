@@ -1,4 +1,5 @@
-//! What lasts: leading, asking for votes, being down, being cut off, and the operations of clients.
+//! The periods in which a server leads, is a candidate, is down or is cut off, and the duration of
+//! client operations.
 
 use std::collections::HashMap;
 
@@ -7,7 +8,7 @@ use serde::Serialize;
 use super::{lanes::Lanes, once::Strings};
 use crate::{Event, Name};
 
-/// From an event to another one. `to` is missing for what lasts until the end of the trace.
+/// A period between two events. `to` is `None` if it lasts until the end of the trace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Span {
     /// `leader`, `candidate`, `down` or `cut`.
@@ -15,11 +16,11 @@ pub(super) struct Span {
     pub(super) lane: usize,
     pub(super) from: usize,
     pub(super) to: Option<usize>,
-    /// Of a leader or candidate.
+    /// The term of a leader or candidate.
     pub(super) term: u64,
 }
 
-/// What somebody asked for, and when it was answered.
+/// A client's operation, from its call to its return.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Operation {
     pub(super) client: usize,
@@ -36,12 +37,12 @@ struct Open {
     cut: HashMap<usize, usize>,
 }
 
-/// All spans, in the order of their beginnings.
+/// Returns all spans, ordered by their start.
 pub(super) fn spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &Lanes) -> Vec<Span> {
     let (mut spans, mut open) = (Vec::new(), Open::default());
     for (at, event) in events.enumerate() {
         if event.topic() == "NET" && event.name() == "partition" {
-            // It replaces all earlier cuts.
+            // A partition replaces all earlier cuts.
             open.cut.drain().for_each(|(_, span): (usize, usize)| close(&mut spans, span, at));
         } else if let Some(lane) = event.text(Name::Server).and_then(|_| lanes.of(event)) {
             follow(&mut spans, &mut open, (at, lane), event);
@@ -54,7 +55,7 @@ fn follow(spans: &mut Vec<Span>, open: &mut Open, (at, lane): (usize, usize), ev
     let plain = |kind| Span { kind, lane, from: at, to: None, term: 0 };
     match event.name() {
         "crash" => {
-            // What crashes leads nobody, whatever it said last.
+            // A crashed server is not a leader, whatever it last reported.
             end(spans, &mut open.role, lane, at);
             begin(spans, &mut open.down, plain("down"));
         }
@@ -82,7 +83,8 @@ fn follow_role(
     }
 }
 
-/// Beginning twice is beginning once: a server that is down cannot crash any deeper.
+/// Opens a span unless the lane already has one open. For example, a server that is down cannot
+/// crash again.
 fn begin(spans: &mut Vec<Span>, open: &mut HashMap<usize, usize>, span: Span) {
     open.entry(span.lane).or_insert_with(|| {
         spans.push(span);
@@ -100,7 +102,7 @@ fn close(spans: &mut [Span], span: usize, at: usize) {
     spans[span].to = Some(at);
 }
 
-/// The calls of clients. A client has one at a time.
+/// Returns the clients' calls. Each client has at most one call in progress.
 pub(super) fn operations<'a>(
     events: impl Iterator<Item = &'a Event>,
     strings: &mut Strings,

@@ -1,4 +1,4 @@
-//! Which events are wrong: what the reader looks for first.
+//! Finds the events that show a problem, which a reader looks for first.
 
 use std::collections::HashSet;
 
@@ -13,16 +13,17 @@ use crate::{
     words::{VALUE_MAX, cut},
 };
 
-/// An event with which something is wrong.
+/// An event that shows a problem.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Suspect {
-    /// Its place in the order of time.
+    /// The event's index in time order.
     pub(super) at: usize,
     pub(super) why: String,
 }
 
-/// All of them in the order of time: the first event that breaks each invariant, the operation that fits into no order, and the one with which
-/// the test failed. `order` has the trace's events in the order of time.
+/// Returns the suspect events in time order: the first violation of each invariant, the operation
+/// that cannot be linearized, and the test's failure. `order` holds the trace's events in time
+/// order.
 pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
     let (mut invariants, mut known) = (Invariants::default(), HashSet::new());
     let broken = trace.events.iter().enumerate().filter_map(|(event, fields)| {
@@ -41,7 +42,7 @@ pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
     found
 }
 
-/// The place of the event that says why the test failed.
+/// Returns the index of the event that says why the test failed.
 pub(super) fn failed(order: &[&Event]) -> Option<usize> {
     order.iter().position(|event| event.topic() == "TEST" && matches!(event.what(), What::Fails { .. }))
 }

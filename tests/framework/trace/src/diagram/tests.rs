@@ -1,6 +1,7 @@
-//! What becomes of a trace on its way into the page.
+//! Tests of the conversion from a trace to a page.
 //!
-//! Goal: nothing is lost, nothing is invented, nothing breaks out. Method: small traces, written down here.
+//! They use small inline traces to check that nothing is lost or invented, and that no text escapes
+//! into markup.
 
 use serde_json::{Value, json};
 
@@ -18,7 +19,7 @@ fn data(trace: &Trace) -> Value {
     serde_json::from_str(&json(trace, None).expect("data")).expect("JSON")
 }
 
-/// The page's data, as its script sees them.
+/// Returns the page's data as its script sees it.
 fn page(events: &[Value]) -> Value {
     let lines: Vec<String> = events.iter().map(Value::to_string).collect();
     data(&trace(&lines))
@@ -40,7 +41,7 @@ fn server(t: u64, server: &str, topic: &str, event: &str) -> Value {
     json!({"t": t, "server": server, "topic": topic, "event": event})
 }
 
-/// What an event of the page says.
+/// Returns the contents of one of the page's events.
 fn said(page: &Value, at: usize) -> &Value {
     let row = page["events"]["row"][at].as_u64().expect("a number");
     &page["rows"][usize::try_from(row).expect("small")]
@@ -50,7 +51,7 @@ fn names(page: &Value) -> Vec<&str> {
     page["lanes"].as_array().expect("lanes").iter().map(|lane| lane["name"].as_str().expect("name")).collect()
 }
 
-/// A seed of 64 bits survives, and times and lines are differences.
+/// A 64-bit seed is preserved, and times and line numbers are stored as differences.
 #[test]
 fn events_become_columns() {
     let page = page(&[server(5, "1", "CRASH", "crash"), server(25, "0", "CRASH", "start")]);
@@ -69,7 +70,8 @@ fn time_never_goes_back() {
     assert_eq!(page["events"]["line"], json!([3, -1]));
 }
 
-/// Clients on top, then groups, each with its shards; who only gets messages has a lane too.
+/// Clients come first, then the groups, each with its shards. A server that only receives messages
+/// also has a lane.
 #[test]
 fn lanes_stand_in_groups() {
     let page = page(&[
@@ -87,7 +89,8 @@ fn lanes_stand_in_groups() {
     assert_eq!(said(&page, 3)["lane"], 2);
 }
 
-/// The five stations of a message, the reason of a loss, an unknown sender, and a call whose beginning is missing.
+/// Covers the five stages of a message, the reason for a loss, an unknown sender, and a call whose
+/// start is missing.
 #[test]
 fn calls_are_put_together() {
     let page = page(&[
@@ -111,7 +114,8 @@ fn calls_are_put_together() {
     assert_eq!(page["strings"][why], "request lost");
 }
 
-/// A candidacy ends with the election, leading ends with a newer term or a crash, and what never ends has no end.
+/// A candidacy ends with the election, leadership ends with a newer term or a crash, and an
+/// unfinished span has no end.
 #[test]
 fn roles_and_faults_last() {
     let page = page(&[
@@ -154,7 +158,7 @@ fn operations_last_from_call_to_return() {
     assert_eq!(names(&page), ["clients"]);
 }
 
-/// No text of a trace becomes markup, nor is a mark of the template replaced in it.
+/// Text from a trace never becomes markup, and template markers inside it are not replaced.
 #[test]
 fn texts_cannot_break_out() {
     let hostile = "</script><script>throw 1</script>/*SCRIPT*/<!--";

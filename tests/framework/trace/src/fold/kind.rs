@@ -1,4 +1,4 @@
-//! Which events say the same.
+//! Decides which events repeat each other.
 
 use std::{
     cmp::Ordering,
@@ -8,8 +8,9 @@ use std::{
 
 use crate::{Event, Name, What, row::Effect};
 
-/// Where events that repeat each other may differ: the time, what counts up from round to round, and the state, which has events of its own. The reason is
-/// taken [without its numbers](in_general).
+/// The fields in which repeated events may differ: the time, counters that grow with each round,
+/// and the state, whose changes have their own events. The reason is compared [without its
+/// numbers](in_general).
 const LEFT_OUT: [&str; 13] = [
     "t",
     "target",
@@ -25,21 +26,24 @@ const LEFT_OUT: [&str; 13] = [
     "says",
     "why",
 ];
-/// Indices of a log that grows. (`from` may be the sender of a message, too.)
+/// The indexes of a growing log. These are ignored only as numbers, because `from` can also name a
+/// message's sender.
 const NUMBERS_LEFT_OUT: [&str; 6] =
     ["index", "from", "entries", "last_log_index", "candidate_last_index", "last_index"];
 
-/// Knows kinds of events.
+/// Classifies events.
 #[derive(Default)]
 pub(super) struct Kinds {
-    /// Of a message, only the first event says between whom it goes.
+    /// The hash of each call's `send` event, which is the only one that names the sender and the
+    /// receiver.
     calls: HashMap<u64, u64>,
     /// The last index of each server's log.
     last_indices: HashMap<String, u64>,
 }
 
 impl Kinds {
-    /// The effect of an event, and a number that all events have that say the same.
+    /// Returns an event's effect, and a hash that is the same for all events that repeat each
+    /// other.
     pub(super) fn of(&mut self, event: &Event) -> (Effect, u64) {
         let mut hasher = DefaultHasher::new();
         event.fields.hash(&LEFT_OUT, &NUMBERS_LEFT_OUT, &mut hasher);
@@ -55,9 +59,9 @@ impl Kinds {
             return (Effect::Routine, hasher.finish());
         }
         if event.topic() == "VOTE" {
-            // Of a refusal: whom else it has voted for.
+            // For a refusal, this is the candidate that got the vote instead.
             event.number(Name::VotedFor).hash(&mut hasher);
-            // Which of two terms is the newer one, which of two logs is ahead: the reasons of a refusal.
+            // The reason for a refusal is which term is newer and which log is more up to date.
             compared(event, [Name::CandidateTerm, Name::Term]).hash(&mut hasher);
             compared(event, [Name::CandidateLastTerm, Name::LastTerm]).hash(&mut hasher);
             compared(event, [Name::CandidateLastIndex, Name::LastIndex]).hash(&mut hasher);
@@ -70,7 +74,8 @@ impl Kinds {
         if is_routine { Effect::Routine } else { event.row().effect }
     }
 
-    /// Whether a follower's log has only become longer. It is no news until something is committed; that entries go is.
+    /// Returns whether a follower's log has only grown. Growth is routine until something is
+    /// committed, but the removal of entries is significant.
     fn grows(&mut self, event: &Event) -> bool {
         let (Some(server), Some(last)) = (event.text(Name::Server), event.number(Name::LastLogIndex)) else {
             return false;
@@ -79,7 +84,7 @@ impl Kinds {
     }
 }
 
-/// Reasons name terms and indices, too.
+/// Removes the digits from a reason, because reasons mention terms and indexes.
 fn in_general(reason: &str) -> String {
     reason.chars().filter(|character| !character.is_ascii_digit()).collect()
 }

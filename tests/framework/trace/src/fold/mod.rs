@@ -1,12 +1,14 @@
-//! What only repeats is shown once, with a count: heartbeats, failed elections, calls that nobody answers, and the start of all servers.
+//! Replaces repeated events with a count. This applies to heartbeats, failed elections, unanswered
+//! calls, and the start of all servers.
 //!
 //! | file | its question |
 //! | --- | --- |
 //! | `kind` | which events say the same, and which ones change the course of things? |
 //! | `tally` | what is said of the events that are left out? |
 //!
-//! An event is left out if one of the same kind has been shown since the last step forward. So nothing is hidden that cannot be read a
-//! few lines above, but for its time, its term and its index.
+//! An event is omitted if one of the same kind has been shown since the run last made progress.
+//! Everything that is hidden can therefore be read a few lines above, except for its time, term and
+//! index.
 
 mod kind;
 mod tally;
@@ -16,20 +18,20 @@ use std::collections::HashSet;
 use self::kind::Kinds;
 use crate::{Event, row::Effect};
 
-/// Fewer events of the start than this are shown.
+/// The servers' start is folded only if it has at least this many events.
 const BOOT_MIN: usize = 3;
 
-/// What is shown in one place.
+/// One row of the output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Row {
     /// An event, by its index.
     Event(usize),
-    /// Events that are left out.
+    /// Events that are omitted.
     Folded(Folded),
 }
 
 impl Row {
-    /// The index of its first event.
+    /// Returns the index of the row's first event.
     pub fn first(&self) -> usize {
         match self {
             Row::Event(index) => *index,
@@ -38,17 +40,17 @@ impl Row {
     }
 }
 
-/// Events of the same kinds as others that are shown.
+/// Omitted events of the same kinds as events that are shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Folded {
     /// Their indices.
     pub events: Vec<usize>,
-    /// How many, of what kinds, and for how long.
+    /// A summary of their number, kinds and duration.
     pub text: String,
 }
 
-/// All events for which `shows` holds, those that only repeat others folded, but never those with the indices `keys`. `events` are in the
-/// order of time.
+/// Returns rows for all events that `shows` accepts, with repeated events folded. Events whose
+/// indexes are in `keys` are never folded. `events` must be in time order.
 pub fn rows(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -> Vec<Row> {
     let (mut folding, mut kinds) = (Folding::default(), Kinds::default());
     for (index, event) in events.iter().enumerate() {
@@ -68,7 +70,7 @@ struct Folding {
     seen: HashSet<u64>,
     /// Repetitions since the last row.
     repeated: Vec<usize>,
-    /// Events before anything has happened.
+    /// The start-up events, before anything else has happened.
     boot: Vec<usize>,
     has_begun: bool,
 }
@@ -94,7 +96,7 @@ impl Folding {
         }
     }
 
-    /// What has been held back is shown, or counted.
+    /// Outputs the pending repetitions, either individually or as a count.
     fn close(&mut self, events: &[&Event]) {
         if self.repeated.is_empty() {
             return;
@@ -114,7 +116,8 @@ impl Folding {
             return self.rows.extend(boot.into_iter().map(Row::Event));
         }
         let text = tally::boot(boot.iter().map(|&index| events[index]));
-        // Before the title of the test, which may have come while servers were started.
+        // Insert it before the test's title, which may have been emitted while the servers were
+        // starting.
         self.rows.insert(0, Row::Folded(Folded { text, events: boot }));
     }
 }

@@ -1,16 +1,17 @@
-//! What is said of events that are left out.
+//! Summarizes folded events.
 
 use std::collections::BTreeMap;
 
 use crate::{Event, Name, TOPICS, seconds, table::grouped};
 
-/// Fewer repetitions than this are shown.
+/// Fewer repetitions than this are not folded.
 const REPEATED_MIN: usize = 3;
 
-/// So are those that take less than this, in microseconds.
+/// Repetitions that span fewer microseconds than this are not folded.
 const MICROS_MIN: u64 = 200_000;
 
-/// One line for events that repeat earlier ones. `None`: they are too few or too brief for a reader to have to scroll through them.
+/// Summarizes events that repeat earlier ones in one line. Returns `None` if they are too few or
+/// too brief to be worth folding.
 pub(super) fn repeated(events: &[&Event]) -> Option<String> {
     let micros = events.last()?.micros().saturating_sub(events[0].micros());
     if micros < MICROS_MIN {
@@ -37,7 +38,7 @@ pub(super) fn repeated(events: &[&Event]) -> Option<String> {
     ))
 }
 
-/// The start of all servers, in one line.
+/// Summarizes the start of all servers in one line.
 pub(super) fn boot<'a>(events: impl Iterator<Item = &'a Event>) -> String {
     let (mut started, mut connected, mut count) = (Vec::new(), BTreeMap::new(), 0);
     for event in events {

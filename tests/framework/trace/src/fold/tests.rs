@@ -1,4 +1,5 @@
-//! Goal: what repeats is counted, what is new is shown, and nothing is lost. Method: small traces, written down here.
+//! Tests on small inline traces that repeated events are counted, new events are shown, and none is
+//! lost.
 
 use serde_json::{Value, json};
 
@@ -23,7 +24,7 @@ fn election(t: u64, candidate: u64, term: u64, behind_by: u64) -> [Value; 2] {
     ]
 }
 
-/// The indices in the order of the rows: every event is there once.
+/// Returns the event indexes in row order. Every event should appear once.
 fn indices(rows: &[Row]) -> Vec<usize> {
     rows.iter()
         .flat_map(|row| match row {
@@ -42,7 +43,8 @@ fn folds(rows: &[Row]) -> Vec<&Folded> {
         .collect()
 }
 
-/// Candidates that take turns are one fold; one that fails for another reason is another.
+/// Candidates that take turns form one fold. An election that fails for a different reason is not
+/// part of it.
 #[test]
 fn failed_elections_are_counted() {
     let list: Vec<Value> =
@@ -82,7 +84,8 @@ fn heartbeats_are_counted() {
     assert_eq!(fold.text, "4.800 s, 196 events that repeat earlier ones: 98 × m from 0");
 }
 
-/// After a step forward everything is new again, even if the step itself is not asked for.
+/// After the run makes progress, every event is new again, even if the event that shows the
+/// progress is filtered out.
 #[test]
 fn a_step_begins_again() {
     let step = json!({"t": 5_000_000, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 3});
@@ -94,7 +97,8 @@ fn a_step_begins_again() {
     assert_eq!(shown.iter().filter(|row| matches!(row, Row::Event(_))).count(), 4, "{shown:?}");
 }
 
-/// A leader without a majority goes on appending, and its followers go on storing; but that a log gets shorter is news.
+/// The appends of a leader without a majority, and its followers' stores, are folded. A log that
+/// gets shorter is shown.
 #[test]
 fn entries_that_nobody_commits_are_counted() {
     let round = |n: u64| {
@@ -115,7 +119,7 @@ fn entries_that_nobody_commits_are_counted() {
     assert_eq!(rows.last(), Some(&Row::Event(20)), "{rows:?}");
 }
 
-/// What the reader looks for is shown, however often it was there before.
+/// A key event is shown, however often it has occurred before.
 #[test]
 fn the_key_is_shown() {
     let list: Vec<Value> = (0..10).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
@@ -125,14 +129,14 @@ fn the_key_is_shown() {
     assert_eq!(indices(&rows), (0..20).collect::<Vec<_>>());
 }
 
-/// Twice is no repetition worth a count.
+/// Two repetitions are too few to fold.
 #[test]
 fn a_few_are_shown() {
     let list: Vec<Value> = (0..3).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
     assert_eq!(folded(&list), (0..6).map(Row::Event).collect::<Vec<_>>());
 }
 
-/// The start of all servers is one line; what happens to them later is not.
+/// The start of all servers becomes one line, but later starts and crashes do not.
 #[test]
 fn the_start_is_one_line() {
     let server = |t: u64, topic: &str, event: &str, server: &str| json!({"t": t, "topic": topic, "event": event, "server": server});

@@ -1,4 +1,4 @@
-//! What clients have asked for, whom they have asked, and who has answered.
+//! Reconstructs the clients' calls, including which servers were asked and which one answered.
 
 use std::collections::HashMap;
 
@@ -8,7 +8,7 @@ use crate::{Messages, Trace, What, gid_of, history::Line, seconds, table};
 #[derive(Debug)]
 pub(super) struct Call<'a> {
     pub(super) client: &'a str,
-    /// Which of the client's calls this is, from 1.
+    /// The call's position among this client's calls, starting at 1.
     pub(super) number: usize,
     pub(super) op: &'a str,
     pub(super) key: &'a str,
@@ -19,7 +19,7 @@ pub(super) struct Call<'a> {
     pub(super) answer: Option<Answer<'a>>,
 }
 
-/// How a call has ended.
+/// The result of a call.
 #[derive(Debug)]
 pub(super) struct Answer<'a> {
     pub(super) output: &'a str,
@@ -33,14 +33,14 @@ struct Attempt<'a> {
     to: &'a str,
     event: usize,
     since: u64,
-    /// Whether the server's reply has reached the client; `None`: not known yet.
+    /// Whether the server's reply reached the client, or `None` if the request is still pending.
     is_replied: Option<bool>,
-    /// When the reply has left the server: the event, and the time.
+    /// The event index and the time at which the reply left the server.
     left: Option<(usize, u64)>,
     is_duplicated: bool,
 }
 
-/// All calls of a trace, in their order.
+/// Returns all calls in a trace, in order.
 pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
     let mut calls: Vec<Call<'_>> = Vec::new();
     let (mut open, mut numbers, messages) = (HashMap::new(), HashMap::new(), Messages::new(&trace.events));
@@ -68,11 +68,12 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
                     calls[call].answer = Some(Answer { output, event, micros: since });
                 }
             }
-            // Where there are groups, a server that is in none is a controller.
+            // If there are groups, a server outside all of them is a controller.
             What::Sends { from, to, .. } if !has_groups || gid_of(to).is_some() => {
                 if let (Some(&call), Some(message)) = (open.get(from), messages.of(fields)) {
                     let is_replied = message.returned.or(message.dropped).map(|_| message.returned.is_some());
-                    // The reply to a duplicate may leave after the client has had its answer.
+                    // The reply to a duplicate may leave after the client has already received its
+                    // answer.
                     let left = message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
                     let left = left.map(|at| (at, trace.events[at].micros()));
                     let is_duplicated = message.is_duplicated;
@@ -86,72 +87,74 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
 }
 
 impl Call<'_> {
-    /// The server whose reply was the answer.
+    /// Returns the server whose reply completed the call.
     pub(super) fn answered_by(&self) -> Option<&str> {
         self.answer.as_ref()?;
         Some(self.replied()?.to)
     }
 
-    /// When the server was asked that has answered, or else when the call began: the event, and the time.
+    /// Returns the event index and the time of the request that completed the call, or else of the
+    /// start of the call.
     pub(super) fn asked_at(&self) -> (usize, u64) {
         self.replied().map_or((self.event, self.since), |attempt| (attempt.event, attempt.since))
     }
 
-    /// When the answer has left the server, which is before the client has it: the event, and the time.
+    /// Returns the event index and the time at which the answer left the server, which is before
+    /// the client receives it.
     pub(super) fn answered_at(&self) -> Option<(usize, u64)> {
         let answer = self.answer.as_ref()?;
         Some(self.replied().and_then(|attempt| attempt.left).unwrap_or((answer.event, answer.micros)))
     }
 
-    /// The attempt whose reply was the answer: the last one that has a reply.
+    /// Returns the attempt that completed the call, which is the last one that got a reply.
     fn replied(&self) -> Option<&Attempt<'_>> {
         self.attempts.iter().rfind(|attempt| attempt.is_replied == Some(true))
     }
 
-    /// The server whose reply it waits for, and since when: the event, and the time.
+    /// Returns the server whose reply is pending, with the event index and the time of the request.
     pub(super) fn still_asks(&self) -> Option<(&str, usize, u64)> {
         let last = self.attempts.last().filter(|attempt| attempt.is_replied.is_none())?;
         Some((last.to, last.event, last.since))
     }
 
-    /// When a group was asked for the first time: the event.
+    /// Returns the event index of the first request to this group.
     pub(super) fn first_asked(&self, gid: u64) -> Option<usize> {
         self.attempts.iter().find(|attempt| gid_of(attempt.to) == Some(gid)).map(|attempt| attempt.event)
     }
 
-    /// How many servers were asked that have not said whether they did it.
+    /// Returns the number of attempts that got no reply, whose outcome is therefore unknown.
     pub(super) fn unanswered(&self) -> usize {
         self.attempts.iter().filter(|attempt| attempt.is_replied != Some(true)).count()
     }
 
-    /// Whether it was answered before this event.
+    /// Returns whether the call returned before this event.
     pub(super) fn has_ended(&self, before: usize) -> bool {
         self.answer.as_ref().is_some_and(|answer| answer.event < before)
     }
 
-    /// How many requests it has sent.
+    /// Returns the number of requests sent.
     pub(super) fn attempts(&self) -> usize {
         self.attempts.len()
     }
 
-    /// How many of them were sent to a server that could be reached.
+    /// Returns the number of requests that were sent to a reachable server.
     pub(super) fn may_have_arrived(&self) -> usize {
         self.attempts.iter().filter(|attempt| attempt.to != "nobody").count()
     }
 
-    /// Whether the network has delivered one of its requests twice.
+    /// Returns whether the network delivered one of the call's requests twice.
     pub(super) fn is_duplicated(&self) -> bool {
         self.attempts.iter().any(|attempt| attempt.is_duplicated)
     }
 
-    /// The groups that it has asked, each once, in their order.
+    /// Returns the groups that were asked, in order, without consecutive duplicates.
     pub(super) fn groups(&self) -> Vec<u64> {
         let mut groups: Vec<u64> = self.attempts.iter().filter_map(|attempt| gid_of(attempt.to)).collect();
         groups.dedup();
         groups
     }
 
-    /// The call, whom it asked in vain, and its answer.
+    /// Returns the lines for the call, its unsuccessful attempts and its answer.
     pub(super) fn lines(&self) -> Vec<Line> {
         let operation = table::operation(self.op, self.key, self.value);
         let text = format!("{} calls {operation}, its call {}", self.client, self.number);
@@ -167,7 +170,7 @@ impl Call<'_> {
         lines
     }
 
-    /// What has come of attempts at one group that were not the last.
+    /// Returns a line that summarizes unsuccessful attempts at one group.
     fn asked(&self, attempts: &[&Attempt<'_>]) -> Line {
         let (first, last) = (attempts[0], attempts[attempts.len() - 1]);
         let whom = gid_of(first.to).map_or("the servers".to_owned(), |gid| format!("group {gid}"));

@@ -1,18 +1,18 @@
-//! Which key a failure is about.
+//! Finds the key that a failure is about.
 
 use super::{Read, Subject};
 use crate::{Trace, What};
 
-/// Characters of a value in a trace: of a longer one, the end.
+/// How many characters of a value a trace keeps. It keeps the end of a longer value.
 const TAPE: usize = 40;
 
-/// How the failure begins that names a change which was carried out too often.
+/// The prefix of a failure that names a write that was applied too often.
 const EXACTLY_ONCE: &str = "Exactly once ";
-/// How the failure begins that says which value a read should have returned.
+/// The prefix of a failure that says which value a read should have returned.
 const LINEARIZABILITY: &str = "Linearizability ";
 
-/// The key, shard or client that the event of this index is about. Of a failure: the key that a client has just read, or else the one that a client has
-/// waited for longest.
+/// Returns the key, shard or client that the event at this index is about. For a failure, this is
+/// the key that a client has just read, or else the key for which a client has waited longest.
 pub fn by(trace: &Trace, index: usize) -> Option<Subject> {
     let event = trace.events.get(index)?;
     match event.what() {
@@ -31,7 +31,7 @@ pub fn by(trace: &Trace, index: usize) -> Option<Subject> {
     }
 }
 
-/// The key of the call that is open longest at that event.
+/// Returns the key of the call that has been pending longest at this event.
 fn longest_open(trace: &Trace, index: usize) -> Option<&str> {
     let mut open: Vec<(&str, &str)> = Vec::new();
     for event in &trace.events[..index] {
@@ -44,12 +44,13 @@ fn longest_open(trace: &Trace, index: usize) -> Option<&str> {
     open.first().map(|(_, key)| *key)
 }
 
-/// What a client has read, if that is what is wrong: what the failure says of it, or else its answer.
+/// Returns the value that a client read, if the event is about a wrong read. The value comes from
+/// the failure message if possible, and otherwise from the client's answer.
 pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
     let fields = trace.events.get(event)?;
     match fields.what() {
         What::IsAnswered { client, output, .. } => {
-            // The checker says more of an answer than the trace does.
+            // The checker reports more of an answer than the trace keeps.
             let checked = trace.events.iter().find_map(|later| match later.what() {
                 What::NotLinearizable { client: number, op, until, .. }
                     if until == fields.micros() && client == format!("client {number}") =>
@@ -85,13 +86,14 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
     }
 }
 
-/// Whether a failure is about what a client has just read, in the words of Lab 4B or of Lab 3.
+/// Returns whether a failure message of Lab 3 or Lab 4B is about a value that a client has just
+/// read.
 fn is_about_a_value(why: &str) -> bool {
     ["Get(", "get wrong value, ", EXACTLY_ONCE, LINEARIZABILITY].iter().any(|begin| why.starts_with(begin))
         || why.contains(" in Append result")
 }
 
-/// The value in such a failure.
+/// Extracts the received value from such a failure message.
 fn received(why: &str) -> Option<&str> {
     let value =
         ["\nreceived:\n", "\n, got\n", " in Append result "].iter().find_map(|before| why.split_once(before));

@@ -1,13 +1,14 @@
-//! A write that was carried out more than once, and what may have caused that.
+//! Diagnoses a write that was applied more than once.
 
 use super::{History, Read, calls::Call, verdict::alternatives};
 use crate::{gid_of, seconds, table};
 
-/// What to ask of a server that has carried out a request twice.
+/// The questions to ask when a server has applied a request twice.
 const RECOGNISED: &str = "has each attempt the same number? Is it recognised when the entry is applied, also after a later number of that client?";
 
 impl History<'_> {
-    /// What is in a value more often than clients have asked for.
+    /// Describes text that appears in a value more often than clients wrote it, with possible
+    /// causes.
     pub(super) fn doubled(&self, key: &str, read: &Read<'_>) -> Option<String> {
         let written = self.written(key, self.reading(key, read.event)?.event);
         written.iter().find_map(|call| {
@@ -16,7 +17,8 @@ impl History<'_> {
             if count <= others && read.repeated != Some(value) {
                 return None;
             }
-            // Of several with the same value, the one that may have been repeated.
+            // Among writes of the same value, pick the one that is most likely to have been
+            // repeated.
             let alike = written.iter().rev().filter(|other| other.value == value);
             let call =
                 alike.max_by_key(|other| (other.unanswered(), other.attempts(), other.is_duplicated()))?;
@@ -30,7 +32,8 @@ impl History<'_> {
         })
     }
 
-    /// The value is that of a Put, and another write that has ended after that Put began is not in it.
+    /// Describes a read that returns a Put's value, although another write finished after that Put
+    /// began.
     pub(super) fn put_again(&self, key: &str, read: &Read<'_>) -> Option<String> {
         let put = self.writes(key).rfind(|call| call.op == "Put" && call.value == read.text)?;
         let is_later = |call: &&Call<'_>| {
@@ -38,7 +41,8 @@ impl History<'_> {
         };
         let later: Vec<_> = self.writes(key).filter(is_later).collect();
         let operation = |call: &Call<'_>| table::operation(call.op, key, call.value);
-        // That write may never have been carried out. If it began after the Put had ended, it is reported as missing.
+        // The other write may never have been applied. If it began after the Put had finished, it
+        // is reported as missing instead.
         if let Some((call, why)) = later.iter().find_map(|call| Some((call, self.deposed(call)?))) {
             return (!put.has_ended(call.event))
                 .then(|| format!("the value does not show {}: {why}", operation(call)));
@@ -50,7 +54,7 @@ impl History<'_> {
         ))
     }
 
-    /// What may have made a server carry out this call twice, before the event `until`.
+    /// Returns possible reasons why a server applied this call twice before the event `until`.
     fn why_doubled(&self, call: &Call<'_>, until: usize) -> Vec<String> {
         let gid = call.answered_by().and_then(gid_of);
         if repetition(call).is_none() {
@@ -63,14 +67,16 @@ impl History<'_> {
         if call.groups().len() > 1 {
             causes.insert(0, "does the session table move with the shard?".to_owned());
         }
-        // The session table matters as long as a request may arrive. The network may deliver one long after the answer.
+        // The session table matters for as long as a request may arrive, and the network may
+        // deliver one long after the answer.
         let answered =
             call.answer.as_ref().filter(|_| !call.is_duplicated()).map_or(until, |answer| answer.event);
         causes.extend(self.snapshots_got(call.event..until).into_iter().next().map(|(server, micros)| {
             let time = seconds(micros);
             format!("{server} has got a snapshot from the leader at {time}: does its session table replace that of the service?")
         }));
-        // A server that starts from a snapshot between two entries of this call applies the second one again.
+        // A server that restarts from a snapshot taken between two entries of this call applies the
+        // second entry as well.
         let has_snapshots = self.trace.events[..until].iter().any(|event| event.topic() == "SNAP");
         let crashed = self.crashed(gid, call.event, if has_snapshots { until } else { answered });
         causes.extend(match crashed {
@@ -83,7 +89,8 @@ impl History<'_> {
     }
 }
 
-/// How a call may have reached servers more than once, to follow its name.
+/// Returns a clause, to follow the call's name, that says how it may have reached servers more than
+/// once.
 fn repetition(call: &Call<'_>) -> Option<String> {
     let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
     match call.attempts() {

@@ -1,10 +1,11 @@
-//! A write that a read does not show, and what may have caused that.
+//! Diagnoses a write that is missing from a read.
 
 use super::{History, Read, calls::Call, shards::Passage, verdict::alternatives};
 use crate::{Event, What, gid_of, seconds, table};
 
 impl History<'_> {
-    /// A change that was confirmed to a client and is missing; and what may have taken it away, if `why` is not known yet.
+    /// Describes a write that was confirmed to a client but is missing. If `why` is true, adds
+    /// possible causes.
     pub(super) fn lost(&self, key: &str, read: Read<'_>, why: bool) -> Option<Vec<String>> {
         let get = self.reading(key, read.event)?;
         let lost = self.lost_write(key, &read, get.event)?;
@@ -27,19 +28,21 @@ impl History<'_> {
         Some([vec![missing], alternatives(why.into_iter().chain(empty).collect())].concat())
     }
 
-    /// The first write that a read, called at the event `begin`, must show and does not.
+    /// Returns the first write that is missing from a read but must be in it. The read was called
+    /// at the event `begin`.
     fn lost_write(&self, key: &str, read: &Read<'_>, begin: usize) -> Option<&Call<'_>> {
         let written = self.written(key, begin);
         let puts: Vec<_> =
             written.iter().filter(|call| call.op == "Put" && call.event < read.event).collect();
-        // Any other Put may have come later, and replaced it.
+        // Any other Put may have come later and replaced the write.
         let stays =
             |call: &Call<'_>| puts.iter().all(|put| put.event == call.event || put.has_ended(call.event));
         let mut due = written.iter().copied().filter(|call| stays(call) && call.has_ended(begin));
         if let Some(missing) = read.missing.filter(|_| read.is_cut != [false; 2]) {
             return due.rfind(|call| missing.starts_with(call.value) || call.value.starts_with(missing));
         }
-        // Of a piece of a value it must be known that the write belongs into it: it came after the first write there, and before the last one.
+        // If only part of the value is known, the write must certainly belong in that part. It must
+        // have come after the part's first write and before its last.
         let places = || written.iter().filter_map(|call| Some((read.text.find(call.value)?, *call)));
         let is_unique =
             |call: &&Call<'_>| self.writes(key).filter(|other| other.value == call.value).count() == 1;
@@ -52,7 +55,8 @@ impl History<'_> {
         })
     }
 
-    /// The server has answered, and has committed nothing since it was asked. Not if an earlier attempt may have changed something.
+    /// Describes a server that answered without committing anything since the request. Does not
+    /// apply if an earlier attempt may have taken effect.
     fn uncommitted(&self, call: &Call<'_>) -> Option<String> {
         let (server, (asked, since), (answered, until)) =
             (call.answered_by()?, call.asked_at(), call.answered_at()?);
@@ -74,7 +78,7 @@ impl History<'_> {
         ))
     }
 
-    /// The server that has answered did not lead any more.
+    /// Describes a server that answered after it had lost its leadership.
     pub(super) fn deposed(&self, call: &Call<'_>) -> Option<String> {
         let (server, (asked, since), (answered, until)) =
             (call.answered_by()?, call.asked_at(), call.answered_at()?);
@@ -86,7 +90,8 @@ impl History<'_> {
         ))
     }
 
-    /// A group has heard between request and answer that the shard is not its own any more.
+    /// Describes a group that learned, between the request and its answer, that it no longer owns
+    /// the shard.
     fn outdated(&self, call: &Call<'_>) -> Option<String> {
         let (shard, gid) = (self.shards.of_key(call.key), gid_of(call.answered_by()?)?);
         let ((asked, since), (answered, until)) = (call.asked_at(), call.answered_at()?);
@@ -97,7 +102,7 @@ impl History<'_> {
         ))
     }
 
-    /// What has happened to a change that is lost, between its answer and the event `until`.
+    /// Describes what happened to a lost write between its answer and the event `until`.
     fn why_lost(&self, lost: &Call<'_>, answer: usize, until: usize) -> Vec<String> {
         let shard = self.shards.of_key(lost.key);
         let gid = lost.answered_by().and_then(gid_of);
@@ -121,14 +126,14 @@ impl History<'_> {
         }
         let (gid, since) = seen.unwrap_or((gid, answer));
         let departure = gid.and_then(|gid| self.shards.next_departure(shard, gid, since));
-        // What was accepted before the configuration was there is among the contents.
+        // A write that was accepted before the configuration existed is part of the shard's data.
         let is_late = |gone: &Passage| gone.event < until && self.shards.cause_of(shard, gone) < Some(answer);
         sentences.extend(departure.filter(is_late).map(|Passage { micros, to, .. }| {
             let time = seconds(micros);
             format!("shard {shard} has gone to group {to} at {time}: what is accepted after its contents are copied is lost")
         }));
         if sentences.is_empty() {
-            // One group's servers may come back with different values.
+            // The servers of one group may restart with different values.
             let since = if self.has_shards() { since } else { answer };
             let crashed = || {
                 Some(format!(
@@ -141,7 +146,8 @@ impl History<'_> {
         sentences
     }
 
-    /// The server that has answered the wrong read of this key, if it has got a snapshot from another one after the event `since`.
+    /// Describes the server that answered the wrong read of this key, if it received a snapshot
+    /// after the event `since`.
     fn installed(&self, key: &str, since: usize, until: usize) -> Option<String> {
         let server = self.reading(key, until)?.answered_by()?;
         let time = seconds(self.snapshots_got(since..until).iter().rfind(|(got, _)| got == server)?.1);
@@ -150,7 +156,7 @@ impl History<'_> {
         ))
     }
 
-    /// Which group has answered last with a value in which that change is, and by which event.
+    /// Returns the group and the event of the last answer that contained the lost write.
     fn last_seen(&self, lost: &Call<'_>, answer: usize, until: usize) -> Option<(Option<u64>, usize)> {
         let reads = self.calls.iter().filter(|call| call.key == lost.key && call.op == "Get");
         let mut seen = reads.filter_map(|call| {

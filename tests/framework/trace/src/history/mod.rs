@@ -1,5 +1,5 @@
-//! What a trace says of one key, one shard or one client, of all groups together: who called, who answered, whose the shard was, and which messages have
-//! brought its contents.
+//! The history of one key, shard or client across all groups: who called, who answered, which group
+//! owned the shard, and which messages carried its data.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -10,8 +10,8 @@
 //! | `doubled`, `lost` | which write was carried out twice, or is missing, and why? |
 //! | `silence` | why does nobody answer? |
 //!
-//! It needs no event of a solution: the test framework sees all of this in the messages. This module must not know who asks. Start reading at
-//! [`way`].
+//! It needs no events from the solution, because the test framework sees all of this in the
+//! messages. This module must not depend on its callers. Start reading at [`way`].
 
 mod calls;
 pub mod concerned;
@@ -43,27 +43,30 @@ pub enum Subject {
     Client(String),
 }
 
-/// One line.
+/// One line of a history.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Line {
-    /// When, on the clock of the run.
+    /// The time on the run's clock.
     pub micros: u64,
-    /// The event that says so, by its index: what happens at the same time keeps the order of the trace.
+    /// The index of the event behind the line. It keeps simultaneous lines in the order of the
+    /// trace.
     pub event: usize,
     /// What happens.
     pub text: String,
-    /// Whether a shard has another owner, or its contents another place: what clients see comes of that.
+    /// Whether the line shows a shard changing its owner or its data moving. Such steps explain
+    /// what clients see.
     pub is_step: bool,
 }
 
 impl Line {
-    /// As it is printed.
+    /// Formats the line for printing.
     pub fn printed(&self) -> String {
         format!("{:>10.6}  {}\n", self.micros as f64 / 1e6, self.text)
     }
 }
 
-/// So many of these lines: the last ones, of which up to one half is kept for steps of the shard, however long ago they were.
+/// Returns the last lines, at most `most` of them. Up to half of that number is reserved for the
+/// shard's steps, however long ago they happened.
 pub fn shortened<'a>(lines: &[&'a Line], most: usize) -> Vec<&'a Line> {
     let steps = lines.iter().filter(|line| line.is_step).count().min(most / 2);
     let mut room = [most - steps, steps];
@@ -80,7 +83,7 @@ pub fn shortened<'a>(lines: &[&'a Line], most: usize) -> Vec<&'a Line> {
     kept
 }
 
-/// All that is known of clients and shards.
+/// Everything that a trace shows about clients and shards.
 pub struct History<'a> {
     trace: &'a Trace,
     calls: Vec<Call<'a>>,
@@ -88,17 +91,17 @@ pub struct History<'a> {
 }
 
 impl<'a> History<'a> {
-    /// Reads them out of a trace.
+    /// Extracts the history from a trace.
     pub fn new(trace: &'a Trace) -> Self {
         History { trace, calls: calls::of(trace), shards: Shards::new(trace) }
     }
 
-    /// Whether the servers are divided into groups that have shards.
+    /// Returns whether the servers are divided into groups that own shards.
     pub fn has_shards(&self) -> bool {
         self.shards.are_there()
     }
 
-    /// All lines about it, in the order of time.
+    /// Returns all lines about the subject, in time order.
     pub fn lines(&self, subject: &Subject) -> Vec<Line> {
         let mut lines = match subject {
             Subject::Key(key) if self.calls.iter().all(|call| call.key != key) => Vec::new(),
@@ -118,7 +121,7 @@ impl<'a> History<'a> {
         lines
     }
 
-    /// What is before all lines: which shard it is.
+    /// Returns the heading above the lines, which says which shard a key is in.
     pub fn heading(&self, subject: &Subject) -> String {
         match subject {
             Subject::Key(key) if self.has_shards() => {
@@ -128,7 +131,8 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Steps of a shard: as the framework sees them, and as the solution reports them.
+    /// Returns a shard's steps, both those that the framework observed and those that the solution
+    /// reported.
     fn of_shard(&self, shard: u64) -> Vec<Line> {
         if !self.has_shards() {
             return Vec::new();
@@ -141,7 +145,7 @@ impl<'a> History<'a> {
         self.shards.lines(shard).into_iter().chain(own).collect()
     }
 
-    /// Each time that another group than before answers for a shard.
+    /// Returns a line for each time that a different group starts to answer for the shard.
     fn answering(&self, shard: u64) -> Vec<Line> {
         let of_shard = self.calls.iter().filter(|call| self.shards.of_key(call.key) == shard);
         let mut answers: Vec<_> = of_shard.filter_map(|call| Some((call, call.answer.as_ref()?))).collect();
@@ -155,15 +159,16 @@ impl<'a> History<'a> {
     }
 }
 
-/// What has led to the first wrong event of a run with shards.
+/// The history that led to the first bad event of a run with shards.
 pub struct Way {
     /// Which key and shard it is about.
     pub heading: String,
-    /// What has happened to them, of all groups together.
+    /// What happened to them, across all groups.
     pub lines: Vec<Line>,
 }
 
-/// The way to the first wrong event, if that is about a key or a shard of Lab 4B; at most so many lines, as [`shortened`] chooses them.
+/// Returns the history up to the first bad event, if that event is about a key or a shard of Lab
+/// 4B. [`shortened`] limits it to `most` lines.
 pub fn way(trace: &Trace, most: usize) -> Option<Way> {
     let found = suspect::first_bad(trace)?;
     let subject = concerned::by(trace, found.event)?;
@@ -175,7 +180,8 @@ pub fn way(trace: &Trace, most: usize) -> Option<Way> {
     is_there.then(|| Way { heading: history.heading(&subject).trim_end().to_owned(), lines })
 }
 
-/// What is wrong with the key or shard that the failure is about, in a sentence or two; empty if the events do not show it.
+/// Explains in a sentence or two what is wrong with the failure's key or shard. Returns an empty
+/// string if the events do not show it.
 pub fn cause(trace: &Trace) -> String {
     let found = suspect::first_bad(trace).and_then(|Finding { event, .. }| {
         let subject = concerned::by(trace, event)?;
@@ -184,7 +190,8 @@ pub fn cause(trace: &Trace) -> String {
     found.unwrap_or_default()
 }
 
-/// Whether a solution reports something of this shard. That each request was served is said by the calls.
+/// Returns whether this is a solution's event about this shard. Events for served requests are
+/// excluded, because the calls already show them.
 fn is_step(event: &Event, shard: u64) -> bool {
     event.topic() == "SHARD"
         && event.number(Name::Shard) == Some(shard)

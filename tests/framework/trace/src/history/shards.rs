@@ -1,21 +1,22 @@
-//! Whose a shard is by each configuration, which group has heard of it, and which messages have brought its contents.
+//! Tracks each shard's owner in every configuration, which groups have learned of each
+//! configuration, and which messages carried the shard's data.
 
 use std::{collections::BTreeMap, ops::Range};
 
 use super::Line;
 use crate::{Trace, What, gid_of};
 
-/// As many as the course has, where no configuration says it.
+/// The course's number of shards, which is assumed if there is no configuration.
 const USUAL: usize = 10;
 
-/// A configuration, from the first event that names it.
+/// A configuration, taken from the first event that mentions it.
 struct Configuration {
     micros: u64,
     event: usize,
     owners: Vec<u64>,
 }
 
-/// A message with a shard's contents.
+/// A message that carries a shard's data.
 struct Carried<'a> {
     micros: u64,
     event: usize,
@@ -25,11 +26,11 @@ struct Carried<'a> {
     keys: &'a str,
 }
 
-/// The contents of a shard leave a group.
+/// A transfer of a shard's data out of a group.
 pub(super) struct Passage {
     pub(super) event: usize,
     pub(super) micros: u64,
-    /// The group that gets them.
+    /// The group that receives the data.
     pub(super) to: u64,
 }
 
@@ -39,7 +40,7 @@ impl Carried<'_> {
     }
 }
 
-/// A shard goes from one group to another.
+/// A reassignment of a shard from one group to another.
 #[derive(Clone, Copy)]
 pub(super) struct Move {
     pub(super) num: u64,
@@ -49,7 +50,7 @@ pub(super) struct Move {
 
 pub(super) struct Shards<'a> {
     configurations: BTreeMap<u64, Configuration>,
-    /// By group and configuration: the first of its servers that has heard of it, and when.
+    /// For each group and configuration, when the group first learned of it and on which server.
     heard: BTreeMap<(u64, u64), (u64, usize, &'a str)>,
     carried: Vec<Carried<'a>>,
 }
@@ -81,7 +82,7 @@ impl<'a> Shards<'a> {
         !self.configurations.is_empty()
     }
 
-    /// The shard of a key, as the course divides them.
+    /// Returns a key's shard, using the course's mapping.
     pub(super) fn of_key(&self, key: &str) -> u64 {
         let count = self.configurations.values().next().map_or(USUAL, |config| config.owners.len());
         (key.bytes().next().map_or(0, usize::from) % count.max(1)) as u64
@@ -92,7 +93,7 @@ impl<'a> Shards<'a> {
         config.and_then(|(_, config)| config.owners.get(shard as usize).copied()).unwrap_or(0)
     }
 
-    /// What happens to a shard, as the messages show it.
+    /// Returns the lines of a shard's history, as the messages show it.
     pub(super) fn lines(&self, shard: u64) -> Vec<Line> {
         let mut lines = Vec::new();
         let mut before = 0;
@@ -119,7 +120,8 @@ impl<'a> Shards<'a> {
         lines
     }
 
-    /// From whom to whom a shard should have gone so far. While it is nobody's, it stays where it was.
+    /// Returns the moves that the shard should have made so far. While it is unassigned, it stays
+    /// where it was.
     pub(super) fn moves(&self, shard: u64) -> Vec<Move> {
         let owners = self.configurations.keys().map(|&num| (num, self.owner(num, shard)));
         let owners: Vec<(u64, u64)> = owners.filter(|(_, owner)| *owner != 0).collect();
@@ -127,28 +129,32 @@ impl<'a> Shards<'a> {
         steps.map(|pair| Move { num: pair[1].0, from: pair[0].1, to: pair[1].1 }).collect()
     }
 
-    /// The event by which a configuration is known to be there.
+    /// Returns the first event that shows that the configuration exists.
     pub(super) fn made(&self, num: u64) -> Option<usize> {
         self.configurations.get(&num).map(|config| config.event)
     }
 
-    /// Whether the contents of shards are known where they pass: if not once in a run, their absence says nothing.
+    /// Returns whether shard data was recognized in any message. If it never was, a missing
+    /// transfer proves nothing.
     pub(super) fn sees_contents(&self) -> bool {
         !self.carried.is_empty()
     }
 
-    /// When a shard has come to a group, after the event `since`: the event, and the time.
+    /// Returns the event index and the time of the shard's first arrival at the group after the
+    /// event `since`.
     pub(super) fn arrival(&self, shard: u64, gid: u64, since: usize) -> Option<(usize, u64)> {
         self.arrivals(shard, gid, since).next().map(|carried| (carried.event, carried.micros))
     }
 
-    /// By which message a group has given a shard away that it had, if it had not got it back at that event.
+    /// Returns the transfer in which the group gave the shard away, unless it had got the shard
+    /// back by the event `at`.
     pub(super) fn departure(&self, shard: u64, gid: u64, at: usize) -> Option<Passage> {
         let last = self.last_passage(shard, gid, at)?;
         (gid_of(last.from) == Some(gid)).then(|| last.passage())
     }
 
-    /// Whether a group had the contents of a shard at that event: it was the first to have it, or has got it, and has not given it away.
+    /// Returns whether the group held the shard's data at the event `at`. It did if it was the
+    /// first owner or received the data, and had not given it away.
     pub(super) fn has(&self, shard: u64, gid: u64, at: usize) -> bool {
         match self.last_passage(shard, gid, at) {
             Some(carried) => gid_of(carried.to) == Some(gid),
@@ -156,13 +162,14 @@ impl<'a> Shards<'a> {
         }
     }
 
-    /// The message that has brought a group a shard, if it has not given it away since.
+    /// Returns the transfer that brought the shard to the group, unless the group has since given
+    /// it away.
     pub(super) fn received(&self, shard: u64, gid: u64) -> Option<Passage> {
         let last = self.last_passage(shard, gid, usize::MAX)?;
         (gid_of(last.to) == Some(gid)).then(|| last.passage())
     }
 
-    /// The next message after that event with which a group gives a shard away.
+    /// Returns the first transfer after the event `since` in which the group gives the shard away.
     pub(super) fn next_departure(&self, shard: u64, gid: u64, since: usize) -> Option<Passage> {
         let is_it = |carried: &&Carried<'_>| {
             carried.shard == shard && carried.event > since && gid_of(carried.from) == Some(gid)
@@ -170,7 +177,7 @@ impl<'a> Shards<'a> {
         self.carried.iter().find(is_it).map(Carried::passage)
     }
 
-    /// The event by which the configuration is there that has sent a shard away; `None`: it is not known.
+    /// Returns the first event of the configuration that caused this transfer, if it is known.
     pub(super) fn cause_of(&self, shard: u64, passage: &Passage) -> Option<usize> {
         let mut made = self
             .moves(shard)
@@ -188,7 +195,7 @@ impl<'a> Shards<'a> {
             .rfind(|carried| carried.shard == shard && (is_of(carried.from) || is_of(carried.to)))
     }
 
-    /// The messages that have brought a shard to a group after that event.
+    /// Returns the messages that brought the shard to the group after the event `since`.
     fn arrivals(&self, shard: u64, gid: u64, since: usize) -> impl Iterator<Item = &Carried<'a>> {
         let is_it = move |carried: &&Carried<'_>| {
             carried.shard == shard && carried.event > since && gid_of(carried.to) == Some(gid)
@@ -196,13 +203,13 @@ impl<'a> Shards<'a> {
         self.carried.iter().filter(is_it)
     }
 
-    /// Whose a shard is by the newest configuration.
+    /// Describes the shard's owner in the newest configuration.
     pub(super) fn newest(&self, shard: u64) -> Option<String> {
         let num = *self.configurations.keys().next_back()?;
         Some(format!("{}, and is the newest", given(num, shard, self.owner(num, shard))))
     }
 
-    /// The first step that the contents of a shard have not taken, in words too.
+    /// Returns the first move that the shard's data has not made, with a description.
     pub(super) fn missing(&self, shard: u64) -> Option<(String, Move)> {
         let step = self.journey(shard).err().filter(|_| !self.heard.is_empty())?;
         let Move { num, from, to } = step;
@@ -212,25 +219,28 @@ impl<'a> Shards<'a> {
         Some((missing, step))
     }
 
-    /// The group that a shard has reached, and how it got there; none if it is on its way.
+    /// Returns the group that the shard has reached and the transfer that brought it there. Returns
+    /// `None` if the shard is still in transit.
     pub(super) fn holder(&self, shard: u64) -> Option<(u64, Option<Passage>)> {
         let last = self.journey(shard).ok()?;
         let owner = self.owner(*self.configurations.keys().next_back()?, shard);
         (owner != 0).then_some((owner, last))
     }
 
-    /// Shards that a group should have, and from whom, that have not come.
+    /// Returns the shards that the group is still waiting for, each with the group that should send
+    /// it.
     pub(super) fn awaited(&self, gid: u64) -> Vec<(u64, u64)> {
         let count = self.configurations.values().next().map_or(0, |config| config.owners.len() as u64);
         let missing = (0..count).filter_map(|shard| Some((shard, self.journey(shard).err()?)));
         missing.filter(|(_, step)| step.to == gid).map(|(shard, step)| (shard, step.from)).collect()
     }
 
-    /// By which message the contents of a shard have come to where they are; or the first step that they have not taken.
+    /// Returns the transfer that brought the shard's data to its current group, or else the first
+    /// move that the data has not made.
     fn journey(&self, shard: u64) -> Result<Option<Passage>, Move> {
         self.moves(shard).into_iter().try_fold(None, |last: Option<Passage>, step| {
             let begin = last.map_or(0, |last| last.event).max(self.made(step.num).unwrap_or(0));
-            // What another group has sent there belongs to a later move.
+            // Data from any other group belongs to a later move.
             let is_it = |carried: &&Carried<'_>| gid_of(carried.from) == Some(step.from);
             self.arrivals(shard, step.to, begin)
                 .find(is_it)
@@ -239,7 +249,8 @@ impl<'a> Shards<'a> {
         })
     }
 
-    /// A configuration that takes a shard away from a group, if that has heard of it during these events; and when.
+    /// Returns a configuration that takes the shard away from the group, and when the group learned
+    /// of it, if that was during these events.
     pub(super) fn taken_away(&self, shard: u64, gid: u64, during: Range<usize>) -> Option<(u64, u64)> {
         let mut steps = self.moves(shard).into_iter().filter(|step| step.from == gid);
         steps.find_map(|Move { num, .. }| {
@@ -248,7 +259,8 @@ impl<'a> Shards<'a> {
         })
     }
 
-    /// Groups that have heard of a later configuration, and never of one that moves this shard: they do not know where it is.
+    /// Describes the groups that learned of a later configuration but skipped one that moves this
+    /// shard. They do not know where the shard is.
     pub(super) fn skipped(&self, shard: u64) -> Vec<String> {
         let moves = self.moves(shard);
         let mut groups: Vec<u64> = moves.iter().flat_map(|step| [step.from, step.to]).collect();

@@ -1,4 +1,5 @@
-//! Why nobody answers a client: where the shard is, and what has happened to the group that should serve it.
+//! Diagnoses a call that gets no answer, by finding where the shard is and what happened to the
+//! group that should serve it.
 
 use crate::{
     What, gid_of,
@@ -10,11 +11,12 @@ use crate::{
     seconds, table,
 };
 
-/// A call that is open for so long, in microseconds, is not merely under way.
+/// A call that has been pending for this many microseconds counts as stuck.
 const LONG: u64 = 1_000_000;
 
 impl History<'_> {
-    /// Who waits for an answer about this shard, since when, and why, as far as it can be seen. Empty if nobody does.
+    /// Describes which client is waiting for this shard, since when and, if the trace shows it,
+    /// why. Returns nothing if no client is waiting.
     pub(super) fn silence(&self, shard: u64) -> Vec<String> {
         let Some(call) = self.open(shard) else { return Vec::new() };
         let Call { since, client, op, key, value, .. } = call;
@@ -39,7 +41,7 @@ impl History<'_> {
         sentences
     }
 
-    /// The call about this shard that is open longest.
+    /// Returns the call for this shard that has been pending longest.
     fn open(&self, shard: u64) -> Option<&Call<'_>> {
         let end = self.trace.events.last()?.micros();
         let open =
@@ -47,7 +49,7 @@ impl History<'_> {
         open.min_by_key(|call| call.since)
     }
 
-    /// A server that does not lead any more, and still keeps the client waiting.
+    /// Describes a server that has lost its leadership but still keeps the client waiting.
     fn forgotten(&self, call: &Call<'_>) -> Option<String> {
         let (server, asked, since) = call.still_asks()?;
         let mut later = self.trace.events[asked..].iter().filter(|event| event.server() == server);
@@ -58,7 +60,7 @@ impl History<'_> {
         ))
     }
 
-    /// A client that asks a group whose the shard is not any more.
+    /// Describes a client that keeps asking a group that no longer owns the shard.
     fn astray(&self, call: &Call<'_>, shard: u64) -> Option<String> {
         let (asked, moves) = (*call.groups().last()?, self.shards.moves(shard));
         let Move { num, to, .. } = moves.last().filter(|step| step.to != asked)?;
@@ -68,7 +70,8 @@ impl History<'_> {
         ))
     }
 
-    /// Why a group may not have sent a shard away: it has never got it whole, or has forgotten it.
+    /// Suggests why a group has not sent a shard: it never fully received the shard, or it has
+    /// forgotten it.
     fn kept_back(&self, shard: u64, Move { num, from, .. }: Move) -> Option<String> {
         let arrival = self.shards.received(shard, from);
         if let Some(arrival) = arrival.filter(|arrival| self.served(shard, from, arrival.event).is_none()) {
@@ -78,7 +81,7 @@ impl History<'_> {
         Some(format!("{crashed}: is what it still has to send in the log or the snapshot?"))
     }
 
-    /// A group has the contents, and does not serve them: something else has happened to it.
+    /// Suggests why a group that has the shard's data does not serve it.
     fn refused(&self, shard: u64, owner: u64, arrival: Option<&Passage>) -> String {
         let sent = sent(arrival);
         let written = |other: u64| {
@@ -109,14 +112,16 @@ impl History<'_> {
         self.next_leader(owner, server, last).map_or_else(|| until.clone(), leads)
     }
 
-    /// When a group has answered for a shard last, after that event, and which server.
+    /// Returns when the group last answered for the shard after the event `since`, and which server
+    /// answered.
     fn served(&self, shard: u64, gid: u64, since: usize) -> Option<((usize, u64), &str)> {
         let by_group = self.of(shard).filter(|call| call.answered_by().and_then(gid_of) == Some(gid));
         let answers = by_group.filter_map(|call| Some((call.answered_at()?, call.answered_by()?)));
         answers.max().filter(|((last, _), _)| *last > since)
     }
 
-    /// Another server of the group that leads it after that event.
+    /// Returns a different server that became the group's leader after the event `since`, with the
+    /// time.
     fn next_leader(&self, gid: u64, server: &str, since: usize) -> Option<(&str, u64)> {
         self.trace.events[since..].iter().find_map(|event| {
             let name = Some(event.server()).filter(|name| gid_of(name) == Some(gid) && *name != server)?;

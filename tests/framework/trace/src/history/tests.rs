@@ -1,4 +1,4 @@
-//! What is said of a key, a shard and a client, on traces of Lab 4B whose bugs are known.
+//! Tests the diagnoses of keys, shards and clients on Lab 4B traces with known bugs.
 
 mod blame;
 mod causes;
@@ -19,7 +19,7 @@ fn answer(t: u64, client: &str, op: &str, output: &str) -> Value {
     json!({"t": t, "topic": "CLIENT", "event": "return", "client": client, "op": op, "key": "0", "output": output})
 }
 
-/// A client asks a server, and has a reply, or none.
+/// Returns the events of a client's request to a server, with or without a reply.
 fn asks(t: u64, number: u64, client: &str, server: &str, is_replied: bool) -> [Value; 2] {
     let end = if is_replied {
         json!({"t": t + 5, "topic": "NET", "event": "return", "call": number, "bytes": 1})
@@ -32,7 +32,7 @@ fn asks(t: u64, number: u64, client: &str, server: &str, is_replied: bool) -> [V
     ]
 }
 
-/// Shard 8, which has key 0, goes to this group.
+/// Returns a configuration that assigns shard 8, which holds key 0, to this group.
 fn configuration(t: u64, num: u64, owner: u64) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "configuration", "num": num, "shards": format!("{:?}", [owner; 10])})
 }
@@ -45,7 +45,8 @@ fn carried(t: u64, from: &str, to: &str) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "carried", "server": from, "to": to, "shard": 8, "keys": "0", "bytes": 99})
 }
 
-/// A trace of these events. Their times are in milliseconds, so that each can be distinguished from the others where it is said.
+/// Builds a trace of these events. Their times are in milliseconds, so that each time is
+/// distinguishable in a message.
 fn trace(events: &[Value]) -> Trace {
     let (part, test) = ("4B".into(), "TestMine".into());
     let header = Header { trace: VERSION, part, test, seed: 7, clock: Clock::Virtual, schedule: Vec::new() };
@@ -61,7 +62,7 @@ fn trace(events: &[Value]) -> Trace {
     Trace { header, events: events.iter().map(event).collect(), broken: Vec::new() }
 }
 
-/// What is said of the failure, which is the last event.
+/// Returns the diagnosis of the failure, which is the last event.
 fn verdict(events: &[Value]) -> String {
     let (trace, last) = (trace(events), events.len() - 1);
     let subject = concerned::by(&trace, last).expect("it is about a key");
@@ -75,7 +76,7 @@ fn contains(text: &str, parts: &[&str]) {
     }
 }
 
-/// A put at group 100, which gives its shards to group 101.
+/// Returns the events of a Put at group 100, whose shards are then assigned to group 101.
 fn moved() -> Vec<Value> {
     let mut events =
         vec![configuration(1, 1, 100), hears(2, "server-100-0", 1), call(10, "client 3", "Put", "a")];
@@ -88,7 +89,8 @@ fn moved() -> Vec<Value> {
     events
 }
 
-/// Goal: a group that serves a shard which has gone is named. Method: it answers after the next group has.
+/// A group that serves a shard that it has lost is named. Here it answers after the next owner has
+/// answered.
 #[test]
 fn an_old_owner_that_answers_is_named() {
     let failure = |t: u64, why: &str| json!({"t": t, "topic": "TEST", "event": "failure", "why": why, "file": "a.rs", "line": 1});
@@ -108,7 +110,8 @@ fn an_old_owner_that_answers_is_named() {
     );
 }
 
-/// Goal: it is said where a shard is missing that has passed by the group in the middle. Method: it goes straight to the third group, and from there to the second.
+/// The diagnosis says where a shard is missing if it bypassed the second of three owners. Here it
+/// goes straight to the third group, and from there to the second.
 #[test]
 fn contents_from_another_group_are_no_arrival() {
     let mut events = moved();
@@ -126,15 +129,16 @@ fn contents_from_another_group_are_no_arrival() {
     assert!(!said.contains("never served"), "group 100 has had it from the beginning: {said}");
 }
 
-/// A wrong read at the end: `a`, in the place of `ab`.
+/// Returns the events of a final, wrong read that returns `a` instead of `ab`.
 fn read_wrong(number: u64, server: &str) -> Vec<Value> {
     let failure = json!({"t": 90, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nab\nreceived:\na\n", "file": "a.rs", "line": 1});
     let asked = asks(82, number, "client 4", server, true);
     [&[call(81, "client 4", "Get", "")][..], &asked, &[answer(90, "client 4", "Get", "a"), failure]].concat()
 }
 
-/// Goal: it is said what may have taken a change away, or keeps a client waiting. Method: an old owner that goes on, a crash of all servers, and a client that
-/// never asks the controller again.
+/// The diagnosis says what may have lost a write or keeps a client waiting. The cases are an old
+/// owner that keeps serving, a crash of all servers, and a client that never asks the controller
+/// again.
 #[test]
 fn what_has_become_of_a_change_is_said() {
     let mut kept = moved();
@@ -165,8 +169,8 @@ fn what_has_become_of_a_change_is_said() {
     contains(&verdict(&astray), &[still]);
 }
 
-/// Goal: a group that is behind is not blamed. Method: a shard goes away and comes back by configurations of which its group has not heard, and which has the
-/// contents until then.
+/// A group that lags behind is not blamed. Here a shard moves away and back in configurations that
+/// its group has not learned of, and the group still has the data.
 #[test]
 fn who_still_has_a_shard_may_serve_it() {
     let mut events = moved();
@@ -178,7 +182,8 @@ fn who_still_has_a_shard_may_serve_it() {
     assert_eq!(verdict(&events), "");
 }
 
-/// Goal: of a long history, the end is shown, and how the shard has got there. Method: twenty lines, of which the first are steps.
+/// A long history is shortened to its end and the shard's steps. The test has twenty lines, of
+/// which the first are steps.
 #[test]
 fn the_last_lines_and_steps_are_kept() {
     let kept = |steps: usize| {
@@ -192,7 +197,8 @@ fn the_last_lines_and_steps_are_kept() {
     assert_eq!(kept(9), [6, 7, 8, 17, 18, 19]);
 }
 
-/// Goal: nothing is called lost that another Put may have replaced. Method: a value that is missing, without another Put and with one at the same time.
+/// A write is not reported as lost if another Put may have replaced it. The test checks a missing
+/// value with and without a concurrent Put.
 #[test]
 fn what_may_have_been_replaced_is_not_lost() {
     let failure = json!({"t": 50, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\na\nreceived:\nb\n", "file": "a.rs", "line": 1});

@@ -1,4 +1,5 @@
-//! What is wrong with a history, where that can be said in a sentence: something done twice or lost, a group that answers without the contents.
+//! Diagnoses problems in a history that fit in a sentence, such as a duplicated or lost write, or a
+//! group that answers without the shard's data.
 
 use std::ops::Range;
 
@@ -8,23 +9,25 @@ use crate::{
     seconds,
 };
 
-/// What a client has read.
+/// A value that a client has read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Read<'a> {
     /// The value.
     pub text: &'a str,
-    /// The event that says so.
+    /// The index of the event that reports the value.
     pub event: usize,
-    /// Whether something of it is missing before, and after: of long values, traces have the end only, and failures a piece.
+    /// Whether the value is cut off at its start and at its end. Traces keep only the end of a long
+    /// value, and failure messages quote only a part.
     pub is_cut: [bool; 2],
-    /// A change of which it is known that it was carried out more than once.
+    /// A write that is known to have been applied more than once.
     pub repeated: Option<&'a str>,
-    /// The beginning of what the value is known to lack.
+    /// The start of the text that the value is known to lack.
     pub missing: Option<&'a str>,
 }
 
 impl History<'_> {
-    /// All that can be said of a key or shard. `read`: what a client has read there, if that is wrong.
+    /// Returns the full diagnosis of a key or shard. `read` is a client's wrong read, if there is
+    /// one.
     pub fn verdict(&self, subject: &Subject, read: Option<Read<'_>>) -> String {
         let (shard, key) = match subject {
             Subject::Key(key) => (self.shards.of_key(key), Some(key)),
@@ -38,7 +41,8 @@ impl History<'_> {
                 return sentence;
             }
             let doubled = self.doubled(key, &read);
-            // What is repeated stands out of its place, so a piece of the value does not show what came before it.
+            // A repeated write is out of order, so part of the value does not show what came before
+            // it.
             let is_in_order = doubled.is_none() || read.is_cut == [false; 2];
             sentences.extend(doubled.or_else(|| self.put_again(key, &read)));
             sentences
@@ -49,14 +53,16 @@ impl History<'_> {
             sentences.extend(self.too_late(shard));
         }
         sentences.extend(self.shards.skipped(shard));
-        // Who reads something wrong has an answer: others may wait by chance.
+        // A client that read a wrong value did get an answer, so other waiting clients are a
+        // coincidence.
         if read.is_none() {
             sentences.extend(self.silence(shard));
         }
         sentences.iter().map(|sentence| format!("{sentence}\n")).collect()
     }
 
-    /// The value has something that was written to another key, and never to this one. Short texts are alike by chance.
+    /// Describes text in the value that was written to another key and never to this one. Short
+    /// texts are ignored, because they can match by chance.
     fn of_another_key(&self, key: &str, read: &Read<'_>) -> Option<String> {
         const BYTES_MIN: usize = 5;
         let is_own =
@@ -69,7 +75,7 @@ impl History<'_> {
         ))
     }
 
-    /// The read of a key that was answered last, up to this event.
+    /// Returns the last read of the key that was answered up to this event.
     pub(super) fn reading(&self, key: &str, event: usize) -> Option<&Call<'_>> {
         let is_it = |call: &&Call<'_>| {
             call.key == key
@@ -79,7 +85,8 @@ impl History<'_> {
         self.calls.iter().filter(is_it).max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))
     }
 
-    /// What may be in a value that is read from the event `begin` on: all that was written since the last Put before it.
+    /// Returns the writes that may appear in a read that starts at the event `begin`, which are
+    /// those since the last Put before it.
     pub(super) fn written(&self, key: &str, begin: usize) -> Vec<&Call<'_>> {
         let puts =
             self.calls.iter().filter(|call| call.key == key && call.op == "Put" && call.has_ended(begin));
@@ -87,14 +94,15 @@ impl History<'_> {
         self.writes(key).filter(|call| call.event >= since).collect()
     }
 
-    /// The servers that have got a leader's snapshot among these events, and when.
+    /// Returns the servers that received a leader's snapshot during these events, with the times.
     pub(super) fn snapshots_got(&self, events: Range<usize>) -> Vec<(String, u64)> {
         let messages = Messages::new(&self.trace.events);
         let is_silent = !self.trace.events.iter().any(|event| matches!(event.what(), What::Appends { .. }));
         let got = self.trace.events[events].iter().filter_map(|event| {
             let server = match event.what() {
                 What::InstallsSnapshot { .. } => event.server(),
-                // Of a Raft that writes no events. It may have refused the snapshot.
+                // This Raft emits no events, so rely on the message, although the snapshot may have
+                // been refused.
                 What::Delivers { .. } if is_silent => {
                     messages
                         .of(event)
@@ -108,7 +116,8 @@ impl History<'_> {
         got.collect()
     }
 
-    /// All servers of a group, or all that there are, have crashed between two events.
+    /// Describes a crash of all servers of the group, or of all servers if there is no group,
+    /// between two events.
     pub(super) fn crashed(&self, gid: Option<u64>, since: usize, until: usize) -> Option<String> {
         if gid.is_none() && self.has_shards() {
             return None;
@@ -128,12 +137,12 @@ impl History<'_> {
         self.calls.iter().filter(move |call| call.key == key && call.op != "Get" && !call.value.is_empty())
     }
 
-    /// All calls about this shard.
+    /// Returns all calls for this shard.
     pub(super) fn of(&self, shard: u64) -> impl Iterator<Item = &Call<'_>> {
         self.calls.iter().filter(move |call| self.shards.of_key(call.key) == shard)
     }
 
-    /// A group that has answered for a shard before its contents were there.
+    /// Describes a group that answered for a shard before the shard's data arrived.
     fn too_early(&self, shard: u64) -> Option<String> {
         self.shards.moves(shard).into_iter().find_map(|Move { num, to, .. }| {
             let made = self.shards.made(num)?;
@@ -149,7 +158,7 @@ impl History<'_> {
                 let (event, micros) = call.answered_at()?;
                 let by = call.answered_by().and_then(gid_of);
                 let is_early = by == Some(to) && (made..arrival).contains(&event);
-                // A group may be behind, and still have it from an earlier configuration.
+                // A group may lag behind and still hold the shard from an earlier configuration.
                 (is_early && !self.shards.has(shard, to, call.asked_at().0)).then_some(micros)
             })?;
             let time = seconds(early);
@@ -157,7 +166,8 @@ impl History<'_> {
         })
     }
 
-    /// A group that was asked when another one had already answered in its place, and has answered all the same.
+    /// Describes a group that answered a call that began after the shard's next owner had already
+    /// answered.
     fn too_late(&self, shard: u64) -> Option<String> {
         let moves = self.shards.moves(shard);
         moves.iter().enumerate().find_map(|(place, &Move { num, from, to })| {
@@ -182,7 +192,7 @@ impl History<'_> {
     }
 }
 
-/// Marks causes as such of which only one need be true.
+/// Marks the causes as alternatives, of which only one needs to be true.
 pub(super) fn alternatives(causes: Vec<String>) -> Vec<String> {
     let marked = |(place, cause)| if place == 0 { cause } else { format!("or: {cause}") };
     causes.into_iter().enumerate().map(marked).collect()

@@ -1,6 +1,7 @@
 //! Election Safety: at most one leader can be elected in a given term.
 //!
-//! From the interface (a server that says that it leads a term), and from events (elections, and the votes that lead to them).
+//! This is checked through the interface (a server reports that it leads a term) and from events
+//! (elections and their votes).
 
 use super::{
     Violation,
@@ -15,14 +16,14 @@ const RULE: &str = "Election Safety (Figure 3, §5.2)";
 
 #[derive(Default)]
 pub(super) struct ElectionSafety {
-    /// By group and term: who has led it first.
+    /// The first leader of each group and term.
     leaders: Table<(usize, u64), (usize, String)>,
-    /// By server and term: whom it has voted for.
+    /// Each server's vote in each term.
     votes: Table<(usize, u64), u64>,
 }
 
 impl ElectionSafety {
-    /// `server` leads `term`.
+    /// Records that `server` leads `term`.
     pub(super) fn leader(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
         let (first, name) =
             self.leaders.entry((who.group, term)).or_insert_with(|| (who.server, server.to_owned()));
@@ -32,13 +33,14 @@ impl ElectionSafety {
         violation!("servers {name} and {server} have both led term {term}")
     }
 
-    /// The power has failed: a vote that was not on the disk has not left the server.
+    /// Forgets the votes that were not on disk when the power failed, because they never left the
+    /// server.
     pub(super) fn lost_power(&mut self, who: &Who, saved: &Saved) {
         let is_saved = |term, vote| term < saved.term || term == saved.term && Some(vote) == saved.voted_for;
         self.votes.retain(|(server, term), vote| *server != who.server || is_saved(*term, *vote));
     }
 
-    /// A vote that is given.
+    /// Checks a granted vote.
     pub(super) fn vote(&mut self, state: &State<'_>) -> Option<Violation> {
         let What::Votes { candidate, candidate_term: term, vote_granted: true, .. } = state.what else {
             return None;

@@ -1,19 +1,21 @@
-//! What a check sees of an event.
+//! An event as the checks see it.
 
 use super::tables::Table;
 use crate::{Fields, Name, What};
 
-/// Who: numbers instead of names, since there are many events and few servers.
+/// Identifies a server by numbers instead of its name, because there are many events and few
+/// servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Who {
     pub(super) server: usize,
-    /// The servers whose names differ in the number at the end only.
+    /// The server's group, which consists of the servers whose names differ only in the final
+    /// number.
     pub(super) group: usize,
-    /// That number.
+    /// The final number in the server's name.
     pub(super) place: u64,
 }
 
-/// All names so far.
+/// All server names seen so far.
 #[derive(Default)]
 pub(super) struct Names {
     servers: Table<String, Who>,
@@ -35,7 +37,7 @@ impl Names {
     }
 }
 
-/// What an event of `raft` says about its server: the state after the event.
+/// A server's state after one of `raft`'s events, as that event reports it.
 pub(super) struct State<'a> {
     pub(super) who: Who,
     pub(super) server: &'a str,
@@ -70,17 +72,19 @@ impl<'a> State<'a> {
         })
     }
 
-    /// The name of the server with this number in the same group.
+    /// Returns the name of the server with this number in the same group.
     pub(super) fn peer(&self, place: u64) -> String {
         format!("{}{place}", self.server.trim_end_matches(|c: char| c.is_ascii_digit()))
     }
 
-    /// The last entries of the log: index and term. Read when it is asked for: most events are not.
+    /// Returns the index and term of the last log entries. They are parsed on demand, because most
+    /// events do not need them.
     pub(super) fn tail(&self) -> impl Iterator<Item = (u64, u64)> + 'a {
         self.log.split(' ').filter_map(entry)
     }
 
-    /// The same from this index on: what is new is at the end, and the rest need not be read.
+    /// Like `tail`, starting at index `first`. New entries are at the end, so the rest need not be
+    /// parsed.
     pub(super) fn tail_from(&self, first: u64) -> impl Iterator<Item = (u64, u64)> + 'a {
         let last = self.log.rsplit(' ').next().and_then(entry).map_or(0, |(index, _)| index);
         let start = match (last + 1).saturating_sub(first) {
@@ -90,7 +94,7 @@ impl<'a> State<'a> {
         self.log[start..].split(' ').filter_map(entry)
     }
 
-    /// The last index of the log. If all of it has gone into a snapshot, that is committed.
+    /// Returns the last log index. If the whole log is in a snapshot, this is the commit index.
     pub(super) fn last_index(&self) -> u64 {
         let last_shown = || self.log.rsplit(' ').next().and_then(entry).map(|(index, _)| index);
         self.last_log_index.or_else(last_shown).unwrap_or(self.commit)

@@ -1,7 +1,8 @@
-//! Exactly once: a client's command is carried out once, however often it is sent.
+//! Exactly once: a client's command is applied once, however often it is sent.
 //!
-//! From what clients ask for and read, so for any solution: many tests append `x client number y`. If it is in a value more often
-//! than clients have asked for it, a command was carried out twice.
+//! This is checked from the clients' calls and reads, so it works for any solution. Many tests
+//! append a mark of the form `x client number y`. If a value contains a mark more often than
+//! clients appended it, a command was applied twice.
 
 use super::{Violation, tables::Table, violation};
 use crate::What;
@@ -13,22 +14,24 @@ pub(super) struct ExactlyOnce {
     keys: Table<String, Key>,
 }
 
-/// What is known of a key.
+/// The tracked state of one key.
 #[derive(Default)]
 struct Key {
-    /// How often clients have asked for each mark.
+    /// How often clients have appended each mark.
     asked: Table<String, u32>,
-    /// The longest value of late, and how often each mark is in it. Values grow, so the next one mostly begins with it.
+    /// The longest recent value, and how often each mark appears in it. Values grow, so the next
+    /// value usually starts with this one.
     value: String,
     found: Table<String, u32>,
-    /// That value has a mark which nobody has written to this key. It may be another key's, where marks are counted differently.
+    /// Whether that value has a mark that no client wrote to this key. It may then be another key's
+    /// value, whose marks have different counts.
     is_foreign: bool,
 }
 
 impl ExactlyOnce {
     pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
         let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else { return None };
-        // A machine of another kind has no keys.
+        // Other kinds of state machine have no keys.
         if name.is_empty() {
             return None;
         }
@@ -51,7 +54,7 @@ impl ExactlyOnce {
 }
 
 impl Key {
-    /// Takes in a value that a client has read. The first mark that is there too often.
+    /// Records a value that a client has read. Returns the first mark that appears too often.
     fn read(&mut self, value: &str) -> Option<String> {
         if self.value.starts_with(value) {
             return None;
@@ -77,7 +80,7 @@ impl Key {
     }
 }
 
-/// `x client number y`
+/// Returns whether the text has the form `x client number y`.
 fn is_mark(piece: &str) -> bool {
     let inner = piece.strip_prefix("x ").and_then(|rest| rest.strip_suffix(" y"));
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());

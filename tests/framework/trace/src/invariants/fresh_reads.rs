@@ -1,7 +1,10 @@
-//! Linearizability, as far as it is certain at once: a read returns what the last write has left.
+//! The part of linearizability that can be checked immediately: a read returns the result of the
+//! last write.
 //!
-//! From what clients ask for and are answered, so for any solution. Only where no write was under way is one value right, and only what was written and is not
-//! there is certainly wrong. All else is for the search for an order, when the test is over.
+//! This is checked from the clients' calls and results, so it works for any solution. A read has a
+//! single correct value only if no write was in progress, and it is certainly wrong only if written
+//! text is missing. All other cases are left to the full linearizability check at the end of the
+//! test.
 
 use super::{Violation, tables::Table, violation};
 use crate::{VALUE_CHARACTERS, What};
@@ -15,31 +18,33 @@ pub(super) struct FreshReads {
     keys: Table<String, Key>,
 }
 
-/// What is known of a key.
+/// The tracked state of one key.
 #[derive(Default)]
 struct Key {
-    /// What a read must return; `None` if writes have overlapped since it was last known.
+    /// The value that a read must return, or `None` if writes have overlapped since it was last
+    /// known.
     value: Option<String>,
-    /// Where in it the writes begin, as far as that is known.
+    /// The offsets in the value at which writes begin, as far as they are known.
     starts: Vec<usize>,
-    /// What the last Put has replaced.
+    /// The value that the last Put replaced.
     replaced: String,
-    /// Somebody writes of whom nothing is known, so nothing is certain any more.
+    /// Whether an unknown client writes to the key, in which case nothing is certain any more.
     has_strangers: bool,
-    /// Writes under way. One that is never answered stays.
+    /// The number of writes in progress. A write that never returns stays counted.
     writing: usize,
     /// Writes so far.
     writes: usize,
-    /// The text of the write under way, if it began alone.
+    /// The text of the write in progress, if no other write was in progress when it began.
     text: String,
-    /// Of each client that is waiting: how many writes there had been when it called, if none was under way.
+    /// For each client with a pending read, the number of writes before its call, or `None` if a
+    /// write was in progress then.
     waiting: Table<String, Option<usize>>,
 }
 
 impl FreshReads {
     pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
         let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else { return None };
-        // A machine of another kind has no keys.
+        // Other kinds of state machine have no keys.
         if name.is_empty() {
             return None;
         }
@@ -63,7 +68,7 @@ impl Key {
     fn called(&mut self, client: &str, op: &str, value: &str) {
         if op == "Get" {
             let quiet = (self.writing == 0).then_some(self.writes);
-            // Of two clients with one name, nobody knows whose answer comes.
+            // If two clients have the same name, their answers cannot be told apart.
             let known = if self.waiting.contains_key(client) { None } else { quiet };
             self.waiting.insert(client.to_owned(), known);
             return;
@@ -78,7 +83,7 @@ impl Key {
         }
     }
 
-    /// What is wrong with the answer.
+    /// Records an answer, and returns what is wrong with it, if anything.
     fn answered(&mut self, client: &str, op: &str, output: &str) -> Option<String> {
         if op == "Get" {
             let since = self.waiting.remove(client).flatten()?;
@@ -102,7 +107,7 @@ impl Key {
             self.value = Some(output.to_owned());
             return None;
         };
-        // Of a long value, a trace has the end.
+        // A trace keeps only the end of a long value.
         if value == output || value.ends_with(output) && output.len() >= VALUE_CHARACTERS {
             return None;
         }
@@ -123,7 +128,9 @@ impl Key {
     }
 }
 
-/// What is in `value`, if that is all that `output` lacks. Where writes begin alike, several places fit: then it is one of `starts`, or where a mark begins.
+/// Returns the part of `value` that `output` lacks, if that is their only difference. If writes
+/// begin alike, several offsets fit. An offset in `starts` or at the start of a mark is then
+/// preferred.
 fn missing<'a>(value: &'a str, starts: &[usize], output: &str) -> Option<&'a str> {
     let same = value.bytes().zip(output.bytes()).take_while(|(one, other)| one == other).count();
     let fits =

@@ -1,6 +1,8 @@
-//! Leader Append-Only: a leader never overwrites or deletes entries in its log; it only appends new ones.
+//! Leader Append-Only: a leader never overwrites or deletes entries in its log; it only appends new
+//! ones.
 //!
-//! From events: the end of a leader's log, from one event of its term to the next.
+//! This is checked from events, by comparing the end of a leader's log between consecutive events
+//! of its term.
 
 use super::{
     Violation,
@@ -21,7 +23,7 @@ struct Seen {
 #[derive(Default)]
 pub(super) struct LeaderAppendOnly {
     logs: PerServer<Seen>,
-    /// The room of the last one that is not needed any more.
+    /// A spare buffer, kept from the previous tail for reuse.
     spare: Vec<(u64, u64)>,
 }
 
@@ -31,7 +33,7 @@ impl LeaderAppendOnly {
             self.logs.remove(state.who.server);
             return None;
         }
-        // Nothing else changes a log, or begins a leadership.
+        // No other event changes a log or starts a leadership.
         if !matches!(state.topic, "LOG" | "LEADER") {
             return None;
         }
@@ -50,7 +52,7 @@ impl LeaderAppendOnly {
     }
 }
 
-/// What `server` has done to its log as the leader of a term, if it is still the same.
+/// Checks whether `server` truncated or overwrote its log while leading the same term.
 fn overwritten(server: &str, before: &Seen, now: &Seen) -> Option<Violation> {
     let Seen { term, last_index, .. } = *now;
     if before.term != term {

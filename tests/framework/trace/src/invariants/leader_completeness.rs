@@ -1,13 +1,15 @@
-//! Leader Completeness: an entry that is committed in a term is in the logs of the leaders of all later terms.
+//! Leader Completeness: an entry that is committed in a term is in the logs of the leaders of all
+//! later terms.
 //!
-//! From events: elections against what has been committed, and votes against the restriction that brings it about (§5.4.1).
+//! This is checked from events. Elections are compared with the committed entries, and votes with
+//! the election restriction that ensures the property (§5.4.1).
 
 use super::{Violation, event::State, state_machine_safety::StateMachineSafety, violation};
 use crate::What;
 
 const RULE: &str = "Leader Completeness (Figure 3, §5.4)";
 
-/// An election.
+/// Checks a newly elected leader's log.
 pub(super) fn leader(
     state: &State<'_>,
     last_index: u64,
@@ -26,7 +28,7 @@ pub(super) fn leader(
     )
 }
 
-/// A vote that is given.
+/// Checks a granted vote.
 pub(super) fn vote(state: &State<'_>) -> Option<Violation> {
     let What::Votes {
         candidate,
@@ -41,7 +43,7 @@ pub(super) fn vote(state: &State<'_>) -> Option<Violation> {
         return None;
     };
     let (theirs, ours) = ((candidate_last_index, candidate_last_term), (last_index, last_term));
-    // The later term counts first.
+    // Compare the terms first.
     let by_term = |(index, term): (u64, u64)| (term, index);
     if by_term(theirs) >= by_term(ours) {
         return None;
@@ -53,7 +55,7 @@ pub(super) fn vote(state: &State<'_>) -> Option<Violation> {
     )
 }
 
-/// Where a log ends, by index and term of its last entry.
+/// Describes the end of a log, given the index and term of its last entry.
 fn end((index, term): (u64, u64)) -> String {
     if index == 0 { "is empty".to_owned() } else { format!("ends with entry {index} of term {term}") }
 }

@@ -1,7 +1,9 @@
-//! Log Matching: if two logs contain an entry with the same index and term, they are identical up to it.
+//! Log Matching: if two logs contain an entry with the same index and term, they are identical up
+//! to it.
 //!
-//! From events: the end of each log whenever it changes. Every entry is compared with all entries of its index and term by the term of
-//! the one before it; by induction, that is the whole log.
+//! This is checked from events, which show the end of a log whenever it changes. All entries with
+//! the same index and term must be preceded by an entry of the same term. By induction, this covers
+//! the whole log.
 
 use super::{
     Violation,
@@ -15,7 +17,8 @@ const RULE: &str = "Log Matching (Figure 3, §5.3)";
 
 #[derive(Default)]
 pub(super) struct LogMatching {
-    /// By group, index and term of an entry: the term of the entry before it, and who has shown it first.
+    /// Maps an entry's group, index and term to the preceding entry's term and the server that
+    /// first reported it.
     before: Table<(usize, u64, u64), (u64, Who)>,
 }
 
@@ -24,7 +27,7 @@ impl LogMatching {
         if state.topic != "LOG" {
             return None;
         }
-        // What has not changed has been compared.
+        // Unchanged entries have already been compared.
         let changed_from = match state.what {
             What::Appends { index: from } | What::Stores { from, .. } => from,
             _ => 0,

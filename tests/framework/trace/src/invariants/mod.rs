@@ -1,12 +1,16 @@
-//! The invariants of Raft and of the services, as named checks: one file each, always on.
+//! The invariants of Raft and the services. Each is a named check in its own file, and is always
+//! on.
 //!
-//! Each check is a plain value that is fed with events and says which one breaks its invariant. The simulator decides whether
-//! that fails the test or is a warning. Two sources feed the checks:
+//! Each check is a plain value that consumes events and reports the one that violates its
+//! invariant. The simulator decides whether that fails the test or is a warning. The checks have
+//! two sources:
 //!
-//! * **What any solution shows**, by the labs' interface and in the harness: terms and roles ([`Invariants::state`]), what appliers
-//!   deliver, what clients get. These hold for code that emits no event.
-//! * **What the reference reports**, in the events of `raft`, `shardkv` and `tests` that also make up a trace: votes, logs, commits, saves. A
-//!   solution that emits none of them is not checked by them.
+//! * **What any solution shows** through the labs' interface and in the harness: terms and roles
+//!   ([`Invariants::state`]), what appliers deliver, and what clients receive. These checks also
+//!   work for code that emits no events.
+//! * **What the reference solution reports** in the events of `raft`, `shardkv` and `tests`, which
+//!   also make up a trace: votes, logs, commits and saves. These checks do not apply to a solution
+//!   that emits no such events.
 //!
 //! | invariant | file | any solution | events |
 //! | --- | --- | --- | --- |
@@ -24,10 +28,11 @@
 //! | Linearizability (Lab 3, §8) | `fresh_reads` | yes: what clients read while nobody writes | |
 //! | one owner per shard and configuration (Lab 4B) | `one_owner` | | yes |
 //!
-//! A recorded trace is checked by the same files, see [`suspect`].
+//! The same checks run on a recorded trace. See [`suspect`].
 //!
-//! This module must not know where events come from: of a run that goes on, `simulator` shows them as it hears them; of a recorded one,
-//! [`Trace`](crate::Trace) reads them. Nor does it know any lab. Start reading at [`Invariants::observe`], then one check: `election_safety`.
+//! This module must not depend on any lab or on where events come from. In a live run, `simulator`
+//! passes them on as they arrive. For a recorded run, [`Trace`](crate::Trace) reads them. Start
+//! reading at [`Invariants::observe`], then one check, such as `election_safety`.
 
 mod election_safety;
 mod event;
@@ -63,13 +68,13 @@ pub struct Violation {
 }
 
 impl Violation {
-    /// The failure message: one line.
+    /// Returns the one-line failure message.
     pub fn message(&self) -> String {
         format!("{}: {}", self.rule, self.why)
     }
 }
 
-/// Makes a [`Violation`] of the invariant `RULE` of the file that calls it.
+/// Creates a [`Violation`] of the invariant `RULE` that the calling file defines.
 macro_rules! violation {
     ($($why:tt)+) => {
         Some($crate::invariants::Violation { rule: RULE, why: format!($($why)+) })
@@ -77,21 +82,22 @@ macro_rules! violation {
 }
 use violation;
 
-/// Whether a run that goes on is checked at events of this topic. The others are many and say nothing new about terms, votes, logs or commits;
-/// of a recorded trace they are read all the same.
+/// Returns whether a live run checks events of this topic. The other events are numerous and add
+/// nothing about terms, votes, logs or commits. In a recorded trace, they are read anyway.
 pub fn is_checked(topic: &str) -> bool {
     !matches!(topic, "NET" | "TEST" | "APPLY" | "TIMER")
 }
 
-/// How many saves a server's storage has seen.
+/// Returns how many saves a server's storage has observed.
 pub type Saves = std::sync::Arc<dyn Fn() -> Seen + Send + Sync>;
 
-/// Saves that a server's storage has seen.
+/// The saves that a server's storage has observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Seen {
-    /// How many there have been.
+    /// The total number of saves.
     pub saves: u64,
-    /// How many of them would survive a power failure. `None`: all, because storage is memory.
+    /// How many of them would survive a power failure. `None` means all, because the storage is in
+    /// memory.
     pub durable: Option<u64>,
 }
 
@@ -105,7 +111,8 @@ impl From<u64> for Seen {
 #[derive(Default)]
 pub struct Invariants {
     names: Names,
-    /// The present incarnation of each server that emits events: what an earlier one still does is seen by nobody.
+    /// The current incarnation of each server that emits events. No other server can observe what
+    /// an earlier incarnation still does.
     incarnations: PerServer<u64>,
     election_safety: election_safety::ElectionSafety,
     /// The same check on the results of `get_state` alone, without any events.
@@ -122,7 +129,7 @@ pub struct Invariants {
 }
 
 impl Invariants {
-    /// Takes in one event. `Some`: it breaks an invariant.
+    /// Checks one event, and returns the violation that it shows, if any.
     pub fn observe(&mut self, event: &dyn Fields) -> Option<Violation> {
         match event.text(Name::Topic)? {
             "CLIENT" => {
@@ -152,7 +159,7 @@ impl Invariants {
             .or_else(|| self.committed.observe(&state))
     }
 
-    /// Takes in what a server says about itself: the labs' `GetState`.
+    /// Checks the state that a server reports through the labs' `GetState`.
     pub fn state(&mut self, server: &str, term: u64, is_leader: bool) -> Option<Violation> {
         let who = self.names.of(server);
         self.monotonic
@@ -166,13 +173,13 @@ impl Invariants {
         self.confirmed_leaders.leader(&self.names.of(server), server, term)
     }
 
-    /// Where `server` keeps its state, from now on.
+    /// Registers the storage that `server` uses from now on.
     pub fn storage(&mut self, server: &str, saves: Saves) {
         let who = self.names.of(server);
         self.persisted.storage(&who, saves);
     }
 
-    /// The events to come are a recorded run's.
+    /// Declares that the following events come from a recorded run.
     fn recorded(&mut self) {
         self.persisted.recorded();
     }
@@ -188,7 +195,8 @@ impl Invariants {
         let server = event.text(Name::Server)?;
         let who = self.names.of(server);
         let said = self.monotonic.term(&who);
-        // A recorded run says only that there was a disk, and not what was on it: as if it had been empty, nobody is accused wrongly.
+        // A recorded run shows only that there was a disk, and not its contents. Assuming that it
+        // was empty avoids false reports.
         let saved = self.persisted.on_disk(&who);
         let saved = saved.or_else(|| event.flag(Name::OnDisk).map(|_| persisted::Saved::default()));
         let saved = event.flag(Name::OnThreads).map(|_| self.persisted.interrupted(&who)).or(saved);
@@ -207,7 +215,7 @@ impl Invariants {
         self.persisted.crashed(&who, server, said)
     }
 
-    /// The disk of a server has been replaced. Its votes bind it all the same.
+    /// Records that a server's disk was replaced. Its earlier votes still bind it.
     fn emptied(&mut self, server: &str) {
         let who = self.names.of(server);
         self.monotonic.crashed(&who, Some(0));
@@ -215,7 +223,8 @@ impl Invariants {
         self.snapshots.lost_power(&who);
     }
 
-    /// Whether the event is one of the present incarnation. A crashed server may go on for a while, but cut off from network and storage.
+    /// Returns whether the event comes from the server's current incarnation. A crashed server may
+    /// keep running for a while, but it is cut off from the network and storage.
     fn is_alive(&mut self, state: &State<'_>) -> bool {
         let Some(incarnation) = state.incarnation else { return true };
         if state.what == What::ComesUp {

@@ -1,6 +1,7 @@
-//! Terms and commit index never go back: a server's term for all its incarnations, its commit index within one.
+//! Terms and the commit index never decrease. This holds for a server's term across all its
+//! incarnations, and for its commit index within one incarnation.
 //!
-//! Terms from the interface and from events, commit indices from events.
+//! Terms are checked through the interface and from events. Commit indexes are checked from events.
 
 use super::{
     Violation,
@@ -14,7 +15,8 @@ const RULE: &str = "Terms and commit index never go back (Figure 2)";
 #[derive(Default)]
 pub(super) struct Monotonic {
     terms: PerServer<u64>,
-    /// What servers say of themselves. In real time that may come a moment after the events: it is compared with itself only.
+    /// The terms that servers report through the interface. In real time these may lag behind the
+    /// events, so they are compared only with each other.
     said: PerServer<u64>,
     commits: PerServer<u64>,
     /// The servers that have crashed at least once.
@@ -22,13 +24,13 @@ pub(super) struct Monotonic {
 }
 
 impl Monotonic {
-    /// `server` says that it is in `term`.
+    /// Records that `server` reports `term`.
     pub(super) fn said(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
         let before = self.said.insert(who.server, term)?;
         self.term_goes_back(who, server, before, term)
     }
 
-    /// The term that a server has last said it is in; 0 if it has said nothing.
+    /// Returns the term that a server last reported, or 0 if it has reported none.
     pub(super) fn term(&self, who: &Who) -> u64 {
         self.said.get(who.server).copied().unwrap_or(0)
     }
@@ -47,8 +49,9 @@ impl Monotonic {
         violation!("server {server} had committed up to {before}, and now up to {commit}")
     }
 
-    /// A server forgets what it knew to be committed, and only that. `durable`: its term on a disk, which may be behind what it was about to save; nobody
-    /// has heard of that.
+    /// Records a crash, in which a server forgets only its commit index. `durable` is its term on
+    /// disk, which may be older than a term that it was about to save and that no other server has
+    /// seen.
     pub(super) fn crashed(&mut self, who: &Who, durable: Option<u64>) {
         self.commits.remove(who.server);
         for terms in [&mut self.terms, &mut self.said] {

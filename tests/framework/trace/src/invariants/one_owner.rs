@@ -1,6 +1,8 @@
-//! One owner: in each configuration, a shard is served by one group, the one that the configuration names.
+//! One owner: in each configuration, a shard is served only by the group to which that
+//! configuration assigns it.
 //!
-//! From events of `shardkv`: each request that is carried out, with the configuration its group had taken by then.
+//! This is checked from `shardkv`'s events, which report each applied request with the group's
+//! configuration at that time.
 
 use super::{Violation, tables::Table, violation};
 use crate::What;
@@ -9,7 +11,7 @@ const RULE: &str = "One owner per shard and configuration (Lab 4B)";
 
 #[derive(Default)]
 pub(super) struct OneOwner {
-    /// By configuration and shard: the group that has served it.
+    /// The group that has served each shard in each configuration.
     owners: Table<(u64, u64), u64>,
 }
 

@@ -1,13 +1,15 @@
-//! Figure 8: a leader commits by counting replicas only entries of its own term; those before them are committed with them.
+//! Figure 8: a leader commits only entries of its own term by counting replicas. Earlier entries
+//! are committed along with them.
 //!
-//! From events: every commit that a leader decides on, with the term of the last entry that it covers.
+//! This is checked from events, which report each commit by a leader with the term of the last
+//! entry that it covers.
 
 use super::{Violation, event::State, violation};
 use crate::What;
 
 const RULE: &str = "No commit of an older term by counting (Figure 8, §5.4.2)";
 
-/// A commit.
+/// Checks a leader's commit.
 pub(super) fn commit(state: &State<'_>) -> Option<Violation> {
     let What::Commits { index, entry_term } = state.what else { return None };
     let (server, term) = (state.server, state.term);

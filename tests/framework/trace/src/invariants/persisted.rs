@@ -1,12 +1,15 @@
-//! Persisted before answered: term, vote and log are on stable storage before a server answers an RPC. And what a majority is: who is
-//! elected or commits has more than half of the servers behind it.
+//! Persisted before answered: the term, vote and log are on stable storage before a server answers
+//! an RPC. This file also checks that every election and commit has the support of more than half
+//! of the servers.
 //!
-//! From events, with the storage itself as a witness: a save that is announced counts when the storage has seen it. When a majority is
-//! said to have voted or to have stored an entry, it must be a majority by what is saved. If it is none even by what the servers say of
-//! themselves, saving has nothing to do with it.
+//! This is checked from events and confirmed by the storage itself: an announced save counts only
+//! once the storage has observed it. The majority that elects a leader or stores a committed entry
+//! must be a majority according to the saved state. If it is not even a majority according to the
+//! servers' own reports, the violation has nothing to do with persistence.
 //!
-//! Of a solution that announces nothing, one thing is seen all the same: whether a server that has taken part in a term, and crashes, has ever
-//! saved anything. What survives a crash in another way than through storage would not survive a real one.
+//! One check also works for a solution that announces no saves: a server that has taken part in a
+//! term must have saved something before it crashes. State that survives a crash by any means other
+//! than storage would not survive a real crash.
 
 use std::collections::VecDeque;
 
@@ -32,21 +35,24 @@ pub(super) struct Saved {
 struct Storage {
     group: usize,
     saves: Saves,
-    /// Announced, with the number of saves that the storage had seen by then.
+    /// The announced saves, each with the number of saves that the storage had observed at that
+    /// time.
     announced: VecDeque<(u64, Saved)>,
     durable: Saved,
-    /// What was durable on a disk that has been replaced since. A leader that was elected by it, or has committed by it, has done so rightly.
+    /// The durable state of a disk that has since been replaced. An election or a commit that
+    /// relied on it was valid.
     replaced: Option<Saved>,
-    /// What was being written when the power failed: it may be on the disk.
+    /// The saves that were in progress when the power failed, which may have reached the disk.
     left: Vec<Saved>,
-    /// The server has crashed on threads: what is stored is known again when it comes up.
+    /// Whether the server crashed while running on threads. Its stored state is then unknown until
+    /// it restarts.
     is_unknown: bool,
-    /// What the server itself has, saved or not.
+    /// The server's state in memory, whether saved or not.
     held: Saved,
 }
 
 impl Storage {
-    /// What would survive a crash now.
+    /// Returns the state that would survive a crash now.
     fn durable(&mut self) -> Saved {
         let seen = (self.saves)();
         while let Some((before, saved)) = self.announced.front().copied()
@@ -62,16 +68,17 @@ impl Storage {
 #[derive(Default)]
 pub(super) struct Persisted {
     storages: PerServer<Storage>,
-    /// No storage is there to be a witness: what is announced is believed.
+    /// Whether the run is recorded. There is then no storage to confirm a save, so announcements
+    /// are trusted.
     is_recorded: bool,
 }
 
 impl Persisted {
-    /// The storage of a server, or a copy of it that takes its place.
+    /// Registers a server's storage, or a copy that replaces it.
     pub(super) fn storage(&mut self, who: &Who, saves: Saves) {
         match self.storages.get_mut(who.server) {
             Some(storage) => {
-                // What the old one has not seen is lost.
+                // Saves that the old storage has not observed are lost.
                 storage.durable();
                 let seen = (storage.saves)().saves;
                 let left = storage.announced.drain(..).filter(|(before, _)| *before < seen);
@@ -88,7 +95,7 @@ impl Persisted {
         }
     }
 
-    /// There is a new disk in place of the old one.
+    /// Records that the server's disk was replaced with an empty one.
     pub(super) fn emptied(&mut self, who: &Who) {
         if let Some(storage) = self.storages.get_mut(who.server) {
             storage.replaced = Some(storage.durable());
@@ -98,22 +105,24 @@ impl Persisted {
         }
     }
 
-    /// What would survive a power failure now. `None` if the storage is memory.
+    /// Returns the state that would survive a power failure now, or `None` if the storage is in
+    /// memory.
     pub(super) fn on_disk(&mut self, who: &Who) -> Option<Saved> {
         let storage = self.storages.get_mut(who.server)?;
         (storage.saves)().durable?;
         Some(storage.durable())
     }
 
-    /// A server crashes while it runs on another thread: it may be between an event and its save, and may save more before it loses its storage.
-    /// Returns what is stored for certain.
+    /// Records the crash of a server that runs on another thread. It may be between an event and
+    /// its save, and may save more before it loses its storage. Returns the state that is certainly
+    /// stored.
     pub(super) fn interrupted(&mut self, who: &Who) -> Saved {
         let Some(storage) = self.storages.get_mut(who.server) else { return Saved::default() };
         storage.is_unknown = true;
         storage.durable()
     }
 
-    /// The run is over: from now on, storages are made up.
+    /// Switches to a recorded run, whose storages are only stand-ins.
     pub(super) fn recorded(&mut self) {
         self.is_recorded = true;
     }
@@ -123,13 +132,13 @@ impl Persisted {
             let State { term, voted_for, .. } = *state;
             storage.held = Saved { term, voted_for, last_index: state.last_index() };
             if state.topic == "PERSIST" {
-                // Brings up to date what is durable, so that this list stays short.
+                // Update the durable state, so that this list stays short.
                 storage.durable();
                 storage.announced.push_back(((storage.saves)().saves, storage.held));
             }
         }
         match state.what {
-            // A crash may have come between the word and the save.
+            // In a recorded run, a crash may have come between the announcement and the save.
             What::ComesUp if !self.is_recorded => self.comes_up(state),
             What::Leads { .. } => self.elected(state),
             What::Commits { index, .. } => self.committed(state, index),
@@ -137,7 +146,7 @@ impl Persisted {
         }
     }
 
-    /// A server that was in `term` has crashed.
+    /// Checks that a server that crashed in `term` has saved something.
     pub(super) fn crashed(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
         let seen = (self.storages.get(who.server)?.saves)();
         if seen.saves > 0 || term == 0 {
@@ -146,7 +155,7 @@ impl Persisted {
         violation!("server {server} crashes in term {term}, and has never saved anything")
     }
 
-    /// A server starts with what its last incarnation has saved.
+    /// Checks that a server starts with the state that its last incarnation saved.
     fn comes_up(&mut self, state: &State<'_>) -> Option<Violation> {
         let storage = self.storages.get_mut(state.who.server)?;
         let (saved, left) = (storage.durable(), std::mem::take(&mut storage.left));
@@ -164,7 +173,7 @@ impl Persisted {
             storage.durable = kept;
             return None;
         }
-        // Of one that never announces a save nothing is known.
+        // Nothing is known about a server that never announces a save.
         if saved.term == 0 || is_it(&saved) {
             return None;
         }
@@ -197,19 +206,20 @@ impl Persisted {
         judged(what, support, format!("{durable} of them have it in storage, where it would survive a crash"))
     }
 
-    /// How many of the group have what is asked for, the server itself included. `None` if nothing is known of storage.
+    /// Counts the group's servers whose state satisfies `holds`, including this server. Returns
+    /// `None` if nothing is known about storage.
     fn support(&mut self, who: &Who, holds: impl Fn(Saved) -> bool) -> Option<Support> {
         let group = self.storages.iter_mut().filter(|(_, storage)| storage.group == who.group);
         let (mut support, mut has_saved) = (Support { servers: 0, held: 0, durable: 0, majority: 0 }, false);
         for (server, storage) in group {
-            // Before Lab 2C nobody saves anything.
+            // Before Lab 2C, servers do not save anything.
             let seen = (storage.saves)();
             has_saved |= seen.saves > 0;
             let is_itself = server == who.server;
             support.servers += 1;
             let was_there = storage.replaced.is_some_and(&holds);
             support.held += usize::from(is_itself || was_there || holds(storage.held));
-            // In memory, its own save comes in the same moment.
+            // With in-memory storage, the server's own save happens at the same instant.
             let is_saved = is_itself && seen.durable.is_none();
             support.durable += usize::from(is_saved || was_there || holds(storage.durable()));
         }
@@ -218,18 +228,19 @@ impl Persisted {
     }
 }
 
-/// Servers of a group that have voted for a leader, or have an entry.
+/// How many servers of a group have voted for a leader or hold an entry.
 #[derive(Clone, Copy)]
 struct Support {
     servers: usize,
-    /// By what they say of themselves.
+    /// The count according to the servers' own reports.
     held: usize,
-    /// By what they have saved.
+    /// The count according to the saved state.
     durable: usize,
     majority: usize,
 }
 
-/// `what` needs a majority; `saved` says who has saved it.
+/// Checks that the action described by `what` has a majority. `saved` describes how many servers
+/// have saved it.
 fn judged(what: String, support: Support, saved: String) -> Option<Violation> {
     let Support { held, durable, majority, .. } = support;
     if durable >= majority {

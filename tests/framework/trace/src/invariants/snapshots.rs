@@ -1,6 +1,8 @@
-//! A snapshot covers what is committed, and a newer one never gives way to an older one, crash or not.
+//! A snapshot covers only committed entries, and an older snapshot never replaces a newer one, even
+//! after a crash.
 //!
-//! From events. What is in a snapshot, the harness of Lab 2 compares for any solution: its services make them.
+//! This is checked from events. The harness of Lab 2 checks a snapshot's contents for any solution,
+//! because its own services create the snapshots.
 
 use super::{
     Violation,
@@ -39,7 +41,8 @@ impl Snapshots {
         None
     }
 
-    /// The power has failed while a disk was at work: the snapshot before the newest one, with the log since, says the same.
+    /// Records a power failure during a disk write. The server may fall back to its previous
+    /// snapshot, which with the following log holds the same state.
     pub(super) fn lost_power(&mut self, who: &Who) {
         self.newest.remove(who.server);
     }

@@ -1,7 +1,9 @@
-//! State Machine Safety: if a server has applied an entry at an index, no other server will ever apply another one there.
+//! State Machine Safety: if a server has applied an entry at an index, no other server will ever
+//! apply another one there.
 //!
-//! From events: what each server counts as committed, which is what it will apply. The appliers of Lab 2 compare the commands themselves,
-//! for any solution, and report under the same name.
+//! This is checked from events, which report what each server considers committed and will
+//! therefore apply. The appliers of Lab 2 compare the commands themselves for any solution, and
+//! report violations under the same name.
 
 use std::collections::BTreeMap;
 
@@ -12,13 +14,13 @@ use super::{
     violation,
 };
 
-/// The invariant, for other crates that find it broken.
+/// The invariant's name, for other crates that detect a violation of it.
 pub const RULE: &str = "State Machine Safety (Figure 3, §5.4.3)";
 
 /// A committed entry.
 struct Committed {
     term: u64,
-    /// In which term somebody first counted it as committed.
+    /// The earliest term in which a server considered the entry committed.
     in_term: u64,
     by: Who,
 }
@@ -26,7 +28,7 @@ struct Committed {
 #[derive(Default)]
 pub(super) struct StateMachineSafety {
     entries: BTreeMap<(usize, u64), Committed>,
-    /// By server: up to where it has been compared.
+    /// For each server, the last index that has been compared.
     compared: PerServer<u64>,
 }
 
@@ -40,7 +42,7 @@ impl StateMachineSafety {
         committed.find_map(|(index, term)| self.commit(state, index, term))
     }
 
-    /// In its next incarnation, a server counts from its snapshot again.
+    /// Records a crash, after which the server commits again from its snapshot.
     pub(super) fn crashed(&mut self, who: &Who) {
         self.compared.remove(who.server);
     }
@@ -58,14 +60,14 @@ impl StateMachineSafety {
         )
     }
 
-    /// The first entry after `last_index` that was committed before `term`.
+    /// Returns the first entry after `last_index` that was committed before `term`.
     pub(super) fn after(&self, who: &Who, last_index: u64, term: u64) -> Option<u64> {
         let range = (who.group, last_index + 1)..=(who.group, u64::MAX);
         let found = self.entries.range(range).find(|(_, entry)| entry.in_term < term);
         found.map(|((_, index), _)| *index)
     }
 
-    /// The term of an entry that was committed before `term`.
+    /// Returns the term of the entry at `index`, if it was committed before `term`.
     pub(super) fn term_of(&self, who: &Who, index: u64, term: u64) -> Option<u64> {
         let entry = self.entries.get(&(who.group, index)).filter(|entry| entry.in_term < term)?;
         Some(entry.term)

@@ -1,7 +1,7 @@
-//! The first event at which something is wrong: the checks of this crate over a recorded trace.
+//! Finds the first bad event by running this crate's checks on a recorded trace.
 //!
-//! Only what the events say is checked, so a trace without a finding proves nothing. But an event found here is wrong by itself,
-//! whatever the test complained about, and however much later.
+//! Only the events are checked, so a trace without a finding proves nothing. But an event found
+//! here is wrong in itself, whatever the test reported and however much later it did so.
 
 use std::sync::{
     Arc,
@@ -12,10 +12,10 @@ use protocol::{Clock, Failure};
 
 use crate::{Event, Trace, What, invariants::Invariants};
 
-/// How a finding begins that is no more than the failure.
+/// The prefix of a finding that only repeats the test's failure.
 static NOTICED: &str = "here the test noticed: ";
 
-/// What was found.
+/// A bad event and the reason why it is bad.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// Index of the event among [`Trace::events`].
@@ -24,8 +24,9 @@ pub struct Finding {
     pub why: String,
 }
 
-/// The first event that breaks an invariant; or else the first answer to a client that is not linearizable; or else the event at which the test failed.
-/// `None` if there is none of them.
+/// Returns the first event that violates an invariant, or else the first client answer that is not
+/// linearizable, or else the event at which the test failed. Returns `None` if there is no such
+/// event.
 pub fn first_bad(trace: &Trace) -> Option<Finding> {
     let mut invariants = Invariants::default();
     trust_saves(&mut invariants, trace);
@@ -36,8 +37,9 @@ pub fn first_bad(trace: &Trace) -> Option<Finding> {
     broken.or_else(|| misfit(trace)).or_else(|| failure(trace))
 }
 
-/// The referee ends its line of a failure message with the time of what it has seen (`…, at 1.276 s`), which may be long before the test noticed.
-/// Moves such a finding to that server's event, and returns any other as it is.
+/// Moves a referee's finding to the event of the server that caused it, and returns any other
+/// finding unchanged. The referee ends its line of a failure message with the time of its
+/// observation (`…, at 1.276 s`), which may be long before the test noticed.
 pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
     let earlier = || {
         let mut lines = found.why.strip_prefix(NOTICED)?.lines();
@@ -55,7 +57,8 @@ pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
     earlier().unwrap_or(found)
 }
 
-/// The answer that makes a history not linearizable. The test looks at the history when all is over, long after it.
+/// Returns the answer that makes a history non-linearizable. The test checks the history only at
+/// its end, long after that answer.
 pub fn misfit(trace: &Trace) -> Option<Finding> {
     let found = trace.events.iter().find_map(|event| match event.what() {
         What::NotLinearizable { client, op, until, .. } => Some((format!("client {client}"), op, until)),
@@ -69,8 +72,9 @@ pub fn misfit(trace: &Trace) -> Option<Finding> {
     Some(Finding { event, why: format!("fits into no order: {name}, {op}") })
 }
 
-/// The storage itself is no witness any more: what a server says it saves counts as saved at once. Threads of a run on the real clock may
-/// have written events out of order; there, who has voted when is not known well enough.
+/// Makes every announced save count as saved immediately, because a recorded run has no storage to
+/// confirm it. This is skipped on the real clock, where threads may have written events out of
+/// order and the timing of votes is too uncertain.
 fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
     let saves = trace.events.iter().any(|event| event.topic() == "PERSIST");
     if !saves || trace.header.clock == Clock::Real {

@@ -1,9 +1,10 @@
-//! What checks remember. An event is looked at by a dozen of them, so this is quick, and quick to compile.
+//! The tables in which checks keep their state. A dozen checks look at every event, so these must
+//! be fast, and also fast to compile.
 
-/// By anything. Its order means nothing, and it draws no random numbers: those are the run's.
+/// A map with any key. Its order is arbitrary, and it consumes none of the run's random numbers.
 pub(super) use rustc_hash::FxHashMap as Table;
 
-/// By server: their numbers count up from 0.
+/// A map whose keys are server numbers, which count up from 0.
 pub(super) struct PerServer<T>(Vec<Option<T>>);
 
 impl<T> Default for PerServer<T> {
@@ -21,7 +22,7 @@ impl<T> PerServer<T> {
         self.0.get_mut(server)?.as_mut()
     }
 
-    /// Returns what was there.
+    /// Inserts a value and returns the previous one.
     pub(super) fn insert(&mut self, server: usize, value: T) -> Option<T> {
         if server >= self.0.len() {
             self.0.resize_with(server + 1, || None);
@@ -35,7 +36,7 @@ impl<T> PerServer<T> {
         }
     }
 
-    /// All that there are, with their servers.
+    /// Iterates over all values with their server numbers.
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (usize, &mut T)> {
         self.0.iter_mut().enumerate().filter_map(|(server, slot)| Some((server, slot.as_mut()?)))
     }

@@ -1,4 +1,4 @@
-//! Every check fires on the events that break its invariant, and is silent on those that keep it.
+//! Tests that every check reports events that violate its invariant, and accepts those that do not.
 
 mod recorded;
 mod storage;
@@ -11,7 +11,7 @@ use self::storage::after_saves;
 use super::{Invariants, is_checked};
 use crate::Event;
 
-/// The rules that these events break, in their order.
+/// Returns the rules that these events violate, in order.
 fn broken(events: &[Value]) -> Vec<&'static str> {
     let topics = events.iter().filter_map(|event| event["topic"].as_str());
     assert_eq!(
@@ -28,7 +28,8 @@ fn event(fields: &Value) -> Event {
     Event { line: 1, fields: fields.as_object().expect("an event is an object").clone().into() }
 }
 
-/// An event of `raft`: topic, words, server, term, role, commit index, log; and what else belongs to it.
+/// Builds one of `raft`'s events from its topic, name, server, term, role, commit index, log and
+/// further fields.
 fn raft(
     what: (&str, &str),
     server: &str,
@@ -140,7 +141,7 @@ fn leader_completeness() {
     assert_eq!(broken(&[entry.clone(), elected("1", 3, 2, "1:1 2:2")]), [RULE]);
     assert_eq!(broken(&[entry.clone(), elected("1", 3, 3, "1:1 2:2 3:1")]), [RULE]);
     assert!(broken(&[entry.clone(), elected("1", 3, 3, "1:1 2:2 3:2")]).is_empty());
-    // Elected late, in a term before the one of the commit: it need not have the entry.
+    // A leader that is elected late, in a term before that of the commit, need not have the entry.
     assert!(broken(&[entry, elected("1", 1, 0, "")]).is_empty());
     // The entry was committed in the earlier of two terms, though its leader said so later.
     let late = [committed("0", 5, 1, "1:1"), committed("1", 3, 1, "1:1"), elected("2", 4, 0, "")];
@@ -170,7 +171,8 @@ fn terms_and_commit_index_never_go_back() {
     assert_eq!(broken(&[committed("0", 3, 2, ""), crash, committed("0", 2, 1, "")]), [RULE]);
 }
 
-/// Goal: what a crashed server still does in memory counts for nothing. Method: its events go on, and then those of its next incarnation.
+/// A crashed server's further in-memory actions are ignored. Here its events continue, followed by
+/// those of its next incarnation.
 #[test]
 fn a_crashed_server_is_not_heard() {
     let up = |incarnation: u64| {
@@ -183,7 +185,7 @@ fn a_crashed_server_is_not_heard() {
     };
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
     assert!(broken(&[up(1), crash.clone(), of(1, 7), up(2), of(1, 7), of(2, 8)]).is_empty());
-    // The harness says that it has started when it is up already.
+    // The harness reports the start after the server is already up.
     let start = json!({"topic": "CRASH", "event": "start", "server": "0"});
     assert_eq!(broken(&[up(1), of(1, 7), crash, up(2), start, of(2, 8)]).len(), 1);
 }
@@ -261,7 +263,7 @@ fn exactly_once() {
     assert!(broken(&[append(whole), read(whole)]).is_empty(), "both come from one command");
 }
 
-/// Calls and answers of clients on one key: who, what, and the text.
+/// Builds client events for one key from tuples of client, event, operation and text.
 fn clients(calls: &[(&str, &str, &str, &str)]) -> Vec<Value> {
     let event = |(client, event, op, text): &(&str, &str, &str, &str)| {
         let field = if *event == "call" { "value" } else { "output" };
@@ -270,7 +272,8 @@ fn clients(calls: &[(&str, &str, &str, &str)]) -> Vec<Value> {
     calls.iter().map(event).collect()
 }
 
-/// Goal: an old or foreign value is detected at once, and nobody is accused while a write is under way. Method: reads after writes, during them, and of a write that nobody answers.
+/// A stale or foreign value is detected immediately, and nothing is reported while a write is in
+/// progress. The test reads after writes, during writes, and during a write that never returns.
 #[test]
 fn fresh_reads() {
     const RULE: &str = "Linearizability (Lab 3, §8)";
@@ -298,13 +301,14 @@ fn fresh_reads() {
     assert_eq!(broken(&clients(&[&overlapped[..], &read("yx"), &read("y")].concat())), [RULE]);
 }
 
-/// Goal: a lost append is named as it was written. Method: three that begin alike, of which a read lacks the second.
+/// A lost append is quoted as it was written. Three appends begin alike, and a read lacks the
+/// second.
 #[test]
 fn a_lost_append_is_named_whole() {
     let append = |text| [("a", "call", "Append", text), ("a", "return", "Append", "")];
     let read = [("b", "call", "Get", ""), ("b", "return", "Get", "x 1 yx 3 y")];
     let in_turn = [append("x 1 y"), append("x 2 y"), append("x 3 y"), read].concat();
-    // After writes at the same time, only a read shows the value.
+    // After concurrent writes, only a read reveals the value.
     let mut at_once = in_turn[..6].to_vec();
     at_once.swap(1, 2);
     at_once.extend([read[0], ("b", "return", "Get", "x 1 yx 2 yx 3 y"), read[0], read[1]]);
@@ -331,7 +335,8 @@ fn one_owner() {
     assert!(broken(&[served(100, 1, 100), other_shard]).is_empty());
 }
 
-/// Goal: no invariant is there for show. Method: a small run that breaks each. Every rule that is in a file of this module must have one.
+/// Every invariant can be violated. Each rule in this module's files must have a small run here
+/// that violates it.
 #[test]
 fn every_invariant_can_be_broken() {
     let commit = |words, index: u64, entry_term: u64| {
@@ -371,7 +376,7 @@ fn every_invariant_can_be_broken() {
     assert_eq!(found, rules(), "on the left what these runs break, on the right what there is");
 }
 
-/// All rules in the files of this crate.
+/// Returns all rules that this module's files define.
 fn rules() -> BTreeSet<String> {
     let files = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/invariants")).expect("the sources");
     let files = files.map(|file| file.expect("a file").path());

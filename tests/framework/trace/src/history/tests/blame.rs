@@ -1,8 +1,8 @@
-//! What is said of a wrong answer names its cause, and blames nobody for what was right.
+//! The diagnosis of a wrong answer names its cause, and does not blame correct behaviour.
 
 use super::*;
 
-/// One call with its answer, by this server.
+/// Returns the events of one call that this server answers.
 fn done(t: u64, client: &str, (op, value, output): (&str, &str, &str), server: &str) -> Vec<Value> {
     let asked = asks(t + 1, t, client, server, true);
     [&[call(t, client, op, value)][..], &asked, &[answer(t + 7, client, op, output)]].concat()
@@ -10,13 +10,14 @@ fn done(t: u64, client: &str, (op, value, output): (&str, &str, &str), server: &
 
 const APPEND: (&str, &str, &str) = ("Append", "b", "");
 
-/// How the verdict begins where `b` is lost that was appended at this time.
+/// Returns the start of the diagnosis for a lost `b` that was appended at this time.
 fn missing(server: &str, t: u64) -> String {
     format!("'b' is missing, which {server} has answered client 3 at 0.{:03} s\n", t + 7)
 }
 
-/// Goal: who has got a shard back may answer for it, and so may who was asked before it went away. Method: the shard goes to another group, which answers, and comes
-/// back; a client that was asked in time hears late.
+/// A group may answer for a shard that it has got back, or if it was asked before the shard left.
+/// Here the shard moves to another group, which answers, and then comes back. A client that asked
+/// in time gets its reply late.
 #[test]
 fn a_group_that_has_its_shard_back_may_answer() {
     let [request, reply] = asks(28, 90, "client 5", "server-100-0", true);
@@ -30,7 +31,8 @@ fn a_group_that_has_its_shard_back_may_answer() {
     assert_eq!(verdict(&events), "");
 }
 
-/// Goal: nobody answers too early for a shard that is empty, or where it is unknown how contents pass. Method: the same early answer, after a put and without it.
+/// An answer is not too early if the shard is empty or if transfers cannot be observed. The test
+/// gives the same early answer with and without a preceding Put.
 #[test]
 fn an_answer_is_early_only_where_something_can_be_missing() {
     let read = || read_wrong(3, "server-101-0");
@@ -42,8 +44,9 @@ fn an_answer_is_early_only_where_something_can_be_missing() {
     assert_eq!(verdict(&[empty, read()].concat()), "", "nobody has written anything");
 }
 
-/// Goal: of a change that is lost on a shard's way, it is said where. Method: it is accepted when the configuration is there already; or it was refused, and counts as
-/// done when the shard has come.
+/// The diagnosis says where a write was lost while its shard moved. In one case the write is
+/// accepted after the new configuration exists. In the other it is refused, but counts as done once
+/// the shard has arrived.
 #[test]
 fn a_change_that_is_lost_on_the_way_is_explained() {
     let mut copied = [moved(), done(40, "client 3", APPEND, "server-100-0")].concat();
@@ -64,8 +67,9 @@ fn a_change_that_is_lost_on_the_way_is_explained() {
     assert_eq!(verdict(&refused), missing("server-101-0", 50) + counted);
 }
 
-/// Goal: what happened long ago, or later, explains nothing. Method: a shard goes away, comes back, its servers crash, and then a change is lost; and a shard goes away
-/// when the change is lost already.
+/// Events long before or after a loss do not explain it. In one case a shard moves away and back
+/// and its servers crash before a write is lost. In the other the shard moves after the write is
+/// already lost.
 #[test]
 fn a_way_before_or_after_a_loss_does_not_explain_it() {
     let mut back = moved();
@@ -87,7 +91,8 @@ fn a_way_before_or_after_a_loss_does_not_explain_it() {
     assert_eq!(said, missing("server-100-0", 40));
 }
 
-/// Goal: a change is looked for where it was seen last. Method: it goes with its shard, is read there, and is missing when all servers of that group have crashed.
+/// The search for a lost write starts where it was last seen. Here it moves with its shard, is read
+/// there, and is missing after all servers of that group have crashed.
 #[test]
 fn a_change_that_was_seen_later_was_lost_later() {
     let mut events = [moved(), done(40, "client 3", APPEND, "server-100-0")].concat();
@@ -99,7 +104,8 @@ fn a_change_that_was_seen_later_was_lost_later() {
     assert_eq!(verdict(&events), missing("server-100-0", 40) + crashed);
 }
 
-/// Goal: a crash is no reason where the group is unknown that had a change. Method: nobody knows who has answered, and one server crashes.
+/// A crash is not suggested as the cause if it is unknown which group had the write. Here the
+/// answering server is unknown, and one server crashes.
 #[test]
 fn a_crash_elsewhere_explains_nothing() {
     let mut events = moved();
@@ -109,8 +115,9 @@ fn a_crash_elsewhere_explains_nothing() {
     assert_eq!(verdict(&events), "'b' is missing, whose call has returned to client 3 at 0.047 s\n");
 }
 
-/// Goal: of equal changes the one is named that can have been repeated, and a crash between is thought of. Method: two clients append the same; the second one has to
-/// ask twice. A put that is still under way replaces nothing.
+/// Among identical writes, the diagnosis names the one that may have been repeated, and considers a
+/// crash in between. Two clients append the same text, and the second has to retry. A pending Put
+/// replaces nothing.
 #[test]
 fn of_equal_changes_the_repeated_one_is_named() {
     let mut events = done(10, "client 3", APPEND, "0");
@@ -135,8 +142,8 @@ fn of_equal_changes_the_repeated_one_is_named() {
     );
 }
 
-/// Goal: what may be in the part of a value that no event has is not called missing. Method: pieces from its end, its beginning and its middle, in the words of a
-/// failure.
+/// A write is not reported as missing if it may be in the part of the value that no event shows.
+/// The failure messages quote the value's end, its beginning and its middle.
 #[test]
 fn what_a_piece_of_a_value_leaves_out_is_not_missing() {
     let said = |piece: &str| {
@@ -153,8 +160,9 @@ fn what_a_piece_of_a_value_leaves_out_is_not_missing() {
     contains(&said("ef…"), &["'ab' is missing"]);
 }
 
-/// Goal: a piece of a value does not prove that a write is missing, if its first write may be another one with the same text. Method: `ab` is appended
-/// twice, and `cd` between both; with and without the failure saying what the value lacks.
+/// Part of a value does not prove that a write is missing if the part's first write is ambiguous.
+/// `ab` is appended twice with `cd` in between, and the failure either does or does not say what
+/// the value lacks.
 #[test]
 fn a_text_that_was_written_twice_marks_no_place() {
     let said = |why: &str| {
@@ -170,7 +178,8 @@ fn a_text_that_was_written_twice_marks_no_place() {
     assert!(said(lacks).starts_with("'ef' is missing"), "{}", said(lacks));
 }
 
-/// Goal: a read that is repeated, and answered without a value, is thought of. Method: its first reply is lost.
+/// The diagnosis considers a retried read that is answered without a value. Here its first reply is
+/// lost.
 #[test]
 fn an_empty_answer_to_a_repeated_read_is_named() {
     let mut events = done(10, "client 3", APPEND, "0");
@@ -183,7 +192,8 @@ fn an_empty_answer_to_a_repeated_read_is_named() {
     contains(&verdict(&events), &["'b' is missing", "the read was sent 2 times, and its answer is empty"]);
 }
 
-/// Goal: the wrong read is the one that was answered last. Method: it begins before an append, and another read that is right begins after it.
+/// The wrong read is the one that was answered last. Here it starts before an append, and a correct
+/// read starts after the append.
 #[test]
 fn a_read_that_began_later_is_not_taken_for_the_wrong_one() {
     let mut events = vec![call(5, "client 4", "Get", "")];
@@ -196,7 +206,8 @@ fn a_read_that_began_later_is_not_taken_for_the_wrong_one() {
     assert_eq!(verdict(&events), "");
 }
 
-/// Goal: an old value may come from a Put that is carried out again. Method: one that is sent twice, and an append after it.
+/// An old value may come from a Put that was applied again. Here a Put is sent twice and followed
+/// by an append.
 #[test]
 fn a_repeated_put_is_thought_of() {
     let mut events = vec![call(1, "client 4", "Put", "a")];
@@ -210,7 +221,8 @@ fn a_repeated_put_is_thought_of() {
     );
 }
 
-/// Goal: a Put is not suspected if another one was confirmed by a server that had lost the lead. Method: that one waits while the other is sent twice.
+/// A Put is not suspected if another Put was confirmed by a deposed leader. That other Put waits
+/// while the first is sent twice.
 #[test]
 fn a_put_that_a_deposed_leader_confirms_is_named() {
     let [request, reply] = asks(2, 6, "client 3", "2", true);
@@ -227,7 +239,8 @@ fn a_put_that_a_deposed_leader_confirms_is_named() {
     );
 }
 
-/// Goal: where the checker reports more of an answer than the trace, that counts. Method: two answers at the same time, of which the trace has the end only.
+/// If the checker reports more of an answer than the trace keeps, the checker's version is used.
+/// The test has two simultaneous answers, of which the trace keeps only the end.
 #[test]
 fn an_answer_is_known_as_the_checker_reports_it() {
     let end = "-".repeat(40);
@@ -243,7 +256,8 @@ fn an_answer_is_known_as_the_checker_reports_it() {
     contains(&said, &["'b' is missing"]);
 }
 
-/// Goal: a read may miss what was changed while it was under way. Method: an append meanwhile, and a read of another key after it.
+/// A read may miss a concurrent write. The test has a concurrent append, followed by a read of
+/// another key.
 #[test]
 fn a_change_during_a_read_may_be_missing() {
     let mut events = done(10, "client 1", ("Put", "a", ""), "0");
@@ -252,7 +266,7 @@ fn a_change_during_a_read_may_be_missing() {
     let mut other_key = [call(46, "client 5", "Get", ""), answer(47, "client 5", "Get", "")];
     other_key.iter_mut().for_each(|event| event["key"] = json!("9"));
     events.extend(other_key);
-    // A client that waits at that time does so by chance.
+    // It is only a coincidence that a client is waiting at that time.
     events.extend([call(48, "client 9", "Get", ""), answer(5_000, "client 4", "Get", "a")]);
     events.push(json!({"t": 5_000, "topic": "TEST", "event": "failure", "why": "get wrong value, key 0, wanted:\nab\n, got\na\n"}));
     assert_eq!(verdict(&events), "");

@@ -1,4 +1,4 @@
-//! What may have led to a failure, beyond the three bugs that are made most.
+//! Tests the causes that are suggested for failures other than the three most common bugs.
 
 use super::*;
 
@@ -6,13 +6,14 @@ fn failure(t: u64, why: &str) -> Value {
     json!({"t": t, "topic": "TEST", "event": "failure", "why": why, "file": "a.rs", "line": 1})
 }
 
-/// An event of a server.
+/// Returns a server's event.
 fn event_of(t: u64, server: &str, topic: &str, event: &str) -> Value {
     json!({"t": t, "topic": topic, "event": event, "server": server, "term": 2, "last_log_index": 1})
 }
 
-/// Goal: a request that was in order when it came is known by its wrong answer. Method: between the two a group hears that the shard is not its own any more, or
-/// a server sees a newer term.
+/// The diagnosis explains a wrong answer to a request that was valid when it arrived. Between the
+/// request and the answer, the group learns that it has lost the shard, or the server sees a newer
+/// term.
 #[test]
 fn what_changes_between_request_and_answer_is_said() {
     let outdated = |is_asked_before: bool| {
@@ -37,8 +38,9 @@ fn what_changes_between_request_and_answer_is_said() {
     assert_eq!(deposed("2"), "'b' is missing, which 0 has answered client 3 at 0.020 s\n", "another server");
 }
 
-/// Goal: where a group has the shard and serves nobody, it is said what has happened to it. Method: its shard has come, and been served; then all its servers
-/// crash, or another one leads, or nothing happens but that another shard is missing.
+/// If a group has the shard but does not serve it, the diagnosis says what happened to the group.
+/// After the shard has arrived and been served, all servers crash, or the leader changes, or only
+/// another shard is missing.
 #[test]
 fn a_group_that_has_the_shard_and_refuses_is_explained() {
     let mut served = moved();
@@ -76,8 +78,9 @@ fn a_group_that_has_the_shard_and_refuses_is_explained() {
     contains(&verdict(&partly), &[other]);
 }
 
-/// Goal: of a value that is known by its end only, it is said what is missing there, and nothing that may come before. Method: two appends, of which the second is
-/// missing; the first is there, or not.
+/// If only the end of a value is known, the diagnosis reports what is missing there, but nothing
+/// that may come earlier. The second of two appends is missing, and the first is either present or
+/// not.
 #[test]
 fn what_is_missing_in_the_end_of_a_value_is_found() {
     let append =
@@ -97,7 +100,8 @@ fn what_is_missing_in_the_end_of_a_value_is_found() {
     assert_eq!(read("xy"), "");
 }
 
-/// Goal: Lab 3's failure about a value is about its key, and not about a client that waits. Method: its messages, while another client has an open call.
+/// A Lab 3 failure about a value concerns that value's key, and not a waiting client. The test uses
+/// Lab 3's messages while another client has a pending call.
 #[test]
 fn a_wrong_value_of_lab_3_is_about_its_key() {
     let mut other = call(1, "client 9", "Get", "");
@@ -114,7 +118,8 @@ fn a_wrong_value_of_lab_3_is_about_its_key() {
     contains(&said("a", "1 missing element ab in Append result a\n"), &["'ab' is missing"]);
 }
 
-/// Goal: what a server says before the contents are there is too early, also if the client hears it later. Method: the reply leaves before they come.
+/// A reply that leaves before the shard's data arrives is too early, even if the client receives it
+/// afterwards.
 #[test]
 fn an_answer_counts_from_when_it_leaves_the_server() {
     let mut events = moved();
@@ -139,8 +144,9 @@ fn an_answer_counts_from_when_it_leaves_the_server() {
     );
 }
 
-/// Goal: who is kept waiting by a server that has lost its lead is known, and no other server is blamed. Method: a request without an end, and a newer term; that of
-/// another server; and a server that has refused before.
+/// A deposed leader that keeps a client waiting is named, and no other server is blamed. The cases
+/// are a pending request with a newer term on that server, a newer term on another server, and a
+/// server that has already refused.
 #[test]
 fn a_server_that_never_replies_is_named() {
     let said = |is_replied: bool, server: &str| {
@@ -159,7 +165,8 @@ fn a_server_that_never_replies_is_named() {
     assert_eq!([said(false, "1"), said(true, "0")], [waits; 2]);
 }
 
-/// Goal: a snapshot that a service does not take over is thought of. Method: what is read from a server that has got one lacks a change.
+/// The diagnosis considers a snapshot that the service did not install. Here a read from a server
+/// that received a snapshot lacks a write.
 #[test]
 fn a_snapshot_from_the_leader_is_remembered() {
     let said = |server: &str, at: usize| {
@@ -185,7 +192,8 @@ fn a_snapshot_from_the_leader_is_remembered() {
     contains(&verdict(&[events, read_wrong(2, "1")].concat()), &[installed]);
 }
 
-/// Goal: who answers before an entry is committed is known by it. Method: the same lost change, with a commit between request and reply and without.
+/// A server that answers before the entry is committed is detected. The test loses the same write
+/// with and without a commit between request and reply.
 #[test]
 fn an_answer_without_a_commit_is_detected() {
     let commit = |t: u64| json!({"t": t, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 1, "entry_term": 1});
@@ -205,7 +213,8 @@ fn an_answer_without_a_commit_is_detected() {
     assert!(!said(3, &lost).contains("committed nothing"), "the first attempt is committed, its answer lost");
 }
 
-/// Goal: what was there before the last Put is neither missing nor counted. Method: the same append before and after it, which is then there twice.
+/// Text from before the last Put is neither missing nor counted. The same text is appended before
+/// and after the Put, and then appears twice.
 #[test]
 fn a_put_begins_a_value_again() {
     let written =
@@ -224,7 +233,8 @@ fn a_put_begins_a_value_again() {
     assert!(!said.contains("missing"), "{said}");
 }
 
-/// Goal: a change that is known to be repeated is named, also if the trace has only the end of the value. Method: the words of that invariant.
+/// A write that is known to be repeated is named even if the trace has only the end of the value.
+/// The test uses that invariant's message.
 #[test]
 fn a_repetition_that_is_known_is_named() {
     let mark = "x 1 0 y";
@@ -243,8 +253,8 @@ fn a_repetition_that_is_known_is_named() {
     assert!(!said.contains("missing"), "what is older comes before the end: {said}");
 }
 
-/// Goal: a late repetition does not make later changes look lost. Method: the trace has only the end of the value, where the first of two appends stands
-/// once more, because the network has delivered its request again.
+/// A late repetition does not make later writes look lost. The trace has only the end of the value,
+/// where the first of two appends appears again because the network redelivered its request.
 #[test]
 fn what_stands_before_a_late_repetition_is_not_missing() {
     let mark = "x 1 0 y";
@@ -267,7 +277,8 @@ fn what_stands_before_a_late_repetition_is_not_missing() {
     assert!(!said.contains("missing"), "{said}");
 }
 
-/// Goal: an old value has its cause, also if an invariant detects it before the test does. Method: the words of that invariant.
+/// A stale value is diagnosed even if an invariant detects it before the test does. The test uses
+/// that invariant's message.
 #[test]
 fn what_an_old_value_lacks_is_named() {
     let mut events = vec![
@@ -283,7 +294,8 @@ fn what_an_old_value_lacks_is_named() {
     contains(&verdict(&events), &["'new' is missing, whose call"]);
 }
 
-/// Goal: nothing is said to be lost if the answer belongs to another call. Method: a read returns what another key has, in part the same text.
+/// Nothing is reported as lost if the answer belongs to another call. Here a read returns another
+/// key's value, which partly has the same text.
 #[test]
 fn the_value_of_another_key_is_recognised() {
     let mut events = vec![
@@ -301,7 +313,8 @@ fn the_value_of_another_key_is_recognised() {
     );
 }
 
-/// Goal: a shard that its group has forgotten before the next one had it is looked for where it was sent. Method: it is sent once, never served, and is to go on.
+/// If a group discarded a shard before the next owner had stored it, the diagnosis points to the
+/// group that it was sent to. Here the shard is sent once, never served, and due to move on.
 #[test]
 fn a_shard_that_was_sent_and_never_served_is_detected() {
     let mut events = moved();
@@ -315,7 +328,8 @@ fn a_shard_that_was_sent_and_never_served_is_detected() {
     contains(&verdict(&events), &["configuration 3 moves it from group 101 to group 102", unserved]);
 }
 
-/// Goal: it is thought of what a group forgets by a crash before it has sent a shard. Method: all its servers crash after the configuration, and nothing is sent.
+/// The diagnosis considers that a crash may have made a group forget a shard before sending it.
+/// Here all its servers crash after the configuration, and nothing is sent.
 #[test]
 fn a_shard_that_a_crash_may_have_kept_back_is_detected() {
     let mut events = moved();

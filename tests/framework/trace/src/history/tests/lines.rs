@@ -1,14 +1,15 @@
-//! Which lines a history has, and how one event reads.
+//! Tests which lines a history has, and how a single event is worded.
 
 use super::*;
 
-/// The lines of a subject, without their times.
+/// Returns a subject's lines without their times.
 fn texts(events: &[Value], subject: &Subject) -> Vec<String> {
     let trace = trace(events);
     History::new(&trace).lines(subject).into_iter().map(|line| line.text).collect()
 }
 
-/// Goal: the history shows which servers a client has asked in vain, also if nobody answers. Method: a refusal, a lost reply and an open request; what it asks the controller is none.
+/// The history shows a client's unsuccessful requests, even if the call never returns. The test has
+/// a refusal, a lost reply and a pending request. Requests to the controller do not count.
 #[test]
 fn what_a_client_has_asked_in_vain_is_reported() {
     let mut events = vec![hears(2, "server-100-0", 1), call(10, "client 3", "Get", "")];
@@ -24,8 +25,9 @@ fn what_a_client_has_asked_in_vain_is_reported() {
     assert_eq!(texts(&events, &Subject::Client("client 3".to_owned())), expected);
 }
 
-/// Goal: of a shard only what is new is shown: each group that begins to answer, and what its servers say of this shard. Method: two answers of one group, and an event
-/// of a solution for this shard and for another one.
+/// A shard's history shows only changes: each group that starts to answer, and the servers' own
+/// events about this shard. The test has two answers from one group, and a solution's events for
+/// this shard and for another.
 #[test]
 fn of_a_shard_only_what_is_new_is_reported() {
     let settled = |shard: u64| json!({"t": 50, "topic": "SHARD", "event": "frozen", "server": "server-100-0", "shard": shard, "why": "busy"});
@@ -43,7 +45,8 @@ fn of_a_shard_only_what_is_new_is_reported() {
     assert_eq!(texts(&events, &Subject::Shard(8)), expected);
 }
 
-/// Goal: the way to a failure ends there, and only runs with shards have one. Method: something happens after the failure; and the same without configurations.
+/// The history that leads to a failure ends at the failure, and only runs with shards have one. The
+/// test adds an event after the failure, and then repeats the run without configurations.
 #[test]
 fn the_way_ends_at_the_failure() {
     let mut events = moved();
@@ -62,7 +65,8 @@ fn the_way_ends_at_the_failure() {
     assert!(super::way(&trace(&events), 20).is_none());
 }
 
-/// Goal: a vote reads as who gets it, and why not. Method: one that is given, one that is refused for the log, and one for another reason.
+/// A vote's line names the candidate and the reason for a refusal. The test has a granted vote, one
+/// refused because of the log, and one refused for another reason.
 #[test]
 fn a_vote_reads_as_it_was_given() {
     let read = |is_granted: bool, why: Option<&str>| {
@@ -80,7 +84,7 @@ fn a_vote_reads_as_it_was_given() {
     assert_eq!(read(false, Some("older term")), "VOTE T4 refuses 1 (T3): older term");
 }
 
-/// Goal: what a group does with a shard is about that shard.
+/// The subject of a group's shard event is that shard.
 #[test]
 fn service_and_moves_are_about_their_shard() {
     let served =

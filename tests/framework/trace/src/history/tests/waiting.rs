@@ -1,17 +1,18 @@
-//! Who waits for an answer, and whose fault that is.
+//! Tests the diagnosis of a client that waits for an answer.
 
 use std::slice;
 
 use super::*;
 
-/// What is said after these events if client 3 then asks for key 0 and has no answer until the test is over.
+/// Returns the diagnosis if, after these events, client 3 asks for key 0 and gets no answer before
+/// the test ends.
 fn waiting(events: &[Value]) -> String {
     let end =
         json!({"t": 9_000, "topic": "TEST", "event": "failure", "why": "test took longer than 120 seconds"});
     verdict(&[events, &[call(80, "client 3", "Get", ""), end]].concat())
 }
 
-/// How that begins.
+/// The start of that diagnosis.
 const WAITS: &str =
     "client 3 waits for get('0') since 0.080 s; nobody has answered for shard 8 since 0.020 s\n";
 
@@ -19,7 +20,8 @@ fn crash(t: u64, server: &str) -> Value {
     json!({"t": t, "topic": "CRASH", "event": "crash", "server": server})
 }
 
-/// Goal: a failure is about who waits longest, and a call that has just begun waits for nothing. Method: two clients that wait, for different keys and for one.
+/// A failure concerns the client that has waited longest, and a call that has just begun does not
+/// count as waiting. Two clients wait, first for different keys and then for the same key.
 #[test]
 fn who_waits_longest_is_named() {
     let end = |t: u64| json!({"t": t, "topic": "TEST", "event": "failure", "why": "too long"});
@@ -42,7 +44,8 @@ fn who_waits_longest_is_named() {
     contains(&waiting(&[&moved()[..6], &second].concat()), &[since]);
 }
 
-/// Goal: a shard that is nobody's for a while goes from its last group to the next one. Method: it is given to nobody, and then to another group, or not.
+/// A shard that is unassigned for a while moves from its last owner to its next owner. Here it is
+/// unassigned, and then either assigned to another group or not.
 #[test]
 fn nobody_has_to_send_or_serve_a_shard() {
     let nobodys = [moved()[..6].to_vec(), vec![configuration(30, 2, 0)]].concat();
@@ -57,15 +60,17 @@ fn nobody_has_to_send_or_serve_a_shard() {
     assert!(waiting(&crashed).ends_with(moves), "the crash came before: {}", waiting(&crashed));
 }
 
-/// Goal: contents are missing only where groups take part: the controller alone has none. Method: configurations of which no group has heard.
+/// Shard data can be missing only if groups take part, because the controller alone has none. Here
+/// no group has learned of the configurations.
 #[test]
 fn without_groups_no_contents_are_missing() {
     let said = waiting(&[configuration(1, 1, 100), configuration(30, 2, 101)]);
     assert!(said.ends_with("configuration 2 gives shard 8 to group 101, and is the newest\n"), "{said}");
 }
 
-/// Goal: each way of a shard needs its own message, and its own service. Method: it goes to another group and back, and is to go there once more; or stays, and is not
-/// served again.
+/// Each move of a shard needs its own message, and the shard must be served after each. Here it
+/// moves to another group and back, and then is either due to move again or stays and is not
+/// served.
 #[test]
 fn a_way_that_is_gone_twice_needs_two_messages() {
     let mut events = moved();
@@ -77,7 +82,8 @@ fn a_way_that_is_gone_twice_needs_two_messages() {
     contains(&waiting(&events), &["configuration 3 gives shard 8 to group 100, and is the newest", unserved]);
 }
 
-/// Goal: a group that has served a shard is not said to have never done so, if it does not send it on. Method: all its servers crash before that.
+/// A group that has served a shard but does not send it on is not reported as never having served
+/// it. Here all its servers crash before sending it.
 #[test]
 fn who_has_served_a_shard_may_have_forgotten_to_send_it() {
     let mut events = moved();
@@ -92,7 +98,8 @@ fn who_has_served_a_shard_may_have_forgotten_to_send_it() {
     contains(&waiting(&events), &["configuration 3 moves it from group 101 to group 102", crashed]);
 }
 
-/// Goal: a group waits only for its own shards. Method: another shard, in which something is written, is missing at a third group.
+/// A group waits only for its own shards. Here another shard, which has been written to, is missing
+/// at a third group.
 #[test]
 fn a_shard_of_another_group_holds_up_nobody() {
     let mut events = moved();
@@ -105,7 +112,8 @@ fn a_shard_of_another_group_holds_up_nobody() {
     contains(&waiting(&events), &["group 101 was sent its contents at 0.040 s, and has never served it"]);
 }
 
-/// Goal: a group is not blamed for what nobody has asked of it. Method: its shard has come, and the client goes on asking the group before.
+/// A group is not blamed for requests that it never received. Here its shard has arrived, but the
+/// client keeps asking the previous owner.
 #[test]
 fn who_is_not_asked_is_not_blamed() {
     let mut events = moved();

@@ -1,11 +1,11 @@
-//! The first wrong event of a recorded run.
+//! Tests of finding the first bad event in a recorded run.
 
 use protocol::Clock;
 
 use super::*;
 use crate::{Header, Trace, VERSION, invariants::suspect::first_bad};
 
-/// Where something is wrong first, and what.
+/// Returns the index of the first bad event and the reason.
 fn found(events: &[Value]) -> Option<(usize, String)> {
     found_by(Clock::Virtual, events)
 }
@@ -17,7 +17,8 @@ fn found_by(clock: Clock, events: &[Value]) -> Option<(usize, String)> {
     first_bad(&trace).map(|found| (found.event, found.why))
 }
 
-/// Goal: the cause is named before what came of it. Method: two leaders, a wrong answer and a failed test, and then without the first of them.
+/// A cause is reported in preference to its effects. The trace has two leaders, a wrong answer and
+/// a failed test, and the causes are removed one by one.
 #[test]
 fn the_first_cause_is_named() {
     let answer = |client: &str| json!({"t": 5, "topic": "CLIENT", "event": "return", "client": client, "op": "Get", "key": "k", "output": "a"});
@@ -41,7 +42,8 @@ fn the_first_cause_is_named() {
     assert_eq!(found(&events[..2]), None);
 }
 
-/// Goal: nobody is accused because the power failed between the word and the save. Method: a server that comes up without what it has announced last.
+/// A power failure between an announcement and its save is not a violation. Here a server restarts
+/// without its last announced save.
 #[test]
 fn a_save_that_was_only_announced_may_be_lost() {
     let saved = |term: u64| raft(("PERSIST", "saved"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
@@ -50,7 +52,8 @@ fn a_save_that_was_only_announced_may_be_lost() {
     assert_eq!(found(&[saved(3), saved(4), crash, up]), None);
 }
 
-/// Goal: nor because the disk had not synced what was announced. Method: a server that votes, crashes, and votes again without knowing of that.
+/// Losing an announced save that the disk had not synced is not a violation. Here a server votes,
+/// crashes, and votes again without remembering its first vote.
 #[test]
 fn a_disk_may_forget_a_vote() {
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
@@ -64,7 +67,8 @@ fn a_disk_may_forget_a_vote() {
     assert!(after(crash).is_some_and(|found| found.1.contains("was in term 4 and is in 3")));
 }
 
-/// Goal: where threads have written events in another order than they happened, nobody is accused for it. Method: an election that is recorded before the vote for it.
+/// Events that threads wrote out of order do not cause a false report. Here an election is recorded
+/// before one of its votes.
 #[test]
 fn on_the_real_clock_votes_may_be_recorded_late() {
     let saved = |term: u64| raft(("PERSIST", "saved"), "1", term, "follower", 0, "", json!({"voted_for": 0}));
@@ -73,7 +77,8 @@ fn on_the_real_clock_votes_may_be_recorded_late() {
     assert_eq!(found_by(Clock::Real, &events), None);
 }
 
-/// Goal: a power failure takes back what its own server has said, and nothing else. Method: another server votes twice in one term.
+/// A power failure cancels only its own server's votes. Here another server votes twice in one
+/// term.
 #[test]
 fn a_power_failure_forgets_the_votes_of_its_server_only() {
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0", "on_disk": true});

@@ -1,4 +1,4 @@
-//! What storage has seen, and what a crash or a power failure leaves of it.
+//! Tests of what storage has observed, and what survives a crash or a power failure.
 
 use std::sync::{
     Arc,
@@ -15,7 +15,7 @@ fn saved(server: &str, term: u64, voted_for: u64, log: &str) -> Value {
     raft(("PERSIST", "saved"), server, term, "follower", 0, log, json!({"voted_for": voted_for}))
 }
 
-/// Server 0 leads term 4, and commits this entry.
+/// Returns the event in which server 0, the leader of term 4, commits this entry.
 fn commit(index: u64) -> Value {
     raft(
         ("COMMIT", "by majority"),
@@ -28,8 +28,8 @@ fn commit(index: u64) -> Value {
     )
 }
 
-/// Three servers that have saved something, of which 1 and 2 announce another save; `saves` of them reach the storage. Then `last`
-/// happens.
+/// Sets up three servers that have saved something. Servers 1 and 2 announce another save, and
+/// `saves` saves reach the storage. Returns the rule that `last` then violates.
 pub(super) fn after_saves(saves: u64, last: Value) -> Option<&'static str> {
     after_more_saves(1, saves, last)
 }
@@ -48,7 +48,8 @@ fn after_more_saves(before: u64, saves: u64, last: Value) -> Option<&'static str
     Some(invariants.observe(&event(&last))?.rule)
 }
 
-/// What is broken when server 0 saves term 4, votes for 1 and crashes, and then comes up like this.
+/// Returns the rule that is violated if server 0 saves term 4 with a vote for 1, crashes, and
+/// restarts with this state.
 fn comes_up(term: u64, voted_for: Option<u64>, log: &str) -> Option<&'static str> {
     let mut invariants = Invariants::default();
     let count = Arc::new(AtomicU64::new(0));
@@ -71,7 +72,8 @@ fn a_server_comes_up_with_what_it_had_saved() {
     assert_eq!(comes_up(5, None, "1:4 2:4"), PERSISTED, "a term that was never saved");
 }
 
-/// Goal: on threads, a crash has no exact moment. Method: the server saves once more after it, or has not got to the save of its new term; then its log counts.
+/// On threads, a crash has no exact instant. The server either saves once more after the crash, or
+/// has not yet saved its new term. Afterwards, the log that it restarts with counts.
 #[test]
 fn a_crash_on_threads_may_come_in_the_middle_of_a_step() {
     let after = |on_threads: Option<bool>, term: u64, log: &str| {
@@ -127,7 +129,8 @@ fn persisted_before_answered() {
     assert_eq!(after_more_saves(0, 0, elected("0", 4, 0, "")), None, "before Lab 2C nobody saves");
 }
 
-/// Three servers, of which 1 and 2 announce a save, whose storages see this later. Then 0 is elected.
+/// Servers 1 and 2 of three announce a save, after which the storages report `seen`. Returns the
+/// rule that the election of server 0 then violates.
 fn elected_after(seen: [Seen; 3]) -> Option<&'static str> {
     let mut invariants = Invariants::default();
     let is_later = Arc::new(AtomicBool::new(false));
@@ -159,7 +162,7 @@ fn a_save_counts_when_its_disk_has_it() {
     );
 }
 
-/// A save that was not synced when the power failed may be on the disk, or not.
+/// A save that was not synced when the power failed may or may not be on the disk.
 #[test]
 fn what_was_under_way_to_a_disk_may_survive() {
     let comes_up = |term: u64| {
@@ -189,15 +192,15 @@ fn what_was_under_way_to_a_disk_may_survive() {
     assert_eq!(comes_up(5), PERSISTED, "a term that was never saved");
 }
 
-/// Goal: half of the servers are no majority, and those of another group do not count. Method: of four servers two or three vote for one of them, and there is a group that
-/// does nothing.
+/// Half of the servers are not a majority, and servers of another group do not count. Two or three
+/// of four servers vote for one of them, next to an idle group.
 #[test]
 fn a_majority_is_more_than_half_of_the_own_group() {
     let elected_by = |voters: &[&str]| {
         let mut invariants = Invariants::default();
         for server in ["0", "1", "2", "3", "other-0", "other-1", "other-2"] {
             let looked_at = AtomicU64::new(0);
-            // Whatever is announced has been saved when somebody looks again.
+            // Every announced save has completed by the next query.
             invariants.storage(server, Arc::new(move || looked_at.fetch_add(1, Ordering::Relaxed).into()));
         }
         for server in voters {
@@ -210,7 +213,8 @@ fn a_majority_is_more_than_half_of_the_own_group() {
     assert_eq!(elected_by(&["1", "2"]), None);
 }
 
-/// Goal: who never announces what it saves is not accused of having lost it. Method: a solution without these events comes up in a later term.
+/// A server that never announces its saves is not blamed for losing them. Here such a server
+/// restarts in a later term.
 #[test]
 fn who_announces_no_save_may_come_up_in_any_term() {
     let mut invariants = Invariants::default();
@@ -219,7 +223,8 @@ fn who_announces_no_save_may_come_up_in_any_term() {
     assert_eq!(invariants.observe(&event(&up)), None);
 }
 
-/// Goal: only votes that others may have heard of bind a server. Method: it crashes before or after its vote is on the disk, and then votes for another one.
+/// A server is bound only by votes that others may have seen. Here it crashes before or after its
+/// vote reaches the disk, and then votes for another candidate.
 #[test]
 fn a_vote_counts_when_its_disk_has_it() {
     let votes_again = |durable: u64| {
@@ -242,7 +247,8 @@ fn a_vote_counts_when_its_disk_has_it() {
     assert_eq!([0, 1].map(votes_again), [None, Some("Election Safety (Figure 3, §5.2)")]);
 }
 
-/// Goal: nobody is blamed for a snapshot that was not synced. Method: the second of two is lost with the power, or in memory, where that cannot be.
+/// Losing an unsynced snapshot is not a violation. The second of two snapshots is lost in a power
+/// failure, or from in-memory storage, where that is impossible.
 #[test]
 fn a_disk_may_lose_its_newest_snapshot() {
     let after_a_crash = |durable: Option<u64>| {
@@ -259,7 +265,8 @@ fn a_disk_may_lose_its_newest_snapshot() {
     assert!(!after_a_crash(Some(1)) && after_a_crash(None));
 }
 
-/// Goal: who has an entry in a snapshot only has it. Method: one of three servers has committed two entries, and discarded both.
+/// A server holds an entry even if only its snapshot contains it. Here one of three servers has
+/// committed two entries and discarded both.
 #[test]
 fn entries_in_a_snapshot_count_for_a_majority() {
     let (mut invariants, count) = (Invariants::default(), Arc::new(AtomicU64::new(1)));
