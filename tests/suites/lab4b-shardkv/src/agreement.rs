@@ -1,6 +1,7 @@
-//! What a report says of a group: one line if its servers agree.
+//! Summarises a group in a failure report, in one line if its servers agree.
 
-/// Lines of one group's servers, as they describe themselves. If these differ only in the role, one line stands for all.
+/// Merges the status lines of one group's servers into a single line if they differ only in the
+/// role.
 pub(super) fn together(lines: Vec<String>) -> Vec<String> {
     if lines.len() > 1 && lines.iter().all(|line| line.ends_with(": dead")) {
         return vec![format!("all {} servers: dead", lines.len())];
@@ -20,7 +21,7 @@ pub(super) fn together(lines: Vec<String>) -> Vec<String> {
     vec![format!("all {} servers, {leader}: {state}", parts.len())]
 }
 
-/// `server 1: leader term 3, …` as its three parts.
+/// Splits a line such as `server 1: leader term 3, …` into server, role and state.
 fn parts(line: &str) -> Option<(&str, &str, &str)> {
     let (server, status) = line.split_once(": ")?;
     let (role, state) = status.split_once(' ')?;

@@ -15,7 +15,7 @@ use super::{
     config::Config,
 };
 
-/// One client per key, each appending to its own.
+/// One client per key, each appending to its own key.
 pub struct Appenders {
     done: Arc<AtomicBool>,
     clients: Vec<JoinHandle<String>>,
@@ -24,11 +24,11 @@ pub struct Appenders {
 /// What the clients of one test do.
 #[derive(Clone, Copy)]
 pub struct Appending {
-    /// Length of what is appended.
+    /// The length of each appended string.
     pub length: usize,
     /// How long a client sleeps after each append.
     pub pause: Option<Duration>,
-    /// Whether the main task makes the clerks, or each client its own.
+    /// Whether the main task creates the clerks. Otherwise each client's task creates its own.
     pub made_by_main: bool,
 }
 
@@ -66,12 +66,12 @@ impl Appending {
 }
 
 impl Appenders {
-    /// Asks the clients to finish the append in hand.
+    /// Asks the clients to stop after their current append.
     pub fn stop(&self) {
         self.done.store(true, Ordering::Release);
     }
 
-    /// Waits for all, and says what the values should be now.
+    /// Stops the clients, waits for them, and returns the values that the keys should now have.
     pub async fn values(self) -> Values {
         self.stop();
         let mut values = Vec::new();

@@ -1,4 +1,4 @@
-//! Tests 1 to 4: shards that stand still, and shards that move between tests' steps.
+//! Tests 1 to 4: static shards, and shards that move between the steps of a test.
 
 use std::time::Duration;
 
@@ -17,7 +17,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Official "TestMissChange" miss_change "Test: servers miss configuration changes...";
 };
 
-/// Goal: a group serves its own shards, and no others. Method: with one of two groups dead, half of the keys can be read.
+/// Goal: a group serves its own shards, and no others.
+/// Method: with one of two groups dead, half of the keys can be read.
 async fn static_shards(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, None).begun();
     let mut ck = cfg.make_client();
@@ -37,8 +38,8 @@ async fn static_shards(sim: Sim) {
     cfg.end();
 }
 
-/// Reads every key at the same time, by a client each that asks this controller, and says how many come back until two seconds pass
-/// without one.
+/// Reads all keys concurrently, each with its own client of this controller. Returns how many reads
+/// complete before two seconds pass without another one.
 pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: &str) -> usize {
     let (sender, mut reports) = mpsc::unbounded_channel();
     for (key, wanted) in values.0.clone().into_iter().enumerate() {
@@ -46,7 +47,7 @@ pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: 
         tokio::spawn(async move {
             sim.scatter().await;
             let got = client.get(&key.to_string()).await;
-            // Those that return after the test has stopped listening are of no interest.
+            // Ignore results that arrive after the test has stopped listening.
             sender.send((key, got == wanted, got)).unwrap_or(());
         });
     }
@@ -62,7 +63,8 @@ pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: 
     completed
 }
 
-/// Goal: shards move to a group that joins and from a group that leaves, which may then die.
+/// Goal: shards move to a group that joins and away from a group that leaves, which may then be
+/// shut down.
 async fn join_leave(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, None).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
@@ -80,7 +82,7 @@ async fn join_leave(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: snapshots contain all that matters, and logs stay short, also of groups where nothing happens.
+/// Goal: snapshots contain all necessary state, and logs stay short even in idle groups.
 async fn snapshot(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(1000)).begun();
     let mut ck = cfg.make_client();
@@ -105,8 +107,9 @@ async fn snapshot(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: servers that have missed configurations catch up before they are needed. Method: server 0 of every group is away during some
-/// changes, and server 1 during the next, so that the ones that were away are then part of every majority.
+/// Goal: servers that have missed configurations catch up before they are needed.
+/// Method: server 0 of every group is down during some changes, and server 1 during the next ones,
+/// so that every majority then includes a server that was down.
 async fn miss_change(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(1000)).begun();
     let mut ck = cfg.make_client();

@@ -1,4 +1,5 @@
-//! A bounded scenario for `lab explore`, see those of Lab 2 (`tests/suites/lab2-raft/src/bounded.rs`): one shard moves, and every fault that can happen meanwhile.
+//! Bounded scenarios for `lab explore`, with moving shards and every possible fault. See
+//! `tests/suites/lab2-raft/src/bounded.rs` for how they work.
 
 use std::time::Duration;
 
@@ -13,14 +14,17 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a bounded scenario, where a shard passes through (4B)";
 };
 
-/// Less than a group waits until it asks again for the next configuration: the course's 100 ms.
+/// Shorter than the interval at which a group polls for the next configuration, which is 100 ms in
+/// the course.
 const BETWEEN: Duration = Duration::from_millis(50);
 
-/// No fault lasts longer than a second, and no group needs that long after two of them.
+/// How long a client may wait. No fault lasts longer than a second, and no group needs this long to
+/// recover from two of them.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Goal: a shard arrives whole, once, and with what is known of its clients. Method: two groups that follow a list of configurations; a client appends while
-/// all shards go from one to the other.
+/// Goal: a shard arrives complete, exactly once, and with its session table.
+/// Method: two groups follow a list of configurations. A client appends while all shards move from
+/// one group to the other.
 async fn transfer_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 2, false, None);
     script.next(&cfg, "0000000000");
@@ -33,8 +37,9 @@ async fn transfer_4b(sim: Sim) {
     must_be_whole(&sim, &cfg).await;
 }
 
-/// Goal: every journey of a shard is one of its own, also over snapshots. Method: all shards go to the other group and come back, which they may do before
-/// they have arrived, and go once more; logs are trimmed all the time.
+/// Goal: successive transfers of the same shard are kept apart, even across snapshots.
+/// Method: all shards move to the other group, move back (possibly before they have arrived), and
+/// move once more. Logs are trimmed constantly.
 async fn return_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 2, false, Some(100));
     script.next(&cfg, "0000000000");
@@ -49,9 +54,11 @@ async fn return_4b(sim: Sim) {
     must_be_whole(&sim, &cfg).await;
 }
 
-/// Goal: every group takes one configuration after the other. Method: all shards go from one group over another to a third, and the second change comes when
-/// some groups have heard of the first and others have not: a group that goes straight to the newest has a shard that no group waits for, or waits for one that
-/// no group sends. In the end the shards go to the group in the middle, which nobody would miss otherwise.
+/// Goal: every group processes configurations one at a time.
+/// Method: all shards move from one group through a second to a third. The second change comes when
+/// only some groups know of the first, so a group that skips to the newest configuration holds a
+/// shard that no group expects, or expects one that no group sends. Finally the shards move to the
+/// second group, whose failure would otherwise go unnoticed.
 async fn pass_through_4b(sim: Sim) {
     let (cfg, script) = Script::with_groups(&sim, 3, false, None);
     script.next(&cfg, "0000000000");
@@ -66,7 +73,7 @@ async fn pass_through_4b(sim: Sim) {
     must_be_whole(&sim, &cfg).await;
 }
 
-/// From now on there are no faults: what clients have written is there.
+/// Ends the faults, and checks that everything that clients wrote is still there.
 async fn must_be_whole(sim: &Sim, cfg: &Config) {
     let late = sim.allow_faults(AllowedFaults::None);
     repair(cfg);
@@ -76,7 +83,8 @@ async fn must_be_whole(sim: &Sim, cfg: &Config) {
     cfg.end();
 }
 
-/// Waits for the answer to a client. What never comes need not be waited for until the test's whole time is over.
+/// Awaits a client's call, and fails after `PATIENCE` rather than waiting for the test's time
+/// limit.
 async fn answered<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
     let answer = timeout(PATIENCE, call).await;
     answer.unwrap_or_else(|_| sim.fail(format!("a client has no answer after {} s", PATIENCE.as_secs())))

@@ -1,4 +1,5 @@
-//! Tests 11 to 13: the challenges. Delete what has been transferred; serve what can be served during a change.
+//! Tests 11 to 13, the challenges: delete transferred shards, and keep serving available shards
+//! during a change.
 
 use std::time::Duration;
 
@@ -20,12 +21,13 @@ pub(super) const CASES: &[Case] = cases! {
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Goal: contents are deleted where they are no longer needed. Method: shards move to and fro; in the end, all storage together holds
-/// each of them once per server, and a little more.
+/// Goal: a group deletes the shards that it no longer needs.
+/// Method: shards move back and forth. In the end, the total storage may hold each shard once per
+/// server, plus a little overhead.
 async fn challenge_1_delete(sim: Sim) {
     const KEYS: usize = 30;
     const LENGTH: usize = 1000;
-    // "1" snapshots after every entry.
+    // A limit of 1 forces a snapshot after every entry.
     let cfg = Config::make_fast(&sim, false, Some(1)).begun();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
@@ -49,7 +51,8 @@ async fn challenge_1_delete(sim: Sim) {
         sleep(SECOND).await;
         verify_three(&values, &mut ck).await;
     }
-    // Each key once per server; three of them twice more, as answers remembered for retries; and slop.
+    // Allow each key once per server, three keys a second time as replies kept for retries, and
+    // some slack.
     let expected = 3 * ((KEYS - 3) * LENGTH + 2 * 3 * LENGTH + 6000);
     let total = cfg.storage_size();
     sim.check(
@@ -66,7 +69,7 @@ async fn verify_three(values: &Values, ck: &mut Client) {
     }
 }
 
-/// Which shards a group has.
+/// Returns which shards a group owns.
 fn owned(config: &Configuration, gid: Gid) -> [bool; N_SHARDS] {
     config.shards.map(|owner| owner == gid)
 }
@@ -77,7 +80,7 @@ async fn put_all(ck: &mut Client, value: &str) {
     }
 }
 
-/// Every key of these shards has the value, and can be written.
+/// Checks that every key in these shards has its expected value and can be written.
 async fn use_owned(ck: &mut Client, owned: [bool; N_SHARDS], values: &[String], suffix: &str) {
     for (key, value) in values.iter().enumerate() {
         let key = key.to_string();
@@ -89,8 +92,9 @@ async fn use_owned(ck: &mut Client, owned: [bool; N_SHARDS], values: &[String], 
     }
 }
 
-/// Goal: shards that a change does not concern can be used during it. Method: a change that can never end, because the group that is
-/// to send them is dead. A group that stops serving shows as a hang.
+/// Goal: shards that a change does not affect stay available during it.
+/// Method: the change can never finish, because the group that must send shards is down. If a group
+/// stops serving, the test hangs.
 async fn challenge_2_unaffected(sim: Sim) {
     let cfg = Config::make_fast(&sim, true, Some(100)).begun();
     let mut ck = cfg.make_client();
@@ -102,22 +106,24 @@ async fn challenge_2_unaffected(sim: Sim) {
     sleep(SECOND).await;
     let mut values = vec!["100".to_owned(); 10];
     for key in 0..10 {
-        // The original takes the key's number for its shard's. The key's owner is alive whichever it is, so that is harmless;
-        // it is kept, and so is the value the key has afterwards.
+        // The original test uses the key's number as its shard number. That is harmless, because
+        // the key's owner is running either way. This port keeps the quirk, and the value that the
+        // key has afterwards.
         if owned[key] {
             ck.put(&key.to_string(), "101").await;
             values[key] = "101".into();
         }
     }
     cfg.shutdown_group(0);
-    // It can never transfer a shard.
+    // The group is down, so it can never transfer a shard.
     cfg.leave(&[0]).await;
     sleep(SECOND).await;
     use_owned(&mut ck, owned, &values, "-1").await;
     cfg.end();
 }
 
-/// Goal: a shard can be used as soon as its own contents have arrived. Method: of two groups that leave, one is dead.
+/// Goal: a shard is available as soon as its own data has arrived.
+/// Method: two groups leave, and one of them is down.
 async fn challenge_2_partial(sim: Sim) {
     let cfg = Config::make_fast(&sim, true, Some(100)).begun();
     let mut ck = cfg.make_client();

@@ -1,4 +1,4 @@
-//! A clerk as the tests use it: says what it is doing, and writes it down if asked to.
+//! The tests' wrapper for a clerk. It reports its current call, and can record calls in a history.
 
 use std::panic::Location;
 
@@ -16,18 +16,18 @@ pub struct Client {
     caller: Caller,
 }
 
-/// What the network, the trace and reports call a client.
+/// Returns a client's name in the network, the trace and reports.
 pub(super) fn name_of(number: u64) -> String {
     format!("client {number}")
 }
 
 impl Config {
-    /// A new client.
+    /// Creates a client.
     pub fn make_client(&self) -> Client {
         self.make_client_of(self.asked())
     }
 
-    /// A new client that asks the controller whose servers' names begin so.
+    /// Creates a client of the controller whose server names start with `controller`.
     pub(super) fn make_client_of(&self, controller: &str) -> Client {
         let (number, clerk) = self.next_clerk(controller);
         Client::new(self.clone(), number, clerk)
@@ -39,18 +39,19 @@ impl Client {
         Client { config, number, clerk, caller: Caller::new(name_of(number)) }
     }
 
-    /// What the network calls it: what [`Config::disconnect_client`] and [`Config::connect_client`] want to know.
+    /// Returns its name in the network, for [`Config::disconnect_client`] and
+    /// [`Config::connect_client`].
     pub fn name(&self) -> &str {
         &self.caller.name
     }
 
-    /// From here on, operations are written down in the harness's log.
+    /// Records this client's further operations in the harness's log.
     pub fn logged(mut self) -> Self {
         self.caller.log = Some((self.config.log().clone(), self.number as usize));
         self
     }
 
-    /// The value of a key, empty if there is none.
+    /// Returns the value of a key, which is empty if the key does not exist.
     #[track_caller]
     pub fn get(&mut self, key: &str) -> impl Future<Output = String> + Send {
         self.call(Op::Get, key, "", Location::caller())
@@ -100,7 +101,7 @@ impl Client {
         self.check_at(key, wanted, Location::caller())
     }
 
-    /// The same, for a helper that knows its caller's place.
+    /// Like `check`, but reports a failure at the source location `at`.
     fn check_at(
         &mut self,
         key: &str,
@@ -121,7 +122,8 @@ impl Client {
     }
 }
 
-/// Group 0 joins, and a new client puts a random text under each of ten keys. Returns the client, and what the values are.
+/// Joins group 0, and has a new client put a random string under each of ten keys. Returns the
+/// client and the values.
 pub async fn ten_keys(config: &Config) -> (Client, Values) {
     let mut client = config.make_client();
     config.join(&[0]).await;
@@ -134,7 +136,7 @@ pub async fn ten_keys(config: &Config) -> (Client, Values) {
 pub struct Values(pub Vec<String>);
 
 impl Values {
-    /// Puts a random text of this length under each of so many keys.
+    /// Puts a random string of this length under each of the first `keys` keys.
     pub async fn fill(config: &Config, client: &mut Client, keys: usize, length: usize) -> Values {
         let values = Values((0..keys).map(|_| config.random_string(length)).collect());
         for (key, value) in values.0.iter().enumerate() {

@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Official "TestConcurrent3" concurrent_3 "Test: concurrent configuration change and restart...";
 };
 
-/// Goal: no append is lost or doubled while groups join, leave and all crash for a moment.
+/// Goal: no append is lost or duplicated while groups join, leave, and all crash briefly.
 async fn concurrent_1(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(100)).begun();
     let (mut ck, values) = ten_keys(&cfg).await;
@@ -47,12 +47,13 @@ async fn concurrent_1(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: a group that reads its whole log again after a crash does nothing a second time, and gets what it needs from groups that
-/// are ahead of it. Method: no snapshots, long pauses, groups that come and go.
+/// Goal: a group that replays its whole log after a crash repeats no effect, and gets the shards
+/// that it needs from groups that are ahead of it.
+/// Method: groups join and leave with long pauses in between, and take no snapshots.
 async fn concurrent_2(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, None).begun();
     let mut ck = cfg.make_client();
-    // In this order.
+    // The order of these joins is deliberate.
     cfg.join(&[1]).await;
     cfg.join(&[0]).await;
     cfg.join(&[2]).await;
@@ -81,8 +82,9 @@ async fn concurrent_2(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: whole groups may crash at any moment of a shard transfer. Method: for twelve seconds, all groups crash at random moments after
-/// a change, and restart at once.
+/// Goal: whole groups may crash at any moment of a shard transfer.
+/// Method: for twelve seconds, all groups crash at random moments after a change, and restart at
+/// once.
 async fn concurrent_3(sim: Sim) {
     let cfg = Config::make(&sim, false, Some(300)).begun();
     let mut ck = cfg.make_client();

@@ -23,14 +23,14 @@ use super::{
     sight::Sight,
 };
 
-/// Groups of the course's tests, with the gids 100, 101 and 102.
+/// The number of groups in the course's tests. Their gids are 100, 101 and 102.
 pub(super) const GROUPS: usize = 3;
 const FIRST_GID: Gid = 100;
 
-/// Servers of the controller are called so, with a number.
+/// The prefix of the controller's server names.
 pub(super) const CONTROLLER: &str = "ctrler";
 
-/// The harness of one test. Clones are the same harness.
+/// The harness of one test. Clones share the same harness.
 #[derive(Clone)]
 pub struct Config {
     pub(super) shared: Arc<Shared>,
@@ -41,13 +41,14 @@ pub(super) struct Shared {
     net: Network,
     pub(super) ends: Arc<Ends>,
     pub(super) controller: Cluster<ShardCtrlerServer>,
-    /// The servers of the controller that everybody asks are called so, with a number.
+    /// The name prefix of the controller servers that all groups and clerks query.
     asked: &'static str,
     pub(super) groups: Vec<Group>,
     raft_state_bytes_max: Option<usize>,
-    /// The tester's own clerk of the controller: it makes one change at a time.
+    /// The tester's own controller clerk. The lock ensures that it makes one change at a time.
     pub(super) changes: tokio::sync::Mutex<shardctrler::Clerk>,
-    /// What the clients do, and what happens to the servers: a stream each, or a change in one would reshuffle the other.
+    /// The workload and the faults use separate random streams, so that a change in one does not
+    /// reshuffle the other.
     workload: Lock<SmallRng>,
     faults: Lock<SmallRng>,
     log: Log,
@@ -57,20 +58,22 @@ pub(super) struct Shared {
 }
 
 impl Config {
-    /// Starts everything on a network where every hop takes 0 to 6 ms, on both clocks: for tests whose clients never pause. What slows
-    /// clients down in the original is the work of a lab solution; ours would make ten times as many calls.
+    /// Starts all servers on a network where every hop takes 0 to 6 ms on both clocks. This is for
+    /// tests whose clients never pause. In the original, the solution's own work slows the clients
+    /// down. Without the latency, ours would make ten times as many calls.
     pub fn make(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
         let net = sim.network_always_with(Latency::Slow);
         Self::on(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
     }
 
-    /// The same on a network that adds nothing in real time: for tests that do a fixed amount of work, or pause.
+    /// Like `make`, but the network adds no latency on the real clock. This is for tests that do a
+    /// fixed amount of work or that pause.
     pub fn make_fast(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
         let net = sim.network_with(Latency::Slow);
         Self::on(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
     }
 
-    /// Like [`Config::make_fast`] with so many groups, which the course's tests have three of.
+    /// Like [`Config::make_fast`], but with this many groups instead of the course's three.
     pub fn with_groups(
         sim: &Sim,
         groups: usize,
@@ -81,7 +84,8 @@ impl Config {
         Self::on(sim, net, CONTROLLER, groups, unreliable, raft_state_bytes_max)
     }
 
-    /// The same without a controller: servers and clerks ask the servers whose names begin with `asked`.
+    /// Like `with_groups`, but starts no controller. Servers and clerks query the servers whose
+    /// names start with `asked`.
     pub(super) fn without_controller(
         sim: &Sim,
         asked: &'static str,
@@ -93,7 +97,7 @@ impl Config {
         Self::on(sim, net, asked, groups, unreliable, raft_state_bytes_max)
     }
 
-    /// The network is reliable while the servers are started, and then becomes what it should be.
+    /// Starts the servers on a reliable network, and then makes it unreliable if requested.
     fn on(
         sim: &Sim,
         net: Network,
@@ -138,7 +142,7 @@ impl Config {
         config
     }
 
-    /// Says what starts this group's servers again that a schedule has crashed.
+    /// Registers the callback that restarts this group's servers after a schedule has crashed them.
     fn revive_group(&self, group: usize) {
         let weak = Arc::downgrade(&self.shared);
         self.group(group).cluster.revive_by(move |i| {
@@ -148,22 +152,22 @@ impl Config {
         });
     }
 
-    /// The run.
+    /// Returns the simulation that runs this test.
     pub fn sim(&self) -> &Sim {
         &self.shared.sim
     }
 
-    /// The network.
+    /// Returns the network.
     pub fn net(&self) -> &Network {
         &self.shared.net
     }
 
-    /// What the clients of a linearizability test did.
+    /// Returns the history of client operations for the linearizability check.
     pub fn log(&self) -> &Log {
         &self.shared.log
     }
 
-    /// The group of this index, from 0; its gid is 100 more.
+    /// Returns the group with this index. Indexes start at 0, and the gid is the index plus 100.
     pub fn group(&self, group: usize) -> &Group {
         &self.shared.groups[group]
     }
@@ -173,12 +177,13 @@ impl Config {
         (0..self.shared.groups.len()).collect()
     }
 
-    /// Starts server `i` of a group from its storage, after a crash if it is alive, and connects it.
+    /// Starts server `i` of a group from its storage, crashing it first if it is running, and
+    /// connects it.
     pub fn start_server(&self, group: usize, i: usize) {
         self.group(group).start_server(i, self.shared.asked);
     }
 
-    /// Crashes server `i` of a group, dead or alive.
+    /// Crashes server `i` of a group, whether or not it is running.
     pub fn shutdown_server(&self, group: usize, i: usize) {
         if self.sim().may_inject("crash", &self.group(group).cluster.name(i)) {
             self.group(group).shutdown_server(i);
@@ -195,7 +200,8 @@ impl Config {
         (0..SERVERS).for_each(|i| self.shutdown_server(group, i));
     }
 
-    /// Lets groups join, in one change. Returns when the controller has accepted, not when shards have moved.
+    /// Joins groups in one change. Returns when the controller has accepted it, not when shards
+    /// have moved.
     #[track_caller]
     pub fn join(&self, groups: &[usize]) -> impl Future<Output = Configuration> + Send {
         let step = self.sim().step(format!("Join({groups:?})"));
@@ -210,7 +216,7 @@ impl Config {
         }
     }
 
-    /// Lets groups leave, in one change. Returns when the controller has accepted.
+    /// Removes groups in one change. Returns when the controller has accepted it.
     #[track_caller]
     pub fn leave(&self, groups: &[usize]) -> impl Future<Output = Configuration> + Send {
         let step = self.sim().step(format!("Leave({groups:?})"));
@@ -229,7 +235,8 @@ impl Config {
         self.shared.changes.lock().await.query(NEWEST).await
     }
 
-    /// The configuration that a change has made; if nobody says so, the newest.
+    /// Returns the configuration that a change created, or the newest one if the reply does not
+    /// contain it.
     pub(super) async fn made(
         &self,
         what: &str,
@@ -245,22 +252,24 @@ impl Config {
         made
     }
 
-    /// Cuts a client, known by its name, off from everybody, whatever it may want to reach later.
+    /// Disconnects the named client from all servers, including those that it has not contacted
+    /// yet.
     pub fn disconnect_client(&self, name: &str) {
         self.shared.ends.reach(name, false);
     }
 
-    /// Lets a client reach everybody again.
+    /// Reconnects the named client to all servers.
     pub fn connect_client(&self, name: &str) {
         self.shared.ends.reach(name, true);
     }
 
-    /// The servers of the controller that everybody asks are called so, with a number.
+    /// Returns the name prefix of the controller servers that all groups and clerks query.
     pub(super) fn asked(&self) -> &'static str {
         self.shared.asked
     }
 
-    /// The name of the next client, and a clerk for it that asks the controller whose servers' names begin so.
+    /// Returns the next client's number, and a clerk that queries the controller whose server names
+    /// start with `controller`.
     pub(super) fn next_clerk(&self, controller: &str) -> (u64, shardkv::Clerk) {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
         let name = super::client::name_of(number);
@@ -269,7 +278,8 @@ impl Config {
         (number, clerk)
     }
 
-    /// Fails if a Raft state in storage has outgrown its limit, or there is a snapshot where there must be none.
+    /// Fails if a Raft state in storage has outgrown its limit, or there is a snapshot where there
+    /// must be none.
     #[track_caller]
     pub fn check_logs(&self) {
         for persister in self.persisters() {
@@ -284,7 +294,7 @@ impl Config {
         }
     }
 
-    /// Bytes in storage, of all groups: Raft states and snapshots.
+    /// Returns the total size in bytes of all groups' Raft states and snapshots.
     pub fn storage_size(&self) -> usize {
         self.persisters()
             .iter()
@@ -296,29 +306,29 @@ impl Config {
         self.shared.groups.iter().flat_map(|group| group.cluster.persisters()).collect()
     }
 
-    /// A client's choice: a uniformly distributed number from `0..=most`.
+    /// Returns a uniformly distributed number in `0..=most` from the workload's random stream.
     pub fn random(&self, most: u64) -> u64 {
         self.shared.workload.lock().random_range(0..=most)
     }
 
-    /// A client's text of this length.
+    /// Returns a string of this length from the workload's random stream.
     pub fn random_string(&self, length: usize) -> String {
         const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
         let mut rng = self.shared.workload.lock();
         (0..length).map(|_| char::from(ALPHABET[rng.random_range(0..ALPHABET.len())])).collect()
     }
 
-    /// A random choice for faults: a uniformly distributed number from `0..=most`.
+    /// Returns a uniformly distributed number in `0..=most` from the faults' random stream.
     pub fn random_fault(&self, most: u64) -> u64 {
         self.shared.faults.lock().random_range(0..=most)
     }
 
-    /// A random choice for faults: a pause of 0 to 899 ms.
+    /// Returns a pause of 0 to 899 ms from the faults' random stream.
     pub fn random_pause(&self) -> Duration {
         Duration::from_millis(self.random_fault(899))
     }
 
-    /// The same, with the test's section begun: its row in `CASES` has the title.
+    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
@@ -330,7 +340,7 @@ impl Config {
         *self.shared.baseline.lock() = Baseline::begin(self.sim(), self.net(), title);
     }
 
-    /// The test has ended well: everything is killed.
+    /// Kills all servers and reports that the test has passed.
     pub fn end(&self) {
         let servers = (self.all().len() + 1) * SERVERS;
         let section = self.shared.baseline.lock().section(self.sim(), self.net(), servers, 0);
@@ -341,7 +351,8 @@ impl Config {
 }
 
 impl Shared {
-    /// One line per server for the report of a failure, or one per group that agrees. Does not block.
+    /// Returns the status lines for a failure report: one per server, or one per group whose
+    /// servers agree. Does not block.
     fn status(&self) -> Vec<String> {
         let of = |name: String, lines: Vec<String>| {
             together(lines).into_iter().map(move |line| format!("{name}: {line}"))
@@ -352,14 +363,15 @@ impl Shared {
     }
 }
 
-/// A controller, whose servers' names begin with `prefix`.
+/// Starts a controller whose server names start with `prefix`.
 pub(super) fn start_controller(sim: &Sim, net: &Network, prefix: &str) -> Cluster<ShardCtrlerServer> {
     let controller = Cluster::named(sim, net.clone(), prefix, SERVERS);
     (0..SERVERS).for_each(|i| start_controller_server(&controller, i));
     controller
 }
 
-/// Starts server `i` of a controller from its storage, after a crash if it is alive, and connects it.
+/// Starts controller server `i` from its storage, crashing it first if it is running, and connects
+/// it.
 pub(super) fn start_controller_server(controller: &Cluster<ShardCtrlerServer>, i: usize) {
     shardctrler_suite::start_server(controller, i);
     controller.connect(i);

@@ -1,4 +1,5 @@
-//! What the official tests never do: to the controller, to the links, and to find out what groups have.
+//! Harness operations that the official tests never use: controller faults, link faults, and
+//! inspecting which shards the groups hold.
 
 use std::{panic::Location, time::Duration};
 
@@ -14,13 +15,14 @@ use super::{
     views,
 };
 
-/// What is said where servers do not report which shards they serve.
+/// The reason for skipping a test when servers do not report which shards they serve.
 const NEEDS_VIEWS: &str = "this test needs the optional method ShardKvServer::serves()";
 
-/// When shards that are still on their way will not arrive any more: configurations may be taken one by one, ten a second, each with its shard transfers.
+/// The deadline for shard transfers. It allows for processing configurations one by one, ten per
+/// second, each with its own transfers.
 const ARRIVED_WITHIN: Duration = Duration::from_secs(30);
 
-/// How often a test looks whether something has come about.
+/// How often a test polls for a condition.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Config {
@@ -37,7 +39,7 @@ impl Config {
         }
     }
 
-    /// The leader of the controller, if one of its servers thinks it is.
+    /// Returns the controller server that believes it is the leader, if any.
     pub fn controller_leader(&self) -> Option<usize> {
         self.shared.controller.leader()
     }
@@ -52,13 +54,13 @@ impl Config {
         start_controller_server(&self.shared.controller, i);
     }
 
-    /// The living servers of a group.
+    /// Returns the running servers of a group.
     pub fn replicas(&self, group: usize) -> Vec<ShardKvServer> {
         (0..SERVERS).filter_map(|i| self.group(group).cluster.replica(i)).collect()
     }
 
-    /// Cuts every link of server `i` of a group, or restores them: to its group and to the controller. Clients and other groups still
-    /// reach it.
+    /// Cuts or restores the links from server `i` of a group to its peers and to the controller.
+    /// Clients and other groups can still reach it.
     pub fn isolate(&self, group: usize, i: usize, cut: bool) {
         let group = self.group(group);
         if cut {
@@ -69,7 +71,7 @@ impl Config {
         group.reach_controller(i, !cut);
     }
 
-    /// The leader of a group, if one of its servers thinks it is.
+    /// Returns the server of a group that believes it is the leader, if any.
     pub fn leader(&self, group: usize) -> Option<usize> {
         let leads = |&i: &usize| {
             let server = self.group(group).cluster.replica(i);
@@ -78,7 +80,8 @@ impl Config {
         (0..SERVERS).find(leads)
     }
 
-    /// Which groups serve a shard, as their most advanced servers have it. Skips the test if they do not say.
+    /// Returns the groups that serve a shard, according to each group's most advanced server. Skips
+    /// the test if the solution does not report this.
     pub fn serving(&self, shard: usize) -> Vec<Gid> {
         self.known_serving(shard).unwrap_or_else(|| self.sim().skip(NEEDS_VIEWS))
     }
@@ -95,7 +98,7 @@ impl Config {
         Some(serving)
     }
 
-    /// Which client has asked for a key, and which groups serve it, in words.
+    /// Describes which client asked for a key, and which groups serve it.
     pub(super) fn describe_key(&self, client: &str, key: &str) -> String {
         let shard = shardkv::key2shard(key);
         let serving = self.known_serving(shard);
@@ -103,7 +106,7 @@ impl Config {
         format!("asked by {client}; the key is in shard {shard}{serving}")
     }
 
-    /// The server of a group that has got farthest.
+    /// Returns the server of a group that has applied the most entries.
     fn foremost(&self, group: usize) -> Option<ShardKvServer> {
         let applied = |server: &ShardKvServer| {
             cluster::views::status(server.raft()).map_or(0, |status| status.last_applied)
@@ -111,13 +114,14 @@ impl Config {
         self.replicas(group).into_iter().max_by_key(applied)
     }
 
-    /// Whether a group waits for shards, if it says.
+    /// Returns whether a group is waiting for shards, if the solution reports this.
     pub(super) fn awaits_shards(&self, group: usize) -> Option<bool> {
         views::awaits_shards(&self.foremost(group)?)
     }
 
-    /// Waits until every living server of these groups has taken the newest configuration and no shard is on its way, and fails if that
-    /// does not come about. Nobody need use the service meanwhile. Servers that do not say how far they are get `usually`.
+    /// Waits until every running server of these groups has reached the newest configuration and no
+    /// shard is in transit, and fails if that does not happen. No client needs to use the service
+    /// meanwhile. If servers do not report their progress, this sleeps for `usually` instead.
     #[track_caller]
     pub fn settle(&self, groups: &[usize], usually: Duration) -> impl Future<Output = ()> + Send {
         let (config, groups) = (self.clone(), groups.to_vec());
@@ -133,7 +137,8 @@ impl Config {
         }
     }
 
-    /// Waits until these shards are served by the groups that this configuration says, and fails if that takes longer than `limit`.
+    /// Waits until these shards are served by their owners in `newest`, and fails if that takes
+    /// longer than `limit`.
     #[track_caller]
     pub fn must_serve(
         &self,
@@ -149,7 +154,7 @@ impl Config {
         }
     }
 
-    /// Looks again and again, and fails if something is still open after `limit`.
+    /// Polls `open` until it lists no unmet conditions, and fails if some remain after `limit`.
     async fn within(
         &self,
         limit: Duration,
@@ -173,7 +178,7 @@ impl Config {
         }
     }
 
-    /// What keeps a group from having come to rest in this configuration.
+    /// Describes why a group has not settled in this configuration, or returns `None` if it has.
     fn unsettled(&self, group: usize, newest: &Configuration) -> Option<String> {
         let is_behind = |server: &&ShardKvServer| views::has_settled(server, newest.num) == Some(false);
         let behind = self.replicas(group).iter().filter(is_behind).count();
@@ -185,7 +190,7 @@ impl Config {
         })
     }
 
-    /// How a shard is not where this configuration says.
+    /// Describes which groups serve a shard, unless exactly its owner in `newest` does.
     fn misplaced(&self, shard: usize, newest: &Configuration) -> Option<String> {
         let (serving, owner) = (self.serving(shard), newest.shards[shard]);
         (serving != [owner]).then(|| {
@@ -194,7 +199,8 @@ impl Config {
         })
     }
 
-    /// Starts all groups again, from storage, so that they ask the controller whose servers' names begin so.
+    /// Restarts all groups from storage, so that they query the controller whose server names start
+    /// with `controller`.
     pub(super) fn start_groups_under(&self, controller: &str) {
         for (index, group) in self.shared.groups.iter().enumerate() {
             self.shutdown_group(index);
@@ -202,7 +208,7 @@ impl Config {
         }
     }
 
-    /// A clerk of the controller whose servers' names begin so.
+    /// Returns a clerk of the controller whose server names start with `prefix`.
     pub(super) fn controller_clerk(&self, prefix: &str) -> shardctrler::Clerk {
         shardctrler::Clerk::new(&self.shared.ends.to_controller("tester", prefix).1)
     }

@@ -16,26 +16,27 @@ use simulator::{Lock, Sim};
 
 use super::{interface::Server, views};
 
-/// Servers of a group, and of the controller.
+/// The number of servers in each group and in the controller.
 pub const SERVERS: usize = 3;
 
 /// One group.
 pub struct Group {
-    /// What the controller calls it.
+    /// The group's ID at the controller.
     pub gid: Gid,
     /// Its servers, and the links between them.
     pub cluster: Cluster<ShardKvServer>,
     ends: Arc<Ends>,
     raft_state_bytes_max: Option<usize>,
-    /// Names of each living server's ends to the controller.
+    /// The names of each running server's ends to the controller.
     controller_ends: Lock<Vec<Vec<String>>>,
 }
 
-/// Makes enabled ends under names that nobody else has.
+/// Creates enabled ends with unique names.
 pub(super) struct Ends {
     net: Network,
     count: AtomicU64,
-    /// What each has. In order: a hash map more would give other seeds to those of the code under test.
+    /// The ends of each owner. This is an ordered map because one more hash map would change the
+    /// seeds of those in the code under test.
     owners: Lock<BTreeMap<String, Owner>>,
 }
 
@@ -51,7 +52,8 @@ impl Ends {
         Arc::new(Ends { net, count: AtomicU64::new(0), owners: Lock::default() })
     }
 
-    /// An end of this owner to the server of this name, enabled unless the owner is cut off; and its own name.
+    /// Creates an end from `owner` to `server`, which is enabled unless the owner is cut off.
+    /// Returns the end's name and the end.
     fn named(&self, owner: &str, server: &str) -> (String, End) {
         let name = format!("end {} to {server}", self.count.fetch_add(1, Ordering::Relaxed));
         let end = self.net.make_end(&name);
@@ -64,7 +66,7 @@ impl Ends {
         (name, end)
     }
 
-    /// Joins an owner to everybody, or cuts it off: all ends it has, and all it will make.
+    /// Enables or disables all of an owner's ends, including those that it creates later.
     pub(super) fn reach(&self, owner: &str, enabled: bool) {
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
@@ -78,7 +80,8 @@ impl Ends {
         Arc::new(move |server| ends.named(&owner, server).1)
     }
 
-    /// Ends of this owner to the servers of a controller, in their order, and their names.
+    /// Creates ends from `owner` to a controller's servers, in order. Returns their names and the
+    /// ends.
     pub(super) fn to_controller(&self, owner: &str, prefix: &str) -> (Vec<String>, Vec<End>) {
         (0..SERVERS).map(|j| self.named(owner, &format!("{prefix}{j}"))).unzip()
     }
@@ -91,13 +94,13 @@ impl Group {
         Group { gid, cluster, ends: ends.clone(), raft_state_bytes_max, controller_ends }
     }
 
-    /// The names of its servers, as a Join gives them.
+    /// Returns the names of its servers, as passed to Join.
     pub fn names(&self) -> Vec<String> {
         (0..SERVERS).map(|i| self.cluster.name(i)).collect()
     }
 
-    /// Starts server `i` from its storage, after a crash if it is alive, and connects it. It asks the controller whose servers' names begin
-    /// with `controller`.
+    /// Starts server `i` from its storage, crashing it first if it is running, and connects it. It
+    /// queries the controller whose server names start with `controller`.
     pub(super) fn start_server(&self, i: usize, controller: &str) {
         if self.cluster.is_alive(i) {
             self.shutdown_server(i);
@@ -121,19 +124,20 @@ impl Group {
         self.cluster.connect(i);
     }
 
-    /// Crashes server `i`, dead or alive. The ends it has made to other groups stay as they are.
+    /// Crashes server `i`, whether or not it is running. Its ends to other groups stay as they are.
     pub(super) fn shutdown_server(&self, i: usize) {
         self.reach_controller(i, false);
         self.cluster.crash(i);
     }
 
-    /// Joins server `i` to the controller, or cuts it off.
+    /// Connects server `i` to the controller, or disconnects it.
     pub(super) fn reach_controller(&self, i: usize, enabled: bool) {
         self.controller_ends.lock()[i].iter().for_each(|name| self.ends.net.enable(name, enabled));
     }
 }
 
-/// A server of a group as a member of a cluster: it reports its shards too, if it can.
+/// Returns the cluster's controls for a server. Its status includes its shards, if the solution
+/// reports them.
 fn controls(server: &ShardKvServer) -> Controls {
     let (killed, asked) = (server.clone(), server.clone());
     let controls = Controls::new(server.raft(), server.services(), move || killed.kill());

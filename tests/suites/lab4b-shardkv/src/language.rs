@@ -1,4 +1,5 @@
-//! What the reference's controller and its clerks say to each other: so tests can answer in the place of a controller.
+//! The protocol between the reference's controller and its clerks, which lets tests stand in for a
+//! controller.
 
 use cluster::{Cluster, Controls};
 use kvraft::{Server, StateMachine, service::Reply, session::Request};
@@ -9,10 +10,10 @@ use simulator::Sim;
 
 use super::group::SERVERS;
 
-/// What a clerk of the controller calls.
+/// The name of the service that a controller's clerk calls.
 const SERVICE: &str = "Rsm";
 
-/// A service that answers every Query by itself.
+/// Returns a service that answers every Query by calling `config`.
 pub(super) fn answering(
     _: &Sim,
     config: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
@@ -26,8 +27,9 @@ pub(super) fn answering(
     })
 }
 
-/// A controller that asks for what the real one never does: shard transfers in both directions between two groups, in one configuration. A Join divides the shards among the groups in turn; a Move, of whatever shard to whatever group,
-/// gives every shard to the next group.
+/// A controller that does what the real one never does: it moves shards in both directions between
+/// two groups in one configuration. A Join deals the shards out to the groups in turn. A Move
+/// ignores its arguments and passes every shard to the next group.
 struct Swapper {
     configs: Vec<Configuration>,
 }
@@ -67,7 +69,8 @@ impl StateMachine for Swapper {
     }
 }
 
-/// Starts a controller that has both groups swap their shards at every Move. Its servers' names begin with `prefix`.
+/// Starts a controller that has both groups swap their shards at every Move. Its servers' names
+/// begin with `prefix`.
 pub(super) fn start_swapper(sim: &Sim, net: &Network, prefix: &str) -> Cluster<impl Clone + Send + use<>> {
     let cluster = Cluster::named(sim, net.clone(), prefix, SERVERS);
     for i in 0..SERVERS {

@@ -1,4 +1,5 @@
-//! In the place of `language.rs`, where the controller is another one than the reference's: nobody knows what its clerks say.
+//! Replaces `language.rs` when the controller is not the reference, so that its protocol is
+//! unknown.
 
 use cluster::Cluster;
 use labrpc::{Network, Service};

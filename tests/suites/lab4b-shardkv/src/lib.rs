@@ -1,15 +1,17 @@
 //! Lab 4B: harness, the 13 official tests, and extra tests.
 //!
-//! For a test of one's own (the page *A test of your own* has an example):
+//! To write your own test, use these types. The page *A test of your own* has an example.
 //!
-//! * [`Config`] is the harness: a controller, and groups that join, leave, crash and settle. The course's tests have three groups;
-//!   [`Config::with_groups`] takes another number.
-//! * [`Script`] puts a list of configurations in the place of the controller.
-//! * [`Client`] is a clerk; [`Values`] are the keys of a test and what they should be; [`Appending`] and [`RandomOps`] are clients that
-//!   go on while shards move.
+//! * [`Config`] is the harness, with a controller and groups that join, leave, crash and settle.
+//!   The course's tests have three groups, and [`Config::with_groups`] takes any other number.
+//! * [`Script`] replaces the controller with a list of configurations.
+//! * [`Client`] is a clerk, and [`Values`] holds the expected values of a test's keys.
+//!   [`Appending`] and [`RandomOps`] run background clients while shards move.
 //!
-//! This crate must not know how shards are transferred: it moves them through the controller, and looks from outside; all that it needs of a solution
-//! is in [`interface`], and what else it would like to see, in `views.rs`. Start reading at `basic.rs`, then `group.rs`.
+//! This crate must not depend on how shards are transferred. It moves them through the controller
+//! and observes from outside. Everything that it needs from a solution is in [`interface`], and the
+//! optional inspection methods are in `views.rs`. Start reading at `basic.rs`, and continue with
+//! `group.rs`.
 
 #![warn(clippy::disallowed_methods)]
 

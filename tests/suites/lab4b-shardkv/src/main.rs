@@ -1,4 +1,4 @@
-//! The tests of Lab 4B as a program: `lab` starts it, or a debugger.
+//! The Lab 4B tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
     simulator::program(shardkv_suite::cases())

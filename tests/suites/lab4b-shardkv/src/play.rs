@@ -1,4 +1,5 @@
-//! Where `lab play` plays: two groups and their controller, left alone, but for what a schedule does to them, and what it lets clients ask for.
+//! The test that `lab play` runs with two groups and their controller. Faults and client requests
+//! come only from a schedule.
 
 use clients::play::{Call, Unanswered};
 use linearizability::kv::Op;
@@ -10,7 +11,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestPlay4B" play_4b "Test: servers to play with (4B)";
 };
 
-/// Goal: what clients see is linearizable, whatever a schedule does. Method: two groups that nobody asks for anything, but for a schedule.
+/// Goal: the clients' history is linearizable under any schedule.
+/// Method: two groups get no requests except those in the schedule.
 async fn play_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 2, false, None).begun();
     sim.allow_faults(AllowedFaults::All);
@@ -37,7 +39,7 @@ async fn play_4b(sim: Sim) {
     cfg.end();
 }
 
-/// Lets a group join or leave, if that is what is asked for.
+/// Runs `text` if it is a join or a leave, and returns whether it was.
 async fn change(cfg: &Config, text: &str) -> bool {
     let Some((what, gid)) = text.split_once(' ') else { return false };
     let meant = cfg.all().into_iter().find(|&group| cfg.group(group).gid.to_string() == gid.trim());

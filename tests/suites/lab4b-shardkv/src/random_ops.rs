@@ -1,4 +1,4 @@
-//! Clients that read and write random keys, and write down what they see.
+//! Clients that read and write random keys, and record their operations.
 
 use std::sync::{
     Arc,
@@ -16,19 +16,19 @@ pub struct RandomOps {
 }
 
 impl RandomOps {
-    /// Starts them. Their operations are in the harness's log.
+    /// Starts the clients, which record their operations in the harness's log.
     pub fn start(cfg: &Config) -> RandomOps {
         let done = Arc::new(AtomicBool::new(false));
         let clients = (0..10).map(|_| tokio::spawn(work(cfg.clone(), done.clone()))).collect();
         RandomOps { done, clients }
     }
 
-    /// Asks the clients to finish the operation in hand.
+    /// Asks the clients to stop after their current operation.
     pub fn stop(&self) {
         self.done.store(true, Ordering::Release);
     }
 
-    /// Waits for all.
+    /// Stops the clients and waits for them.
     pub async fn join(self) {
         self.stop();
         for client in self.clients {
@@ -37,7 +37,8 @@ impl RandomOps {
     }
 }
 
-/// Half of the operations append, one in twenty puts, the others get.
+/// Runs one client. Half of its operations are appends, one in twenty is a put, and the rest are
+/// gets.
 async fn work(cfg: Config, done: Arc<AtomicBool>) {
     cfg.sim().scatter().await;
     let mut client = cfg.make_client().logged();

@@ -1,8 +1,9 @@
-//! A list of configurations in the place of a controller: Lab 4B without Lab 4A.
+//! Replaces the controller with a list of configurations, so that Lab 4B can be tested without Lab
+//! 4A.
 //!
-//! Servers and clerks see no difference. They ask as they always do, and are answered from the list; there is no Raft, no log and
-//! no rebalancing behind it. A configuration is written as one character per shard: the group's index in the harness (`0`, `1`,
-//! `2`), or `.` for nobody.
+//! Servers and clerks see no difference. They query as usual and are answered from the list, with
+//! no Raft, log or rebalancing involved. A configuration is written as one character per shard: the
+//! group's index in the harness (`0`, `1`, `2`), or `.` for an unassigned shard.
 
 use std::sync::Arc;
 
@@ -17,22 +18,23 @@ use super::{
     language,
 };
 
-/// The servers that answer from the list are called so, with a number.
+/// The name prefix of the servers that answer from the list.
 const SCRIPT: &str = "script";
 
-/// The list. It can be continued, never changed.
+/// An append-only list of configurations.
 #[derive(Clone)]
 pub struct Script {
     list: Arc<Lock<Vec<Configuration>>>,
 }
 
 impl Script {
-    /// Starts all groups, which follow a list that holds configuration 0 alone: nobody has anything. The test's section begins.
+    /// Starts all groups and begins the test's section. The list holds only configuration 0, in
+    /// which all shards are unassigned.
     pub fn start(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> (Config, Script) {
         Self::with_groups(sim, GROUPS, unreliable, raft_state_bytes_max)
     }
 
-    /// The same with so many groups, up to ten.
+    /// Like `start`, but with this many groups, up to ten.
     pub fn with_groups(
         sim: &Sim,
         groups: usize,
@@ -49,14 +51,14 @@ impl Script {
         (cfg.begun(), script)
     }
 
-    /// The configuration of this number, or the newest.
+    /// Returns configuration `num`, or the newest one if `num` is too large.
     fn answer(&self, num: ConfigNum) -> Configuration {
         let list = self.list.lock();
         let newest = list.last().expect("configuration 0 is always there");
         usize::try_from(num).ok().and_then(|num| list.get(num)).unwrap_or(newest).clone()
     }
 
-    /// Continues the list by one configuration, and returns it.
+    /// Appends a configuration to the list, and returns it.
     pub fn next(&self, cfg: &Config, shards: &str) -> Configuration {
         let mut list = self.list.lock();
         let next = parse(cfg, list.len(), shards).unwrap_or_else(|reason| cfg.sim().fail(reason));
@@ -66,7 +68,7 @@ impl Script {
     }
 }
 
-/// Reads one configuration.
+/// Parses one configuration.
 fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> {
     let all = cfg.all();
     let names: Vec<String> = all.iter().map(usize::to_string).collect();

@@ -1,8 +1,9 @@
-//! What can be seen of shards from outside, as events of a recorded run: which configurations there are, which server has heard of which, and which
-//! messages bring a shard's contents to another group. So a solution without events of its own has a history too.
+//! Derives trace events about shards from the network traffic of a recorded run: which
+//! configurations exist, which server has learned of which, and which messages carry a shard's data
+//! to another group. This gives a history even to a solution that emits no events.
 //!
-//! What groups say to each other is the solution's business. But whatever it is, clients' keys are in it as [`labgob`] writes them, and so do
-//! configurations.
+//! The solution defines the messages between groups. Whatever their format, they contain clients'
+//! keys and configurations as [`labgob`] encodes them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,37 +17,39 @@ use shardctrler::{Config as Configuration, ConfigNum, Gid};
 use simulator::Lock;
 use trace::gid_of;
 
-/// Characters of a value by which it is known again.
+/// How many leading characters of a value are used to recognise it.
 const MARK: usize = 32;
 
-/// So many answers of a controller are kept until their configuration is known.
+/// The maximum number of controller replies that are kept until their configuration is known.
 const UNREAD_MAX: usize = 100;
 
-/// What has been seen so far. Clones see the same.
+/// The observations so far. Clones share them.
 #[derive(Clone, Default)]
 pub(super) struct Sight(Arc<Lock<Seen>>);
 
-// In order: a hash map more would give other seeds to those of the code under test.
+// The collections are ordered because one more hash map would change the seeds of those in the code
+// under test.
 #[derive(Default)]
 struct Seen {
-    /// Each configuration as it is in a message.
+    /// Each configuration as it is encoded in a message.
     configurations: BTreeMap<ConfigNum, Vec<u8>>,
-    /// Of each key, with what its last values begin.
+    /// The beginnings of the last two values of each key.
     keys: BTreeMap<String, [String; 2]>,
     heard: BTreeSet<(String, ConfigNum)>,
     carried: BTreeSet<(Gid, Gid, usize, ConfigNum)>,
-    /// What servers were answered of which no configuration is known yet: the caller that has made it may hear of it later than they.
+    /// Replies to servers that match no known configuration yet. The test that created a
+    /// configuration may learn of it later than the servers do.
     unread: Vec<(String, Vec<u8>)>,
 }
 
 impl Sight {
-    /// Looks into the messages of this network, if the run is recorded.
+    /// Starts inspecting the messages of this network, if the run is recorded.
     pub(super) fn watch(&self, net: &Network) {
         let sight = self.clone();
         net.read_by(move |message| sight.0.lock().read(message));
     }
 
-    /// There is a configuration.
+    /// Records a new configuration.
     pub(super) fn configuration(&self, config: &Configuration) {
         let Configuration { num, shards, .. } = config;
         let mut seen = self.0.lock();
@@ -61,7 +64,7 @@ impl Sight {
         }
     }
 
-    /// A client writes a key.
+    /// Records that a client writes a key.
     pub(super) fn written(&self, op: Op, key: &str, value: &str) {
         if op == Op::Get || !is_recorded() {
             return;
@@ -70,14 +73,14 @@ impl Sight {
         let begin: String = value.chars().take(MARK).collect();
         let last = seen.keys.entry(key.to_owned()).or_insert_with(|| [begin.clone(), begin.clone()]);
         if op == Op::Put {
-            // Until it is carried out, the key has the value of before.
+            // Keep the previous value too, because the key has it until the put is executed.
             last.rotate_left(1);
             last[1] = begin;
         }
     }
 }
 
-/// Nobody else would read it.
+/// Returns whether the run is recorded. Otherwise nothing would read the events.
 fn is_recorded() -> bool {
     tracing::event_enabled!(target: "labrpc", tracing::Level::TRACE)
 }
@@ -96,7 +99,8 @@ impl Seen {
         }
     }
 
-    /// A controller answers a server of a group. Whether that was about a configuration that is known.
+    /// Handles a controller's reply to a group's server. Returns whether it contained a known
+    /// configuration.
     fn hears(&mut self, server: &str, answer: &[u8]) -> bool {
         let known = self.configurations.iter().rev().find(|(_, pattern)| contains(answer, pattern));
         let Some((&num, _)) = known else { return false };
@@ -106,7 +110,8 @@ impl Seen {
         true
     }
 
-    /// One group says something to another. A shard that comes again in the same configuration is no news.
+    /// Handles a message from one group to another. A shard that is resent in the same
+    /// configuration produces no new event.
     fn carries(&mut self, Message { from, to, bytes, .. }: Message<'_>, source: Gid, destination: Gid) {
         let mut shards: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
         for (key, values) in &self.keys {
@@ -125,7 +130,8 @@ impl Seen {
     }
 }
 
-/// A value as it stands inside another one: without the tag in front, which is all that nothing consists of.
+/// Encodes a value as it appears inside another value, without the leading tag. The encoding of
+/// `()` consists of just that tag.
 fn inside(value: &impl Serialize) -> Vec<u8> {
     let tag = labgob::encode(&()).map_or(0, |nothing| nothing.len());
     labgob::encode(value).expect("numbers and texts can be encoded").split_off(tag)

@@ -1,4 +1,4 @@
-//! Tests 8 to 10: the same on a network that loses messages.
+//! Tests 8 to 10: shards move on a network that loses messages.
 
 use simulator::{Case, Sim, cases};
 use tokio::time::sleep;
@@ -17,7 +17,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Official "TestUnreliable3" unreliable_3 "Test: unreliable 3...";
 };
 
-/// Goal: requests that clients repeat are carried out once, and so are the groups' messages to each other.
+/// Goal: requests that clients repeat take effect once, and so do the groups' messages to each
+/// other.
 async fn unreliable_1(sim: Sim) {
     let cfg = Config::make_fast(&sim, true, Some(100)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
@@ -64,7 +65,7 @@ async fn unreliable_2(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: all that clients see, of all keys, is linearizable across shard transfers.
+/// Goal: the history of all clients and all keys is linearizable across shard transfers.
 async fn unreliable_3(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(100)).begun();
     let mut ck = cfg.make_client().logged();
@@ -75,7 +76,8 @@ async fn unreliable_3(sim: Sim) {
     clients.stop();
     cfg.net().reliable(true);
     clients.join().await;
-    // The original gives the checker a second and takes no answer for a good one. Here, no answer is a failure.
+    // The original gives the checker one second and treats a timeout as a pass. Here a timeout is a
+    // failure.
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }

@@ -1,14 +1,16 @@
-//! Looks into a server that the course's interface does not know. A solution may offer them, as methods of its `ShardKvServer` under these names;
-//! where it has none, what needs them is skipped, and says so.
+//! Optional inspection methods that are not part of the course's interface. A solution may offer
+//! them as methods of its `ShardKvServer` under these names. If it does not, the tests that need
+//! them are skipped with a message.
 //!
-//! This compiles either way, because a type's own method comes before one that a trait brings along: see the crate `cluster`.
+//! This compiles either way, because an inherent method takes precedence over a trait method. See
+//! the crate `cluster`.
 
 #![allow(clippy::useless_conversion, reason = "what the solution returns need not be an option")]
 
 use shardctrler::ConfigNum;
 use shardkv::ShardKvServer;
 
-/// What is true of a solution without views.
+/// The fallbacks for a solution without these methods.
 #[allow(dead_code, reason = "the solution's own methods come first")]
 trait Absent {
     fn serves(&self, _shard: usize) -> Option<bool> {
@@ -30,7 +32,8 @@ trait Absent {
 
 impl Absent for ShardKvServer {}
 
-/// `fn serves(&self, shard: usize) -> bool`: whether its group serves this shard now, as far as this server has got.
+/// `fn serves(&self, shard: usize) -> bool`: whether the group serves this shard, according to the
+/// entries that this server has applied.
 pub(super) fn serves(server: &ShardKvServer, shard: usize) -> Option<bool> {
     server.serves(shard).into()
 }
@@ -40,13 +43,15 @@ pub(super) fn awaits_shards(server: &ShardKvServer) -> Option<bool> {
     server.awaits_shards().into()
 }
 
-/// `fn has_settled(&self, num: ConfigNum) -> bool`: whether it has taken configuration `num`, and no shard is on its way. One without an owner is not,
-/// wherever its contents are kept.
+/// `fn has_settled(&self, num: ConfigNum) -> bool`: whether the server has reached configuration
+/// `num` and no shard is in transit. An unassigned shard is not in transit, wherever its data is
+/// kept.
 pub(super) fn has_settled(server: &ShardKvServer, num: ConfigNum) -> Option<bool> {
     server.has_settled(num).into()
 }
 
-/// `fn describe(&self) -> Option<String>`: what it has, in one line. Must not block.
+/// `fn describe(&self) -> Option<String>`: a one-line summary of the server's shards. It must not
+/// block.
 pub(super) fn describe(server: &ShardKvServer) -> Option<String> {
     server.describe()
 }

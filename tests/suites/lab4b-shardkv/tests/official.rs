@@ -1,4 +1,5 @@
-//! The official tests by their names: `cargo test -p shardkv-suite 4B`, or an editor's *Run*. Their code is in `src`, next to this folder.
+//! Runs the official tests by name, with `cargo test -p shardkv-suite 4B` or an editor's *Run*
+//! button. Their code is in `../src`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_shardkv-suite");

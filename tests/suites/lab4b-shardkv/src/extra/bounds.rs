@@ -20,12 +20,14 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestIdleStorageStrict4B" idle_storage "Test: storage after shards have moved to and fro";
 };
 
-/// A round trip to a group, at the worst: request, entry, acknowledgement and answer take up to 6 ms each.
+/// The longest round trip to a group. The request, the entry, the acknowledgement and the reply
+/// take up to 6 ms each.
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(4 * 6);
 
-/// Goal: a change does not delay a client whose shard it does not concern. Method: a client per key reads and writes without
-/// pause while half of the shards, with a hundred thousand bytes, move away and back; no operation on the others may take longer than
-/// two round trips, or one more than it does when nothing changes.
+/// Goal: a change does not delay a client whose shard it does not affect.
+/// Method: one client per key reads and writes without a pause while half of the shards move away
+/// and back, in a store of a hundred thousand bytes. An operation on the other shards may take two
+/// round trips, or one round trip more than it takes without changes, whichever is longer.
 async fn latency(sim: Sim) {
     let cfg = Config::make(&sim, false, None).begun();
     let mut ck = cfg.make_client();
@@ -69,7 +71,7 @@ async fn latency(sim: Sim) {
     cfg.end();
 }
 
-/// Reads and writes one key, and keeps the longest time that took.
+/// Reads and writes one key until stopped, and records the longest duration of an operation.
 async fn time_operations(cfg: Config, key: usize, longest: Arc<Mutex<Duration>>, stop: Arc<AtomicBool>) {
     let mut client = cfg.make_client();
     let key = key.to_string();
@@ -89,9 +91,10 @@ async fn time_operations(cfg: Config, key: usize, longest: Arc<Mutex<Duration>>,
 /// How long shards may be stored twice after many changes, each of which may take a second.
 const DELETED_WITHIN: Duration = Duration::from_secs(30);
 
-/// Goal: when everything is quiet, every shard is stored once per server, and little else. Method: as the official test of challenge 1,
-/// but no client reads anything before the bytes are counted: nothing but the shard transfers themselves may clean up. Its bound is the
-/// official one; that of the issue of deletion, ten per cent more, is not needed.
+/// Goal: once the groups are idle, every shard is stored once per server, with little overhead.
+/// Method: the test follows the official test of challenge 1, but no client reads before the bytes
+/// are counted, so the shard transfers alone must clean up. The official bound applies, without an
+/// extra ten percent of slack.
 async fn idle_storage(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(1)).begun();
     let mut ck = cfg.make_client();

@@ -27,13 +27,15 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra slow "TestEverythingStrict4B" everything "Test: crashes, partitions and changes, linearizable";
 };
 
-/// How long shard transfers may take when everybody is alive again: some elections, and a poll for each configuration on either side.
+/// How long shard transfers may take once all servers are running again. This allows for some
+/// elections, and for one poll per configuration on each side.
 const SETTLED_WITHIN: Duration = Duration::from_secs(4);
 
 const EVERY: Appending = Appending { length: 5, pause: Some(ms(5)), made_by_main: true };
 
-/// Goal: nothing is lost or doubled, and nothing stops, while in every group one server is cut off from the others and from the
-/// controller. Method: it is often the leader, which goes on answering clients as far as it can.
+/// Goal: no operation is lost, duplicated or stuck while one server of every group is cut off from
+/// its peers and from the controller.
+/// Method: that server is often the leader, and clients can still reach it.
 async fn partitions(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begun();
     let mut ck = cfg.make_client();
@@ -56,14 +58,16 @@ async fn partitions(sim: Sim) {
     cfg.end();
 }
 
-/// The leader of a group, two times out of three.
+/// Picks a group's leader two times out of three, and otherwise a random server.
 fn victim(cfg: &Config, group: usize) -> usize {
     let any = cfg.random_fault(SERVERS as u64 - 1) as usize;
     if cfg.random_fault(2) == 0 { any } else { cfg.leader(group).unwrap_or(any) }
 }
 
-/// Goal: changes are made once, and groups learn of all, although the controller's leader crashes during each. Method: twelve changes, each
-/// with a crash at a random moment; each must have made exactly one configuration.
+/// Goal: every change is applied once and reaches all groups, even if the controller's leader
+/// crashes during it.
+/// Method: each of twelve changes comes with a crash at a random moment, and must create exactly
+/// one configuration.
 async fn controller_crashes(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begun();
     let (mut ck, values) = ten_keys(&cfg).await;
@@ -92,9 +96,10 @@ async fn controller_crashes(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: a group that is to get shards and is dead keeps nobody but those shards' clients waiting: its sources go on to later
-/// configurations, give and take. Method: group 1 joins dead; then group 2 joins and leaves, twice, and what 0 and 2 have between them must
-/// move each time.
+/// Goal: a crashed group that is due to receive shards blocks only the clients of those shards. The
+/// sending groups continue to later configurations, and keep sending and receiving.
+/// Method: group 1 joins while it is down. Then group 2 joins and leaves twice, and the shards of
+/// groups 0 and 2 must move each time.
 async fn dead_destination(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
@@ -103,11 +108,12 @@ async fn dead_destination(sim: Sim) {
     let dead = cfg.group(1).gid;
     for change in 0..4 {
         let newest = if change % 2 == 0 { cfg.join(&[2]).await } else { cfg.leave(&[2]).await };
-        // Neither is it at the dead group, nor has it ever gone there.
+        // The shard is not assigned to the crashed group, and never was.
         let is_alive = |&shard: &usize| newest.shards[shard] != dead && with_dead.shards[shard] != dead;
         let alive: Vec<usize> = (0..N_SHARDS).filter(is_alive).collect();
         sim.check(!alive.is_empty(), "no shard is left alive: the test tests nothing");
-        // A client alone would not detect it: its old group goes on serving as long as it does not know of the change.
+        // A client alone would not notice a stuck transfer, because the old group keeps serving
+        // until it learns of the change.
         cfg.must_serve(&newest, &alive, SETTLED_WITHIN).await;
         for key in (0..10).filter(|key| alive.contains(&key2shard(&key.to_string()))) {
             values.verify_one(&mut ck, key).await;
@@ -120,8 +126,9 @@ async fn dead_destination(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: each step of a shard transfer is in a log before the next begins. Method: a change, and some milliseconds later the group that
-/// gives or the one that takes crashes as a whole and comes back; every moment of the shard transfer is hit by some round of some seed.
+/// Goal: each step of a shard transfer is in a log before the next begins.
+/// Method: a few milliseconds after a change, the whole sending or receiving group crashes and
+/// restarts. Across rounds and seeds, the crashes hit every moment of the transfer.
 async fn crashed_transfer(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(100)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
@@ -139,8 +146,9 @@ async fn crashed_transfer(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: groups that restart in the middle of shard transfers finish them although no client says anything: a new leader must commit what older
-/// ones have left. Method: all groups crash some milliseconds after a change, come back, and are left alone.
+/// Goal: groups that restart during shard transfers finish them without any client request, so a
+/// new leader must commit the entries that earlier leaders left.
+/// Method: all groups crash a few milliseconds after a change, restart, and are left idle.
 async fn idle_restart(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(100)).begun();
     let (mut ck, values) = ten_keys(&cfg).await;
@@ -157,8 +165,10 @@ async fn idle_restart(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: all at once. Method: for fifteen seconds, ten clients use ten keys while groups join and leave, servers and groups crash, servers are
-/// cut off, and the controller's leader crashes; then everything is repaired. The history must be linearizable, and the shards come to rest.
+/// Goal: the service survives all kinds of faults together.
+/// Method: for fifteen seconds, ten clients use ten keys while groups join and leave, servers and
+/// groups crash, servers are cut off, and the controller's leader crashes. Then everything is
+/// repaired. The history must be linearizable, and the shards must settle.
 async fn everything(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begun();
     let mut ck = cfg.make_client();
@@ -177,7 +187,7 @@ async fn everything(sim: Sim) {
     cfg.end();
 }
 
-/// One change and one misfortune, repaired after a while.
+/// Makes one configuration change, usually with a fault that is repaired after a while.
 async fn inject_fault(cfg: &Config) {
     let group = cfg.random_fault(2) as usize;
     match cfg.random_fault(4) {

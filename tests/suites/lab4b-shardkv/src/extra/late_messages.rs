@@ -1,4 +1,4 @@
-//! Extra tests: messages that are late, doubled and out of order while shards go to and fro.
+//! Extra tests with late, duplicated and reordered messages while shards move back and forth.
 
 use std::time::Duration;
 
@@ -14,15 +14,18 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestStaleLeaderStrict4B" stale_leader "Test: a leader cut off serves nothing stale (4B)";
 };
 
-/// Many messages come twice, and many late: what they speak of is over by then.
+/// Many messages are duplicated, and many are so late that they are obsolete when they arrive.
 const STORM: Faults = Faults { lost: 5, doubled: 40, late: 25, late_up_to: Duration::from_millis(800) };
-/// How long shard transfers may take without faults: some elections, and a poll for each configuration on either side.
+/// How long shard transfers may take without faults. This allows for some elections, and for one
+/// poll per configuration on each side.
 const SETTLED_WITHIN: Duration = Duration::from_secs(6);
-/// How long it goes on.
+/// How long the faults last.
 const FAULTS_FOR: Duration = Duration::from_secs(10);
 
-/// Goal: a leader that is cut off from its group does not answer a Get from what it has. Method: ten times, the leader that a client has just used is cut
-/// off from its group, but not from clients; another client writes, and the first one reads. Error: a Get does not go through the log.
+/// Goal: a leader that is cut off from its group does not answer a Get from its local state.
+/// Method: ten times, the leader that a client has just used is cut off from its group, but not
+/// from clients. Another client writes, and the first one reads.
+/// Error: a Get does not go through the log.
 async fn stale_leader(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(1000)).begun();
     let (mut reader, mut writer) = (cfg.make_client(), cfg.make_client());
@@ -38,7 +41,7 @@ async fn stale_leader(sim: Sim) {
             let value = reader.get("0").await;
             (reader, value)
         });
-        // It need not be answered before the leader is back.
+        // The read need not be answered before the leader is reconnected.
         sleep(ms(1000)).await;
         cfg.isolate(0, leader, false);
         let (client, value) = read.await.expect("the clerk ends well");
@@ -48,25 +51,31 @@ async fn stale_leader(sim: Sim) {
     cfg.end();
 }
 
-/// How the shards go round, and what happens meanwhile.
+/// How often the shards move, and which faults happen meanwhile.
 struct Mix {
     network: Faults,
-    /// Until the next configuration, at most.
+    /// The longest pause before the next configuration.
     pause_ms: u64,
-    /// A configuration comes with a fault, in per cent.
+    /// The percentage of configurations that come with a server fault.
     fault: u64,
 }
 
-/// Goal: a message about one shard transfer is none about another of the same shard, and a repeated request is known as one wherever its shard has
-/// gone. Method: shards go to and fro between two groups, and round a third, while most messages come twice or late. Error: messages are known
-/// by the shard alone; session tables get into each other's way when shards meet.
+/// Goal: a message about one transfer of a shard is not mistaken for one about another, and a
+/// duplicate request is detected wherever its shard has moved.
+/// Method: shards move back and forth between two groups, and through a third, while most messages
+/// are duplicated or late.
+/// Error: messages are identified by the shard alone, or the session tables of different shards
+/// overwrite each other when they meet in one group.
 async fn to_and_fro(sim: Sim) {
     run(sim, Mix { network: STORM, pause_ms: 500, fault: 30 }).await;
 }
 
-/// Goal: a new leader goes on where its predecessor has stopped, and what that one has left under way does no harm. Method: the leaders of source and
-/// destination are cut off or crash again and again, and configurations follow each other so fast that a shard is back before its last transfer
-/// is settled. Error: shard transfers are known to the leader only; contents that come late are installed.
+/// Goal: a new leader continues where its predecessor stopped, and the predecessor's messages in
+/// flight do no harm.
+/// Method: the leaders of the sending and receiving groups are repeatedly cut off or crashed.
+/// Configurations change so fast that a shard returns before its last transfer has finished.
+/// Error: only the leader knows about shard transfers, or shard data that arrives late is
+/// installed.
 async fn elections(sim: Sim) {
     let network = Faults { lost: 2, doubled: 10, late: 30, late_up_to: Duration::from_millis(400) };
     run(sim, Mix { network, pause_ms: 120, fault: 25 }).await;
@@ -95,7 +104,7 @@ async fn run(sim: Sim, mix: Mix) {
     cfg.end();
 }
 
-/// To and fro between two groups, mostly.
+/// The configurations to choose from. Most move shards between the same two groups.
 const STOPS: [&str; 6] = ["1111100000", "0000011111", "1100110011", "0011001100", "2200110022", "0011220011"];
 
 /// The leader of a group is cut off, or crashes, for a while.

@@ -1,4 +1,4 @@
-//! Extra tests: whose a shard is.
+//! Extra tests of shard ownership.
 
 use std::time::Duration;
 
@@ -24,12 +24,14 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPassThroughStrict4B" pass_through "Test: a shard is given away before it has arrived";
 };
 
-/// How long a few shard transfers may take when everybody is alive: a poll of the controller for each configuration on either side, and some.
+/// How long a few shard transfers may take when all servers are running. This allows for one poll
+/// of the controller per configuration on each side, plus a margin.
 const SETTLED_WITHIN: Duration = Duration::from_secs(2);
 
-/// Goal: a group answers for its own shards only, even if a client insists. Method: the clients ask a controller that knows one group
-/// of two; half of their Gets must never come back. (The official test's clients never ask the wrong group.) The other half may be refused too, by a
-/// group that insists on its own configuration.
+/// Goal: a group serves only its own shards, even if a client insists.
+/// Method: the clients use a controller that knows only one of the two groups, so half of their
+/// Gets must never complete. A group that insists on its own configuration may refuse the other
+/// half too. The official test's clients never ask the wrong group.
 async fn rejection(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, None).begun();
     let mut ck = cfg.make_client();
@@ -49,8 +51,9 @@ async fn rejection(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: Move takes one shard, with its contents, where it says. Method: every shard is moved to every group in turn, while it is
-/// used; in the end each is served by the group that it was moved to, and by no other.
+/// Goal: Move transfers one shard, with its data, to the given group.
+/// Method: every shard is moved to every group in turn while it is in use. In the end each must be
+/// served only by the group that it was last moved to.
 async fn moves(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let mut ck = cfg.make_client();
@@ -75,20 +78,22 @@ async fn moves(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: when the last group leaves, nobody serves, and nothing is lost. Method: it comes back and has its data; it leaves again, another
-/// one comes, and gets the data from a group that is in no configuration. Then the first one has nothing left.
+/// Goal: when the last group leaves, no group serves, and no data is lost.
+/// Method: the group rejoins and must still have its data. It leaves again, and another group joins
+/// and must fetch the data from a group that is in no configuration. After that, the first group is
+/// no longer needed.
 async fn nobody(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
     let left = cfg.leave(&[0]).await;
     sim.check(left.shards == [NO_GROUP; N_SHARDS], format!("shards after the last Leave: {:?}", left.shards));
-    // It learns of it within a poll, and must not serve then.
+    // The group learns of the change within one poll, and must then stop serving.
     cfg.settle(&[0], SETTLED_WITHIN).await;
     let served = timeout(Duration::from_secs(2), ck.get("0")).await;
     sim.check(served.is_err(), "a shard of no group is served");
 
     cfg.join(&[0]).await;
-    // The client may have given up in the middle of a Get; it is a new one that comes back.
+    // The client may have been abandoned in the middle of a Get, so continue with a new one.
     let mut ck = cfg.make_client();
     values.verify_and_append(&cfg, &mut ck, 5).await;
     cfg.leave(&[0]).await;
@@ -103,7 +108,8 @@ async fn nobody(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: a Join of a group that is there, and a Leave of one that is not, change nothing; a group that has left may come again.
+/// Goal: a Join of a present group and a Leave of an absent group change nothing, and a group that
+/// has left may rejoin.
 async fn rejoin(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
@@ -112,7 +118,7 @@ async fn rejoin(sim: Sim) {
     let mut clerk = cfg.controller_clerk(CONTROLLER);
     let again = Clerk::join(&mut clerk, [(gid, names)].into()).await;
     let gone = Clerk::leave(&mut clerk, &[cfg.group(2).gid]).await;
-    // Another controller may make a configuration of it.
+    // Controllers other than the reference may create a configuration for these requests.
     if cfg!(feature = "inside") {
         sim.check(again.is_err(), format!("a second Join: {again:?}"));
         sim.check(gone.is_err(), format!("a Leave of an absent group: {gone:?}"));
@@ -131,8 +137,9 @@ async fn rejoin(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: two groups that wait for each other's shards do not wait for each other. Method: group 0 is cut off from the controller while
-/// shards are moved both ways; group 1 is then some configurations ahead, waits for shards of group 0, and has some for it.
+/// Goal: two groups that wait for each other's shards do not deadlock.
+/// Method: group 0 is cut off from the controller while shards are moved in both directions. Group
+/// 1 is then some configurations ahead, waits for shards from group 0, and has some to send to it.
 async fn both_ways(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let mut ck = cfg.make_client();
@@ -157,8 +164,9 @@ async fn both_ways(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: the same when a single configuration asks for both directions, which a controller that moves few shards never does. Method:
-/// a controller of ours that does, ten times, while clients append.
+/// Goal: two groups do not deadlock when a single configuration moves shards in both directions,
+/// which a controller that minimises moves never does.
+/// Method: a test controller swaps all shards ten times while a client appends.
 async fn swap(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let controller = language::start_swapper(&sim, cfg.net(), "swapper");
@@ -176,8 +184,8 @@ async fn swap(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: a shard may be given away again before it has arrived, and passes through. Method: its source is dead while it is moved twice more;
-/// then it comes back.
+/// Goal: a shard may be reassigned before it has arrived, and then passes through.
+/// Method: its source group is down while the shard is moved several more times, and then restarts.
 async fn pass_through(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
@@ -192,7 +200,7 @@ async fn pass_through(sim: Sim) {
     sleep(Duration::from_secs(1)).await;
     cfg.start_group(0);
     values.verify_and_append(&cfg, &mut ck, 5).await;
-    // Everything that was asked for has to happen in its order, although nobody waits for it any more.
+    // All requested transfers must happen in order, even though no client is waiting for them.
     cfg.settle(&[0, 1, 2], 3 * SETTLED_WITHIN).await;
     for shard in 0..N_SHARDS {
         let serving = cfg.serving(shard);

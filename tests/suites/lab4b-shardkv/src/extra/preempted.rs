@@ -1,4 +1,4 @@
-//! Extra test: a handler's thread is preempted, and its group goes on without it.
+//! An extra test that preempts a handler's thread while the rest of its group keeps running.
 
 use clients::PreemptedLeader;
 use simulator::{Case, Sim, cases};
@@ -9,8 +9,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPreemptedHandler4B" preempted_handler_4b "Test: a handler is preempted after Start() (4B)";
 };
 
-/// Goal: a handler gets its result however soon the command is applied. Method: its thread stands still after each call of Raft in turn, until the
-/// command has been applied. Error: it enters the table of waiters after Start() has returned, under a lock of its own.
+/// Goal: a handler gets its result however soon the command is applied.
+/// Method: its thread is paused after each call into Raft in turn, until the command has been
+/// applied.
+/// Error: it registers as a waiter only after Start() has returned, in a separate critical section.
 async fn preempted_handler_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 1, false, None).begun();
     cfg.join(&[0]).await;

@@ -1,5 +1,5 @@
-//! An extra test with random faults, as in Labs 2 and 3: all messages come late and twice, those that move shards too, and servers crash between
-//! two saves.
+//! An extra test with random faults, as in Labs 2 and 3. Any message may be delayed or duplicated,
+//! including shard transfers, and servers crash between two saves.
 
 use std::time::Duration;
 
@@ -14,12 +14,16 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 const NETWORK: Faults = Faults { lost: 4, doubled: 20, late: 10, late_up_to: Duration::from_millis(700) };
-/// As long as the official tests' groups may take to come to rest, and more.
+/// Longer than the official tests allow the groups to settle.
 const SETTLED_WITHIN: Duration = Duration::from_secs(20);
 
-/// Goal: a shard is in one place, and each request carried out once, however often and late messages come. Method: ten clients use ten keys under random
-/// faults, while groups join and leave and single servers crash between two saves; then there are no more faults. The history must be linearizable, and the shards come
-/// to rest. Error: a shard transfer that comes late, or twice, puts back what was written since; or it is acknowledged before it is saved.
+/// Goal: each shard is in one place and each request is executed once, however often and however
+/// late messages arrive.
+/// Method: ten clients use ten keys under random faults, while groups join and leave and single
+/// servers crash between two saves. Then the faults end. The history must be linearizable, and the
+/// shards must settle.
+/// Error: a late or duplicated shard transfer overwrites newer writes, or a transfer is
+/// acknowledged before it is saved.
 async fn random_faults_4b(sim: Sim) {
     let cfg = Config::make(&sim, false, Some(500)).begun();
     cfg.join(&[0]).await;
@@ -31,7 +35,7 @@ async fn random_faults_4b(sim: Sim) {
         cfg.change_at_random().await;
         sleep(Duration::from_millis(cfg.random_fault(400))).await;
         repair(&cfg);
-        // Time to elect, and to do some work.
+        // Leave time for an election and for some operations.
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
     cfg.net().faults(None);

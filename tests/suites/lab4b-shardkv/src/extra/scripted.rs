@@ -1,4 +1,5 @@
-//! Shards that move by a script: Lab 4B for those who have not done Lab 4A. See [`crate::script`] for how a script is written.
+//! Tests in which a script moves the shards, so that Lab 4B can be tested without Lab 4A. See
+//! [`crate::script`] for the script format.
 
 use std::{env, time::Duration};
 
@@ -15,17 +16,17 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestYourOwnScripted4B" your_own "Test: the script in SHARD_SCRIPT";
 };
 
-/// How long the groups may take until the last configuration is in force and nothing is on its way.
+/// How long the groups may take to reach the last configuration with no shard in transit.
 const SETTLED_WITHIN: Duration = Duration::from_secs(10);
-/// Between two configurations where clients shall get something done.
+/// A pause between two configurations that lets clients make progress.
 const PAUSE: Duration = Duration::from_millis(300);
 /// Ten keys, one in each shard.
 const KEYS: usize = 10;
-/// What `TestYourOwnScripted4B` plays if nothing else is asked for.
+/// The default script of `TestYourOwnScripted4B`.
 const EXAMPLE: &str = "0000000000 0000011111 2222211111 ..22211111 0000011111";
 
-/// Goal: groups that come and go take their shards over, and give them away. Method: one configuration after the other, each checked when
-/// it is in force, and each key appended to in between.
+/// Goal: groups that join take over their shards, and groups that leave hand them over.
+/// Method: after each configuration has taken effect, every key is checked and appended to.
 async fn join_leave(sim: Sim) {
     let (cfg, script) = Script::start(&sim, false, Some(1000));
     let mut client = cfg.make_client();
@@ -39,35 +40,38 @@ async fn join_leave(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: two groups that give to each other at the same time do not wait for each other. Method: they exchange all they have, six times,
-/// on an unreliable network, while clients append.
+/// Goal: two groups that send shards to each other at the same time do not deadlock.
+/// Method: they exchange shards six times on an unreliable network, while clients append.
 async fn two_directions(sim: Sim) {
     let steps = ["1111100000", "0000011111", "1010101010", "0101010101", "1111100000", "0000011111"];
     play(&sim, &steps, PAUSE).await;
 }
 
-/// Goal: a shard that is given away before it has arrived passes through, and no configuration is skipped. Method: all shards go round
-/// three groups, six times, and a new configuration is there before the last one has come to every group: each group finds others of them
-/// to be the newest.
+/// Goal: a shard that is reassigned before it has arrived passes through, and no configuration is
+/// skipped.
+/// Method: all shards rotate through three groups six times. Each configuration appears before the
+/// previous one has reached every group, so the groups see different ones as the newest.
 async fn rotation(sim: Sim) {
     let round = ["1111122222", "2222200000", "0000011111"];
     let steps: Vec<&str> = round.into_iter().cycle().take(18).collect();
     play(&sim, &steps, Duration::from_millis(40)).await;
 }
 
-/// Goal: nothing is lost while a shard is nobody's, and a client that asks for it waits. Method: all shards are taken from their groups; a call made
-/// then returns when another group has got them, with the value from before.
+/// Goal: no data is lost while a shard is unassigned, and a client that asks for it waits.
+/// Method: all shards are taken from their groups. A Get that is made then must return the old
+/// value once another group owns the shard.
 async fn nobody(sim: Sim) {
     let (cfg, script) = Script::start(&sim, false, Some(1000));
     let mut client = cfg.make_client();
     script.next(&cfg, "0000011111");
     let values = Values::fill(&cfg, &mut client, KEYS, 10).await;
     for next in ["2222222222", "0011220011"] {
-        // It has asked a group before, and will ask there again before it hears of anything new.
+        // This client has used a group before, and will try that group again before it fetches a
+        // new configuration.
         let mut stale = cfg.make_client();
         values.verify_one(&mut stale, 0).await;
         script.next(&cfg, "..........");
-        // By then, all groups have taken it.
+        // Wait until all groups have reached the new configuration.
         sleep(Duration::from_secs(1)).await;
         let asked = tokio::spawn(async move { stale.get("0").await });
         sleep(Duration::from_secs(1)).await;
@@ -80,8 +84,9 @@ async fn nobody(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: whatever you want to know. Method: clients append while the configurations in the environment variable `SHARD_SCRIPT` come into
-/// force, 0.3 s apart; separate them by spaces.
+/// Goal: you can try any sequence of configurations.
+/// Method: clients append while the configurations in the environment variable `SHARD_SCRIPT` take
+/// effect, 0.3 s apart. Separate them with spaces.
 async fn your_own(sim: Sim) {
     let script = env::var("SHARD_SCRIPT").ok().filter(|script| !script.trim().is_empty());
     let script = script.unwrap_or_else(|| EXAMPLE.into());
@@ -89,9 +94,9 @@ async fn your_own(sim: Sim) {
     play(&sim, &steps, PAUSE).await;
 }
 
-/// The first half of the shards begins with group 0, the other with group 1; then one configuration after the other, on an unreliable
-/// network, with a client per key that appends all the time. In the end, all shards are where they belong, and all that was
-/// appended is there, once.
+/// Starts with half of the shards on group 0 and half on group 1, and then applies each step in
+/// turn. The network is unreliable, and one client per key appends continuously. In the end every
+/// shard must be with its owner, and every append must be present exactly once.
 async fn play(sim: &Sim, steps: &[&str], pause: Duration) {
     let (cfg, script) = Script::start(sim, true, Some(1000));
     let mut client = cfg.make_client();
@@ -103,7 +108,7 @@ async fn play(sim: &Sim, steps: &[&str], pause: Duration) {
         script.next(&cfg, shards);
         sleep(pause).await;
     }
-    // Clients that ask for a shard of nobody would never be done.
+    // End with all shards assigned, because clients of an unassigned shard would never finish.
     let last = in_force(&cfg, &script, "0011122200").await;
     let values = appenders.values().await;
     values.verify(&mut client).await;
@@ -111,7 +116,8 @@ async fn play(sim: &Sim, steps: &[&str], pause: Duration) {
     cfg.end();
 }
 
-/// Continues the script, and waits until it is in force everywhere and nothing is on its way.
+/// Adds a configuration to the script, and waits until all groups have reached it and no shard is
+/// in transit.
 async fn in_force(cfg: &Config, script: &Script, shards: &str) -> shardctrler::Config {
     let config = script.next(cfg, shards);
     cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
