@@ -1,4 +1,4 @@
-//! The network alone.
+//! An example test of the network alone.
 
 use ground_suite::{Setup, ends};
 use simulator::{Case, Sim, cases};
@@ -7,8 +7,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestMineLabrpc" mine_labrpc "";
 };
 
-/// Goal: an answer does not get through an end that has been switched off, though the call was carried out. Method: switch it off while
-/// the handler works, and wait for both to end.
+/// Goal: a reply does not get through a disabled end, even though the call was executed.
+/// Method: the test disables the end while the handler runs, and waits for the call and the handler
+/// to finish.
 async fn mine_labrpc(sim: Sim) {
     let setup = Setup::make(sim.network(), 1);
     let call = setup.work(0, 50);

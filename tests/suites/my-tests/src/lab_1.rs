@@ -1,4 +1,4 @@
-//! Lab 1: a job of one's own.
+//! Lab 1: a job with custom input.
 
 use mapreduce_suite::Rig;
 use simulator::{Case, Sim, cases};
@@ -7,7 +7,8 @@ pub(crate) const CASES: &[Case] = cases! {
     "1" Extra on_real_clock "TestMine1" mine_1 "*** Starting TestMine1 test.";
 };
 
-/// Goal: workers that find nothing to do leave, and spoil nothing. Method: three workers for two short files.
+/// Goal: workers that find nothing to do exit without doing harm.
+/// Method: three workers process two short files.
 async fn mine_1(sim: Sim) {
     let rig = Rig::new(&sim, "TestMine1");
     let files = [rig.write_input("one.txt", "to be or not"), rig.write_input("two.txt", "to be")];

@@ -8,8 +8,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "2D" Extra "TestMine2D" mine_2d "Test (2D): churn with snapshots";
 };
 
-/// Goal: what a leader was given while it was cut off is delivered by nobody. Method: ten commands go to a leader that is cut off; the
-/// others go on; when it is back, every index on every server is looked at.
+/// Goal: no server delivers the commands that a leader accepted while it was cut off.
+/// Method: a disconnected leader gets ten commands while the others continue. After it reconnects,
+/// the test checks every index on every server.
 async fn mine_2b(sim: Sim) {
     let servers = 5;
     // Five servers, a reliable network, no snapshots.
@@ -31,12 +32,14 @@ async fn mine_2b(sim: Sim) {
         let is_lost = matches!(value, Some(Value::Int(100..110)));
         sim.check(!is_lost, format!("index {index} holds {value:?}, which was never committed"));
     }
-    // Reports the statistics, kills the servers, ends the network.
+    // Reports the statistics, kills the servers, and shuts down the network.
     cfg.end("");
 }
 
-/// Goal: what a client saw committed stays, though servers forget their logs behind snapshots. Method: three clients submit while
-/// servers crash and links break; then everything is repaired, and every value they saw must be in what all servers have.
+/// Goal: a command that a client saw committed survives, even though servers replace their logs
+/// with snapshots.
+/// Method: three clients submit commands while servers crash and links break. After everything is
+/// repaired, all servers must have every value that the clients saw committed.
 async fn mine_2d(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, false, true).begun();

@@ -9,8 +9,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestMine3A" mine_3a "Test: a clerk is cut off in the middle of a call (3A)";
 };
 
-/// Goal: a call without an answer is carried out once, however often its clerk must repeat it. Method: twenty appends; at some moment of
-/// each, on the way there or on the way back, the clerk is cut off from all servers.
+/// Goal: an unanswered call is executed once, however often its clerk must repeat it.
+/// Method: during each of twenty appends, the clerk is cut off from all servers while the request
+/// or the reply is in flight.
 async fn mine_3a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let mut reader = cfg.make_client(&cfg.all());

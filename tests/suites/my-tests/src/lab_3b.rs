@@ -23,7 +23,7 @@ struct Tickets {
     last: u64,
 }
 
-/// The one thing to ask for: the next number.
+/// The only command, which asks for the next number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Take;
 
@@ -46,7 +46,7 @@ impl StateMachine for Tickets {
     }
 }
 
-/// A server of it, with what the harness wants to know.
+/// A ticket server, with the interface that the harness requires.
 #[derive(Clone)]
 struct TicketServer(kvraft::Server<Tickets>);
 
@@ -68,7 +68,7 @@ impl Server for TicketServer {
     }
 }
 
-/// What one client alone would see of it.
+/// The sequential specification: what a single client would see.
 struct TicketsModel;
 
 impl Model for TicketsModel {
@@ -93,8 +93,9 @@ impl Model for TicketsModel {
     }
 }
 
-/// Goal: no number is given twice, none is left out, and a later call gets a higher one. Method: five clients take twenty numbers each
-/// while the servers are split at random; in the end all servers crash, and go on from their snapshots.
+/// Goal: no number is issued twice or skipped, and a later call gets a higher number.
+/// Method: five clients take twenty numbers each while the servers are partitioned at random.
+/// Finally all servers crash and restart from their snapshots.
 async fn mine_3b(sim: Sim) {
     let cfg = Harness::<TicketServer>::make(&sim, 5, true, Some(1000)).begun();
     let log = cfg.log().with_model(TicketsModel);

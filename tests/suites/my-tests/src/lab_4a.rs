@@ -7,8 +7,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "4A" Extra "TestMine4A" mine_4a "Test: every change outlives the leader that made it";
 };
 
-/// Goal: a change that has been answered outlives the leader that made it, and shards are divided evenly then too. Method: the leader
-/// crashes after every Join; the others are asked, and in the end the servers are compared.
+/// Goal: an acknowledged change survives the crash of its leader, and the shards stay balanced.
+/// Method: the leader crashes after every Join, and the others are queried. Finally the servers are
+/// compared.
 async fn mine_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut clerk = cfg.make_client(&cfg.all());

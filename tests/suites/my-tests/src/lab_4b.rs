@@ -12,8 +12,10 @@ pub(crate) const CASES: &[Case] = cases! {
 /// How long the groups may take until all shards are where they belong.
 const SETTLED_WITHIN: Duration = Duration::from_secs(10);
 
-/// Goal: contents that go through many hands arrive whole, and a clerk that has missed all of it finds them. Method: six groups take over
-/// from each other, one after the other, on a network that loses messages, while a client per key appends; one more asks, and is cut off.
+/// Goal: data that passes through many groups arrives intact, and a clerk that missed every change
+/// still finds it.
+/// Method: six groups take over from each other in turn on a lossy network, while one client per
+/// key appends. One more client sends a Get while it is cut off.
 async fn mine_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 6, true, Some(1000)).begun();
     let (mut client, values) = ten_keys(&cfg).await;
@@ -35,7 +37,7 @@ async fn mine_4b(sim: Sim) {
     cfg.connect_client(&name);
     let found = asked.await.expect("the clerk ends well");
     sim.check(found == values.0[0], format!("the clerk found {found}, not {}", values.0[0]));
-    // Nothing is on its way, in any group, and the last one serves everything.
+    // No shard is in transit in any group, and the last group serves them all.
     cfg.settle(&cfg.all(), SETTLED_WITHIN).await;
     cfg.must_serve(&cfg.newest().await, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SETTLED_WITHIN).await;
     cfg.end();

@@ -1,9 +1,11 @@
 //! Tests of your own, on the harnesses of all labs.
 //!
-//! There is an example for each lab; the page *A test of your own* has a list of them. Add yours to one of these files, or a
-//! file next to them, with a row in a table of `CASES`, and the table here below. `lab test` finds them when this program is built.
+//! There is an example for each lab, and the page *A test of your own* lists them. Add your test to
+//! one of these files or to a new file next to them, and give it a row in a `CASES` table. Add a
+//! new table to `cases` below. `lab test` finds the tests once this program is built.
 //!
-//! This crate must not know what is inside a suite: whatever it lacks is to be offered there. Start reading at `ground.rs`.
+//! This crate must use only the suites' public interfaces. If it needs more, add that to the suite.
+//! Start reading at `ground.rs`.
 
 #![warn(clippy::disallowed_methods)]
 

@@ -1,4 +1,4 @@
-//! Tests of your own as a program: `lab` starts it, or a debugger.
+//! Your own tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
     simulator::program(own_suite::cases())

@@ -1,4 +1,5 @@
-//! The page *A test of your own* names all tests of this crate, and what the documentation shows of them compiles.
+//! Checks that the page *A test of your own* lists all tests of this crate, and that the code in
+//! the documentation compiles.
 
 use std::{fs, path::Path};
 
@@ -10,7 +11,7 @@ fn page(name: &str) -> String {
     fs::read_to_string(folder().join("../../../docs/src").join(name)).expect("the page is text")
 }
 
-/// All that stands between these marks of a page.
+/// Returns the Rust code blocks of a page.
 fn blocks(page: &str) -> Vec<&str> {
     page.split("```rust\n").skip(1).filter_map(|rest| Some(rest.split_once("```")?.0)).collect()
 }
@@ -21,7 +22,8 @@ fn sources() -> Vec<String> {
     files.map(|file| read(file.expect("a file can be named"))).collect()
 }
 
-/// Goal: what pages show has been compiled. Method: look for each block among the sources, word for word.
+/// Goal: the code that pages show has been compiled.
+/// Method: the test looks for each block verbatim in the sources.
 #[test]
 fn what_pages_show_is_compiled() {
     let sources = sources();
@@ -35,7 +37,9 @@ fn what_pages_show_is_compiled() {
     }
 }
 
-/// Goal: the page leads to an example for each lab. Method: the part of each is among these tests, and the page has a row with the name of each.
+/// Goal: the page points to an example for each lab.
+/// Method: the test checks that every lab has a test here, and that the page has a row for every
+/// test.
 #[test]
 fn the_page_names_a_test_of_each_lab() {
     let page = page("your-own-test.md");
