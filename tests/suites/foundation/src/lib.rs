@@ -1,4 +1,4 @@
-//! Tests of the ground that all labs stand on: the codec, the network, and the simulator itself.
+//! Tests of the foundation of all labs: the codec, the network, and the simulator itself.
 //!
 //! | folder | what it tests |
 //! | --- | --- |
@@ -6,11 +6,11 @@
 //! | `labrpc` | what the network may do to a message, and how often |
 //! | `sim` | fixtures for every way in which a run can fail |
 //!
-//! For a test of one's own, [`Setup`] has a network with one server, which notes when its handlers start and end; [`plug`] makes further
-//! ends.
+//! For your own tests, [`Setup`] provides a network with one server, which records when its
+//! handlers start and end. [`plug`] creates more ends.
 //!
-//! This crate must not know Raft, nor anything above it: it compiles, and passes, whatever a student's lab is like. Start reading at
-//! `labrpc/basic.rs`.
+//! This crate must not depend on Raft or anything above it, so that it compiles and passes whatever
+//! state a student's lab is in. Start reading at `labrpc/basic.rs`.
 
 mod labgob;
 mod labrpc;
@@ -23,11 +23,11 @@ pub use self::labrpc::{
 
 use simulator::Case;
 
-/// The name under which students' own tests may know [`Setup`].
+/// An alias of [`Setup`], which students' own tests may use.
 #[doc(hidden)]
 pub type Bench = Setup;
 
-/// All tests of the ground, in the course's order.
+/// All foundation tests, in the course's order.
 pub fn cases() -> Vec<Case> {
     [labgob::cases(), labrpc::cases(), sim::cases()].concat()
 }

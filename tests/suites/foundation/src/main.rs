@@ -1,4 +1,4 @@
-//! The tests of the ground as a program: `lab` starts it, or a debugger.
+//! The foundation tests as a program, which `lab` or a debugger starts.
 
 fn main() -> std::process::ExitCode {
     simulator::program(ground_suite::cases())

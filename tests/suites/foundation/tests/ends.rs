@@ -1,4 +1,6 @@
-//! Goal: a run ends when something is wrong, and not when its test does. Method: a broken invariant in a test that goes on for a second, in a run as for a debugger.
+//! Goal: a run ends as soon as something is wrong, not when its test ends.
+//! Method: an invariant breaks in a test that would continue for a second, in a run started as for
+//! a debugger.
 
 use std::process::Command;
 

@@ -1,4 +1,5 @@
-//! The official tests by their names: `cargo test -p ground-suite labrpc`, or an editor's *Run*. Their code is in `src`, next to this folder.
+//! Runs the official tests by name, with `cargo test -p ground-suite labrpc` or an editor's *Run*
+//! button. Their code is in `../src`.
 
 runner::official! {
     env!("CARGO_BIN_EXE_ground-suite");
@@ -9,7 +10,8 @@ runner::official! {
         TestConcurrentOne TestRegression1 TestKilled TestBenchmark;
 }
 
-/// Goal: a failure under `cargo test` says what the same failure says under `lab test`. Method: call a fixture that fails.
+/// Goal: a failure prints the same report under `cargo test` as under `lab test`.
+/// Method: the test runs a fixture that fails.
 #[test]
 #[should_panic(expected = "replay: make test-sim TEST=sim/TestFixtureCheck SEED=")]
 fn a_failure_says_how_to_replay_it() {

@@ -33,7 +33,7 @@ struct T3 {
     int999: i64,
 }
 
-/// Where Go has a field of any type and a register of types, Rust has an enum.
+/// Go uses an interface field and a registry of types here. Rust uses an enum.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 enum Any {
     Nothing,
@@ -55,7 +55,7 @@ fn encode_all() -> Result<Vec<u8>, EncodeError> {
     Ok(Encoder::new().put(&0_i64)?.put(&1_i64)?.put(&t1())?.put(&t2())?.finish())
 }
 
-/// Reads what [`encode_all`] wrote, and that there is nothing more.
+/// Decodes what [`encode_all`] wrote, and checks that no bytes are left.
 fn decode_all(bytes: &[u8]) -> Result<(i64, i64, T1, T2), DecodeError> {
     let mut decoder = Decoder::new(bytes);
     let all = (decoder.get()?, decoder.get()?, decoder.get()?, decoder.get()?);
@@ -63,8 +63,9 @@ fn decode_all(bytes: &[u8]) -> Result<(i64, i64, T1, T2), DecodeError> {
     Ok(all)
 }
 
-/// Goal: whatever servers send each other arrives as it was sent. Method: defaults and other values, slices, maps, boxes
-/// and a field of several types, all in one stream; they come back equal, in their order, and nothing is left over.
+/// Goal: values that servers send each other arrive unchanged.
+/// Method: default and other values, slices, maps, boxes and a field of several possible types are
+/// encoded in one stream. They must decode to equal values, in order, with no bytes left over.
 async fn gob(sim: Sim) {
     let warnings = labgob::warnings();
     let bytes = encode_all().unwrap_or_else(|e| sim.fail(format!("encoding failed: {e}")));
@@ -85,7 +86,8 @@ async fn gob(sim: Sim) {
     sim.check(labgob::warnings() == warnings, "there were warnings, but nothing was wrong");
 }
 
-/// A field that does not travel: in Go because its name begins with a small letter, here because an attribute says so.
+/// A struct with a field that is not encoded. In Go the cause is a lower-case name, and here it is
+/// an attribute.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct T4 {
     yes: i64,
@@ -93,8 +95,10 @@ struct T4 {
     no: i64,
 }
 
-/// Goal: a field that is lost on the way is reported, once. Method: a struct with such a field, as the key of a map in a
-/// slice, is met twice. The original finds it in the type of an empty slice; here a value is tried, so there must be one.
+/// Goal: a field that is lost in encoding is reported exactly once.
+/// Method: a struct with such a field, used as the key of a map in a slice, is checked twice. The
+/// original finds the field in the type of an empty slice. This port round-trips a value, so the
+/// slice must not be empty.
 async fn capital(sim: Sim) {
     let warnings = labgob::warnings();
     let value = vec![BTreeMap::from([(Box::new(T4 { yes: 87, no: 99 }), 1_i64)])];
@@ -114,9 +118,9 @@ struct D1 {
     maybe: Option<i64>,
 }
 
-/// Goal: a reply variable that is used again keeps nothing of the reply before. Method: a default is decoded over a value
-/// without a single default. In Go this loses values, so the original counts one warning; here it works, so
-/// it must not count any.
+/// Goal: a reused reply variable keeps nothing from the previous reply.
+/// Method: a default value is decoded over a value with no default fields. In Go this loses values,
+/// so the original expects one warning. Here it works, so there must be none.
 async fn default(sim: Sim) {
     let warnings = labgob::warnings();
     let bytes = labgob::encode(&D1::default()).unwrap_or_else(|e| sim.fail(format!("encoding failed: {e}")));

@@ -1,7 +1,7 @@
 //! The official tests of labgob.
 //!
-//! The originals watch for two errors that Go's codec makes easy. The codec here makes both impossible, so what is
-//! checked is what became of them: see the table in labgob's documentation.
+//! The original tests look for two mistakes that Go's codec makes easy. This codec rules both out,
+//! so the ports check their Rust counterparts. See the table in labgob's documentation.
 
 mod codec;
 

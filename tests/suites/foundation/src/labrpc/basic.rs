@@ -25,7 +25,8 @@ async fn handler1(sim: &Sim, client: &Client, text: &str, wanted: i64) {
     sim.check(reply == Some(wanted), format!("wrong reply {reply:?} from handler1, expected {wanted}"));
 }
 
-/// Goal: a call reaches its handler, and the reply its caller. Method: two handlers that swap text and number.
+/// Goal: a call reaches its handler, and the reply reaches the caller.
+/// Method: two handlers convert between a string and a number.
 async fn basic(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.client("end1-99");
@@ -34,8 +35,9 @@ async fn basic(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: each handler gets arguments of its own type. Method: two handlers that differ in that only. A box is what Rust
-/// has for Go's pointer; that arguments and handler match, the compiler has checked already.
+/// Goal: each handler gets arguments of its own type.
+/// Method: two handlers differ only in their argument type. A box stands in for Go's pointer, and
+/// the compiler has already checked that the arguments match the handler.
 async fn types(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.client("end1-99");
@@ -48,7 +50,8 @@ async fn types(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: through an end that is switched off, nothing comes. Method: call before and after it is switched on.
+/// Goal: no call gets through a disabled end.
+/// Method: the client calls before and after the end is enabled.
 async fn disconnect(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.unplugged("end1-99");
@@ -56,8 +59,8 @@ async fn disconnect(sim: Sim) {
     let reply = client.handler2(context::current(), 111).await.ok();
     let took = start.elapsed();
     sim.check(reply.is_none(), format!("unexpected reply {reply:?} from a disconnected server"));
-    // The specification allows at most 99 ms and the original does not look. The stricter reading: hold the network to
-    // it where a clock can (1 ms more for the way there).
+    // The specification allows at most 99 ms, but the original does not check this. Enforce it on
+    // the virtual clock, with 1 ms more for the request's hop.
     let in_time = took <= Duration::from_millis(99 + 1) || sim.clock() == Clock::Real;
     sim.check(in_time, format!("a call to a disconnected server failed only after {took:?}"));
     setup.net.enable("end1-99", true);
@@ -65,7 +68,8 @@ async fn disconnect(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: the server's count is the number of requests it handled. Method: 17 calls.
+/// Goal: the server's count equals the number of requests that it handled.
+/// Method: the client makes 17 calls.
 async fn counts(sim: Sim) {
     let setup = Setup::make(&sim, 99);
     let client = setup.client("end1-99");
@@ -77,8 +81,8 @@ async fn counts(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: the network's byte count is that of the payload and little more, both ways. Method: 17 calls with a long argument,
-/// then 17 with a long reply.
+/// Goal: the network counts the payload bytes and little more, in both directions.
+/// Method: the client makes 17 calls with a long argument, and then 17 with a long reply.
 async fn bytes(sim: Sim) {
     let setup = Setup::make(&sim, 99);
     let client = setup.client("end1-99");

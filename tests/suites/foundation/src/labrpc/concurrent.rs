@@ -30,12 +30,13 @@ fn race<T: Send + 'static>(sim: &Sim, work: impl Future<Output = T> + Send + 'st
     })
 }
 
-/// Adds up what the tasks return. A task that failed has failed the run already, and counts as nothing.
+/// Sums the tasks' results. A task that failed has already failed the run, and counts as zero.
 async fn sum(tasks: Vec<JoinHandle<u64>>) -> u64 {
     join_all(tasks).await.into_iter().map(Result::unwrap_or_default).sum()
 }
 
-/// Goal: clients do not get into each other's way. Method: 20 of them, each with its own end, make 10 calls each.
+/// Goal: clients do not interfere with each other.
+/// Method: 20 clients, each with its own end, make 10 calls each.
 async fn concurrent_many(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let tasks = (0..20).map(|i| {
@@ -54,7 +55,8 @@ async fn concurrent_many(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: an unreliable network loses some calls, not all, and spoils none. Method: 300 clients with one call each.
+/// Goal: an unreliable network loses some calls but not all, and corrupts none.
+/// Method: 300 clients make one call each.
 async fn unreliable(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     setup.net.reliable(false);
@@ -83,7 +85,8 @@ fn twenty(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<String>>> {
     (0..20).map(call).collect()
 }
 
-/// Goal: calls on one end do not wait for each other, nor mix up their replies. Method: 20 at once.
+/// Goal: calls on one end neither wait for each other nor mix up their replies.
+/// Method: 20 calls are made at once.
 async fn concurrent_one(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let client = setup.client("c");
@@ -100,15 +103,15 @@ async fn concurrent_one(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: calls made while the end was off hold up none made later, and are never delivered themselves. Method: 20 into
-/// the void, switch on, and time one more.
+/// Goal: calls made while the end was disabled are never delivered and do not delay later calls.
+/// Method: the test makes 20 calls on a disabled end, enables it, and times one more call.
 async fn regression1(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let client = setup.unplugged("c");
     setup.net.enable("c", false);
     let early = twenty(&sim, &client);
     sleep(Duration::from_millis(100)).await;
-    // "within 30 ms of the enabling": so the clock starts before it.
+    // The limit is 30 ms from the enabling, so start the clock before it.
     let start = Instant::now();
     setup.net.enable("c", true);
     handler2(&sim, &client, 99).await;
@@ -125,15 +128,16 @@ async fn regression1(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: a caller learns that the server has died under its call, however long the handler takes. Method: delete the
-/// server in the middle of a handler of 20 seconds.
+/// Goal: a call fails when its server dies, however long the handler takes.
+/// Method: the server is deleted in the middle of a 20-second handler.
 async fn killed(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.client("end1-99");
     let mut call = tokio::spawn(async move {
-        // The network looks every 100 ms after the call. The test's own deadlines are multiples of 100 ms too: in exact
-        // time, the look that must detect the death falls on the very moment of the death, or on that of giving up. In
-        // the original, drift keeps them apart; here the call begins a few ms later than the test's clock.
+        // The network checks the server every 100 ms after the call, and the test's own deadlines
+        // are multiples of 100 ms too. With exact timing, the check that must detect the deletion
+        // would coincide with the deletion or with the test's timeout. In the original, clock drift
+        // keeps them apart. Here the call starts a few milliseconds late instead.
         sleep(Duration::from_millis(5)).await;
         client.handler3(context::current(), 99).await
     });
@@ -150,8 +154,9 @@ async fn killed(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: know what a call costs. Method: 100,000 calls, one after the other, timed by the clock on the wall whatever the
-/// run's own clock. (On the virtual clock, 100 seconds go by: each way takes half a millisecond on average.)
+/// Goal: the test measures the cost of a call.
+/// Method: 100,000 sequential calls are timed in wall-clock time, whichever clock the run uses. On
+/// the virtual clock, 100 seconds pass, because each direction takes half a millisecond on average.
 async fn benchmark(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.client("end1-99");

@@ -1,4 +1,4 @@
-//! TestFlagsReadOnce: what the network looks at when, and what it does not look at again.
+//! TestFlagsReadOnce: when the network reads its settings, and when it does not read them again.
 
 use std::time::Duration;
 
@@ -15,11 +15,13 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestFlagsReadOnce" flags_read_once "";
 };
 
-/// The least time a reply is held back.
+/// The shortest time for which a reply is held back.
 const HELD: Duration = Duration::from_millis(200);
 
-/// Goal: end, server and modes are looked at when a request is taken and not again; while the handler runs, end and server
-/// are looked at every 100 ms, and once more at its end; after that they are not. Method: change them in between.
+/// Goal: the network reads the end, the server and the modes when it accepts a request. While the
+/// handler runs, it rechecks only the end and the server, every 100 ms and once more when the
+/// handler returns. After that it checks nothing.
+/// Method: the test changes these settings between the checks.
 async fn flags_read_once(sim: Sim) {
     a_request_into_nothing_stays_lost(&sim).await;
     a_request_on_its_way_is_not_recalled(&sim).await;
@@ -37,8 +39,9 @@ fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// Specification, section 3, step 4. A request that led nowhere when it was taken is not delivered when, before its caller is
-/// reported, it would lead somewhere. (With the usual delays, TestRegression1 switches on only after all have failed.)
+/// Specification, section 3, step 4. A request that was undeliverable when the network accepted it
+/// stays lost, even if it becomes deliverable before the call fails. With the usual delays,
+/// TestRegression1 enables the end only after all calls have failed.
 async fn a_request_into_nothing_stays_lost(sim: &Sim) {
     let _step = sim.step("a request into nothing stays lost");
     let setup = Setup::make(sim.network(), 200);
@@ -55,10 +58,12 @@ async fn a_request_into_nothing_stays_lost(sim: &Sim) {
     );
 }
 
-/// Step 5.3. Requests in their short wait reach their handlers although the end is switched off.
+/// Step 5.3. Requests that are in their short delay reach their handlers even if the end is
+/// disabled meanwhile.
 async fn a_request_on_its_way_is_not_recalled(sim: &Sim) {
     let _step = sim.step("a request on its way is not recalled");
-    // On the virtual clock, the first round finds a hundred. On the real one, the sleep may miss them all.
+    // On the virtual clock, the first round catches about a hundred requests in flight. On the real
+    // clock, the sleep may miss them all.
     for _ in 0..50 {
         let setup = Setup::make(sim.network(), 200);
         setup.net.reliable(false);
@@ -85,8 +90,8 @@ async fn in_their_handlers(setup: &Setup) -> Vec<JoinHandle<Ended>> {
     calls
 }
 
-/// Step 3. Replies are lost, or not, by the mode in which the request was taken. (All 270 replies would survive once in
-/// 10^12 runs.)
+/// Step 3. Whether replies can be lost depends on the mode when the request was accepted. All 270
+/// replies would survive by chance once in 10^12 runs.
 async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
     let _step = sim.step("losses follow the mode at the start");
     for reliable in [false, true] {
@@ -104,7 +109,7 @@ async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
     }
 }
 
-/// Step 3. Replies are held back, or not, by the mode in which the request was taken.
+/// Step 3. Whether replies can be held back depends on the mode when the request was accepted.
 async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
     let _step = sim.step("reordering follows the mode at the start");
     for reordering in [false, true] {
@@ -122,13 +127,13 @@ async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
     }
 }
 
-/// Step 5.7. A reply that is held back comes although the end is switched off and the server deleted.
+/// Step 5.7. A held reply arrives even if the end is disabled and the server is deleted.
 async fn a_held_back_reply_needs_neither_end_nor_server(sim: &Sim) {
     let _step = sim.step("a held-back reply needs neither end nor server");
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_reordering(true);
     let calls: Vec<_> = (0..200).map(|id| setup.mark(id)).collect();
-    // Half the least time held back: by now all handlers have run, and the prompt replies have come.
+    // After half the shortest hold, all handlers have run and the prompt replies have arrived.
     sleep(HELD / 2).await;
     setup.net.enable("end", false);
     setup.net.delete_server("server");
@@ -138,7 +143,8 @@ async fn a_held_back_reply_needs_neither_end_nor_server(sim: &Sim) {
     sim.check(ended.iter().any(|end| end.at > cut), "no reply was held back");
 }
 
-/// Starts a handler of so many milliseconds, and runs on until 140 ms into it: between two looks.
+/// Starts a handler that takes `millis` milliseconds, and waits until 140 ms into it, which is
+/// between two of the network's checks.
 async fn into_the_handler(sim: &Sim, millis: u64) -> (Setup, JoinHandle<Ended>, Instant) {
     let setup = Setup::make(sim.network(), 1);
     let call = setup.work(0, millis);
@@ -147,14 +153,14 @@ async fn into_the_handler(sim: &Sim, millis: u64) -> (Setup, JoinHandle<Ended>, 
     (setup, call, start)
 }
 
-/// How the one call ended, and how long after the start of its handler.
+/// Returns whether the call was answered, and how long after the start of its handler it ended.
 async fn outcome(call: JoinHandle<Ended>, start: Instant) -> (bool, Duration) {
     let end = ends([call]).await.remove(0);
     (end.answered, end.at - start)
 }
 
-/// The call must have failed at this moment after the start of its handler: exactly, where the clock is exact, and before
-/// the look after that, where it is not.
+/// Checks that the call failed at `wanted` after the start of its handler. The time must be exact
+/// on the virtual clock, and before the network's next check on the real clock.
 #[track_caller]
 fn check_failed_at(sim: &Sim, outcome: (bool, Duration), wanted: Duration) {
     let (answered, at) = outcome;
@@ -166,7 +172,7 @@ fn check_failed_at(sim: &Sim, outcome: (bool, Duration), wanted: Duration) {
     sim.check(in_time, format!("a dead call failed after {at:?}, expected {wanted:?}"));
 }
 
-/// Step 5.4. Off and on again between two looks: nobody has seen it.
+/// Step 5.4. An end that is disabled and enabled again between two checks does not affect the call.
 async fn a_blink_goes_unnoticed(sim: &Sim) {
     let _step = sim.step("a blink goes unnoticed");
     let (setup, call, start) = into_the_handler(sim, 250).await;
@@ -177,7 +183,8 @@ async fn a_blink_goes_unnoticed(sim: &Sim) {
     sim.check(answered, "a blink between two looks has cost a call");
 }
 
-/// Step 5.4. Off over a look, and on again before the handler ends: the look has seen it.
+/// Step 5.4. If the end is disabled during a check, the call fails, even if the end is enabled
+/// again before the handler returns.
 async fn a_cut_is_noticed_at_the_next_look(sim: &Sim) {
     let _step = sim.step("a cut is noticed at the next look");
     let (setup, call, start) = into_the_handler(sim, 350).await;
@@ -197,7 +204,7 @@ async fn a_server_put_in_its_place_is_another(sim: &Sim) {
     sim.check(count == 0, format!("a new server has handled {count} requests"));
 }
 
-/// Step 5.4. The call of a deleted server fails, its handler goes on to its end.
+/// Step 5.4. A call to a deleted server fails, but its handler runs to completion.
 async fn a_handler_outlives_its_server(sim: &Sim) {
     let _step = sim.step("a handler outlives its server");
     let (setup, call, start) = into_the_handler(sim, 350).await;
@@ -209,8 +216,8 @@ async fn a_handler_outlives_its_server(sim: &Sim) {
     sim.check(ended.is_some_and(|at| at >= ms(350)), "the handler of a deleted server was broken off");
 }
 
-/// Step 5.5. A handler that ends between two looks, after its server was deleted, is not answered for. It fails when the
-/// handler ends, not later.
+/// Step 5.5. If the server is deleted and the handler returns before the next check, the reply is
+/// dropped. The call fails as soon as the handler returns.
 async fn a_crashed_server_cannot_acknowledge(sim: &Sim) {
     let _step = sim.step("a crashed server cannot acknowledge");
     for cut in ["the end", "the server"] {

@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 
 use super::plug;
 
-/// What the course's `JunkServer` can do, one handler each.
+/// The handlers of the course's `JunkServer`.
 #[tarpc::service]
 pub(super) trait Junk {
     async fn handler1(text: String) -> i64;
@@ -34,13 +34,14 @@ pub(super) struct JunkReply {
 
 pub(super) type Client = JunkClient<ClientEnd<JunkRequest, JunkResponse>>;
 
-/// The server object; clones are the same server.
+/// The server object. Clones share the same server.
 #[derive(Clone, Default)]
 pub(super) struct JunkServer {
     records: Arc<Mutex<Records>>,
 }
 
-/// What has been asked of the server. One lock guards both lists; handler 3 sleeps on it.
+/// The arguments that the server has received. One lock guards both lists, and handler 3 sleeps
+/// while holding it.
 #[derive(Default)]
 struct Records {
     texts: Vec<String>,
@@ -106,12 +107,12 @@ impl Setup {
         Setup { net, junk, server }
     }
 
-    /// A client whose end is bound and switched on.
+    /// Returns a client whose end is connected and enabled.
     pub(super) fn client(&self, end: impl Display) -> Client {
         plug::<JunkRequest, JunkResponse>(&self.net, end, &self.server).into()
     }
 
-    /// A client whose end is bound, but never was switched on.
+    /// Returns a client whose end is connected but has never been enabled.
     pub(super) fn unplugged(&self, end: impl Display) -> Client {
         let port = self.net.make_end(&end);
         self.net.connect(&end, &self.server);
@@ -124,14 +125,15 @@ impl Setup {
     }
 }
 
-/// Calls handler 2, which must answer, and rightly.
+/// Calls handler 2 and checks its reply.
 pub(super) async fn handler2(sim: &Sim, client: &Client, number: i64) {
     let _step = sim.step(format!("handler2({number})"));
     let reply = client.handler2(context::current(), number).await.ok();
     check_reply2(sim, number, reply.as_deref());
 }
 
-/// Whether this is what handler 2 answers. As in the original, no reply is a wrong one: it has no text.
+/// Checks a reply from handler 2. As in the original, a missing reply counts as wrong, because it
+/// has no text.
 pub(super) fn check_reply2(sim: &Sim, number: i64, reply: Option<&str>) {
     let wanted = format!("handler2-{number}");
     sim.check(

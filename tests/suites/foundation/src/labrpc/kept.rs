@@ -1,4 +1,4 @@
-//! TestKeptRequests: what a test keeps back, and what becomes of it.
+//! TestKeptRequests: requests that a test holds back, and what happens to them.
 
 use std::time::Duration;
 
@@ -11,18 +11,20 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestKeptRequests" kept_requests "";
 };
 
-/// Longer than any request takes that is not kept, and than any caller of one that is waits.
+/// Longer than any request takes that is not held back, and longer than the caller of a held
+/// request waits.
 const SOON: Duration = Duration::from_millis(200);
 
-/// Goal: requests of an end can be kept back and delivered when a test likes, oldest first, and no others are concerned. Method: mark
-/// those that have been delivered.
+/// Goal: a test can hold back the requests of one end and deliver them later, oldest first, without
+/// affecting other requests.
+/// Method: the handler marks each request that is delivered.
 async fn kept_requests(sim: Sim) {
     some_pass_and_the_others_wait(&sim).await;
     nothing_is_kept_without_a_way(&sim).await;
     what_is_kept_needs_its_end_and_its_server(&sim).await;
 }
 
-/// Waits until so many requests are kept.
+/// Waits until `count` requests are held back.
 async fn all_kept(sim: &Sim, setup: &Setup, count: usize) {
     let start = Instant::now();
     while setup.net.kept("end") < count {
@@ -48,7 +50,8 @@ async fn some_pass_and_the_others_wait(sim: &Sim) {
     }
     sim.check(answered == [true, true, false, false, false, false], format!("answered: {answered:?}"));
     sim.check(delivered(&setup, 6) == [0, 1], format!("delivered: {:?}", delivered(&setup, 6)));
-    // The oldest three of four; the fourth stays when nothing new is kept any more.
+    // Deliver the oldest three of four. The fourth stays held even after the network stops holding
+    // new requests.
     setup.net.deliver_kept("end", 3);
     sleep(SOON).await;
     sim.check(delivered(&setup, 6) == [0, 1, 2, 3, 4], format!("delivered: {:?}", delivered(&setup, 6)));
@@ -72,7 +75,8 @@ async fn nothing_is_kept_without_a_way(sim: &Sim) {
     sim.check(!answered && kept == 0, format!("a request into nothing was answered or kept ({kept})"));
 }
 
-/// What is kept for a server that has gone is not its successor's, and a cut end delivers nothing.
+/// A request that was held for a replaced server does not reach its successor, and a disabled end
+/// delivers nothing.
 async fn what_is_kept_needs_its_end_and_its_server(sim: &Sim) {
     let _step = sim.step("what is kept needs its end and its server");
     for cut in ["the end", "the server"] {

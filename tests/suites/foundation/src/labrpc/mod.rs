@@ -1,4 +1,4 @@
-//! labrpc: the eleven official tests, and ours for what the official ones leave open.
+//! labrpc: the eleven official tests, and extra tests for behaviour that they do not cover.
 
 mod basic;
 mod concurrent;
@@ -19,7 +19,7 @@ pub(crate) fn cases() -> Vec<Case> {
     [basic::CASES, concurrent::CASES, sampled::CASES, flags::CASES, services::CASES, kept::CASES].concat()
 }
 
-/// A new end of this name, bound to the server and switched on.
+/// Creates an end with this name, connects it to the server, and enables it.
 pub fn plug<Req, Resp>(net: &Network, end: impl Display, server: impl Display) -> ClientEnd<Req, Resp> {
     let port = net.make_end(&end);
     net.connect(&end, server);

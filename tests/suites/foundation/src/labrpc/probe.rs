@@ -1,4 +1,5 @@
-//! A service that notes when its handlers start and end, so that a test can see what the network did to each call.
+//! A service that notes when its handlers start and end, so that a test can see what the network
+//! did to each call.
 
 use std::{
     sync::{Arc, OnceLock},
@@ -15,12 +16,12 @@ use tokio::{
 
 use super::plug;
 
-/// Each call has a number of its own, by which it is found again in the notes.
+/// Each call has a unique `id`, under which its start and end times are recorded.
 #[tarpc::service]
 pub trait Probe {
     /// Returns at once.
     async fn mark(id: usize);
-    /// Returns after so many milliseconds.
+    /// Returns after `millis` milliseconds.
     async fn work(id: usize, millis: u64);
     /// Returns when the handlers are released.
     async fn wait(id: usize);
@@ -29,12 +30,12 @@ pub trait Probe {
 /// A client of a probe.
 pub type Client = ProbeClient<ClientEnd<ProbeRequest, ProbeResponse>>;
 
-/// The server object; clones are the same server.
+/// The server object. Clones share the same server.
 #[derive(Clone)]
 pub struct ProbeServer {
     started: Arc<[OnceLock<Instant>]>,
     ended: Arc<[OnceLock<Instant>]>,
-    /// Closed until it has a permit.
+    /// Blocks the `wait` handlers until it gets a permit.
     released: Arc<Semaphore>,
 }
 
@@ -43,7 +44,7 @@ fn blank(calls: usize) -> Arc<[OnceLock<Instant>]> {
 }
 
 impl ProbeServer {
-    /// With capacity for so many calls.
+    /// Creates a server that can record `calls` calls.
     pub fn new(calls: usize) -> Self {
         ProbeServer { started: blank(calls), ended: blank(calls), released: Arc::new(Semaphore::new(0)) }
     }
@@ -63,7 +64,7 @@ impl ProbeServer {
         self.started.iter().filter(|at| at.get().is_some()).count()
     }
 
-    /// Lets all waiting handlers go, and those to come.
+    /// Releases all waiting handlers, and all future ones.
     pub fn release_handlers(&self) {
         self.released.add_permits(1);
     }
@@ -112,7 +113,7 @@ pub struct Setup {
     pub net: Network,
     /// The server object.
     pub probe: ProbeServer,
-    /// A client whose end is bound and switched on.
+    /// A client whose end is connected and enabled.
     pub client: Client,
 }
 
@@ -120,12 +121,12 @@ pub struct Setup {
 pub struct Ended {
     /// Whether there was an answer.
     pub answered: bool,
-    /// When the caller knew.
+    /// When the call returned to its caller.
     pub at: Instant,
 }
 
 impl Setup {
-    /// With capacity for so many calls.
+    /// Creates a setup that can record `calls` calls.
     pub fn make(net: Network, calls: usize) -> Self {
         let probe = ProbeServer::new(calls);
         net.add_server("server", probe.server());
@@ -139,7 +140,7 @@ impl Setup {
         start(async move { client.mark(context::current(), id).await })
     }
 
-    /// Starts a call whose handler takes so many milliseconds.
+    /// Starts a call whose handler takes `millis` milliseconds.
     pub fn work(&self, id: usize, millis: u64) -> JoinHandle<Ended> {
         let client = self.client.clone();
         start(async move { client.work(context::current(), id, millis).await })
@@ -161,7 +162,8 @@ impl Setup {
         }
     }
 
-    /// Waits until every request of `calls` is in its handler or lost: none is on its way any more.
+    /// Waits until every request of `calls` has reached its handler or is lost, so that none is in
+    /// flight.
     pub async fn all_taken(&self, calls: &[JoinHandle<Ended>]) {
         while self.probe.started_len() + calls.iter().filter(|call| call.is_finished()).count() < calls.len()
         {

@@ -1,9 +1,11 @@
-//! TestSampledModes: every mode of the network, sampled and compared with the specification's numbers.
+//! TestSampledModes: every mode of the network, sampled and compared with the specification's
+//! numbers.
 //!
 //! # What "within 1 %" means
 //!
-//! A test that is right must not fail, in thousands of runs not once. So each tolerance is set against the standard
-//! deviation (sigma) of what it is put to; 5 sigma are exceeded once in 1.7 million runs, 6 once in 500 million.
+//! A correct network must not fail this test, not even once in thousands of runs. Each tolerance is
+//! therefore compared with the standard deviation (sigma) of the measured quantity. 5 sigma is
+//! exceeded once in 1.7 million runs, and 6 sigma once in 500 million.
 //!
 //! | what | expected | samples | sigma | tolerance | in sigmas |
 //! | --- | --- | --- | --- | --- | --- |
@@ -16,19 +18,22 @@
 //! | long dead delay | 3499.5 | 100,000 | 6.39 | 35.0 | 5.5 |
 //! | time held back | 699.75 | 133,333 | 1.21 | 7.00 | 5.8 |
 //!
-//! All are 1 % of the expected value. For losses, that is 1 % of the rate at which messages are *kept*, a little stricter
-//! than one percentage point. 1 % of the rate at which they are lost would be 0.001, one sigma: one run in three would
-//! fail. The time held back varies so much that it takes 200,000 calls.
+//! Every tolerance is 1 % of the expected value. For losses, that is 1 % of the rate at which
+//! messages are *kept*, which is a little stricter than one percentage point. 1 % of the loss rate
+//! would be 0.001, or one sigma, so one run in three would fail. The hold time varies so much that
+//! it needs 200,000 calls.
 //!
-//! Delays also have ends, and nothing may lie beyond them. Both ends must be met exactly where they are likely enough:
-//! the rarest are those of the long dead delay, 14 expected each, missed once in 1.6 million runs. The longest hold of
-//! 2199 ms takes two draws of one in 2000, so something above 2160 is asked for (27 expected).
+//! Delays also have bounds, which no sample may exceed. Both bounds must be hit exactly if they are
+//! likely enough. The rarest are those of the long dead delay, which are expected 14 times each and
+//! missed once in 1.6 million runs. The longest hold of 2199 ms needs two draws with a chance of
+//! one in 2000 each, so the test only requires a hold above 2160 ms, which is expected 27 times.
 //!
 //! # What the clock adds
 //!
-//! On the virtual clock each hop may take 1 ms, and which ones did cannot be seen from outside. So the modes are sampled on
-//! a network without hops, where every delay is the drawn one and all else takes no time at all: this is checked too. The
-//! hops are sampled on their own.
+//! On the virtual clock each hop may take 1 ms, and the test cannot see which hops did. The modes
+//! are therefore sampled on a network without hop latency, where every delay is exactly the drawn
+//! one and everything else takes no time. The test checks this too. The hop latency is sampled
+//! separately.
 
 use std::{
     ops::{Range, RangeInclusive},
@@ -55,7 +60,8 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 const SAMPLES: usize = 100_000;
-/// Calls that one client makes in turn; all clients call at once. Long delays must fit into the 120 s of a run.
+/// The number of sequential calls per client. All clients run concurrently, because the long delays
+/// must fit into the 120 s of a run.
 const CALLS_EACH: usize = 5;
 
 /// What became of one call.
@@ -89,7 +95,9 @@ fn millis(duration: Duration) -> u64 {
     duration.as_millis() as u64
 }
 
-/// Goal: delays, losses and reorderings are those of the specification. Method: see above.
+/// Goal: delays, losses and reorderings match the specification.
+/// Method: each mode of the network is sampled with at least 100,000 calls, and rates and means
+/// must be within 1 % of the expected values.
 async fn sampled_modes(sim: Sim) {
     check_healthy(&sim).await;
     check_unreliable(&sim).await;
@@ -118,7 +126,7 @@ async fn check_unreliable(sim: &Sim) {
         healthy_end(setup)
     };
     let samples = sample(sim, "unreliable", Latency::None, SAMPLES, set_up).await;
-    // A request that is lost is lost after its wait.
+    // A lost request fails only after its delay.
     let waits = || samples.iter().map(|s| s.there().unwrap_or(s.whole()));
     check_range(sim, "wait of a request", waits(), 0..=26);
     check_mean(sim, "wait of a request", waits(), 13.0);
@@ -131,7 +139,8 @@ async fn check_unreliable(sim: &Sim) {
     check_range(sim, "way back", samples.iter().filter_map(Sample::back), 0..=0);
 }
 
-/// Three ends of which none leads to a server: switched off, bound to nothing, bound to nobody.
+/// Returns three ends that reach no server: one is disabled, one is not connected, and one is
+/// connected to a server that does not exist.
 fn dead_ends(setup: &Setup) -> Vec<Client> {
     let net = &setup.net;
     net.enable("end", false);
@@ -172,12 +181,13 @@ async fn check_reordering(sim: &Sim) {
         least == 200 && (2160..=2199).contains(&most),
         format!("replies are held back for {least} to {most} ms, expected 200 to 2160 … 2199"),
     );
-    // 200 + U{0..U{0..1999}}: the mean of the inner draw is 999.5, that of the outer one half of it.
+    // The hold is 200 + U{0..U{0..1999}}. The mean of the inner draw is 999.5, and that of the
+    // outer draw is half of that.
     check_mean(sim, "time held back", held.into_iter(), 699.75);
 }
 
-/// With late requests (ours, not the course's) callers get the same at the same times, but what seems lost to them
-/// arrives after all.
+/// With late requests, which are not part of the course, callers see the same results at the same
+/// times, but the requests that seem lost arrive after all.
 async fn check_late_requests(sim: &Sim) {
     let set_up = |setup: &Setup| {
         setup.net.reliable(false);
@@ -190,7 +200,8 @@ async fn check_late_requests(sim: &Sim) {
     let late: Vec<&Sample> = samples.iter().filter(|s| s.started > Some(s.ended)).collect();
     check_rate(sim, "requests not late", SAMPLES - late.len(), SAMPLES, 0.9);
     sim.check(late.iter().all(|s| !s.answered), "a request that arrived too late was answered");
-    // Each end is met ten times on average, which is too seldom to insist on: once in 22,000 runs it is not met at all.
+    // Each bound is hit ten times on average, which is too seldom to require it. Once in 22,000
+    // runs it is not hit at all.
     let delays = late.iter().filter_map(|s| Some(millis(s.started? - s.ended)));
     let (least, most) = ends(delays).unwrap_or_default();
     sim.check(
@@ -199,7 +210,7 @@ async fn check_late_requests(sim: &Sim) {
     );
 }
 
-/// The least and the greatest.
+/// Returns the minimum and the maximum.
 fn ends(values: impl Iterator<Item = u64>) -> Option<(u64, u64)> {
     values.fold(None, |ends, value| {
         let (least, most) = ends.unwrap_or((value, value));
@@ -207,7 +218,7 @@ fn ends(values: impl Iterator<Item = u64>) -> Option<(u64, u64)> {
     })
 }
 
-/// All within the range, and both its ends met.
+/// Checks that all values are within the range and that both bounds are hit.
 fn check_range(sim: &Sim, what: &str, values: impl Iterator<Item = u64>, range: RangeInclusive<u64>) {
     let ends = ends(values);
     sim.check(
@@ -230,8 +241,9 @@ fn check_near(sim: &Sim, what: &str, found: f64, expected: f64) {
     sim.check(near, format!("{what}: {found:.5} on average, expected {expected:.5} within 1 %"));
 }
 
-/// Makes calls through a network of its own, always on the virtual clock, because only there can delays be measured exactly.
-/// `set_up` sets the modes, and says which ends are to be used, in turn.
+/// Makes calls through a separate network. It always uses the virtual clock, because only there can
+/// delays be measured exactly. `set_up` sets the modes and returns the ends, which are used in
+/// turn.
 async fn sample(
     sim: &Sim,
     mode: &str,
@@ -267,7 +279,7 @@ async fn all_calls(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<Sa
     });
     let samples = join_all(clients).await.into_iter().flat_map(|done| done.expect("no client panics"));
     let mut samples: Vec<Sample> = samples.collect();
-    // A request may arrive when its caller has long known that it is lost.
+    // A request may arrive long after its caller has seen it fail.
     sleep(Duration::from_millis(1000)).await;
     for sample in &mut samples {
         sample.started = probe.started(sample.id);

@@ -21,7 +21,7 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestCleanup" cleanup "";
 };
 
-/// Two services whose methods and arguments are called the same, so that only the type distinguishes them.
+/// Two services with the same method and argument names, so that only the type distinguishes them.
 #[tarpc::service]
 trait Adder {
     async fn apply(a: u64, b: u64) -> u64;
@@ -32,7 +32,7 @@ trait Multiplier {
     async fn apply(a: u64, b: u64) -> u64;
 }
 
-/// One object that is both.
+/// One object that implements both services.
 #[derive(Clone)]
 struct Calculator;
 
@@ -65,8 +65,9 @@ async fn sum_and_product(sim: Sim, end: Arc<End>, a: u64) {
     sim.check(product.as_ref().ok() == Some(&(a * 3)), format!("{a} * 3 is said to be {product:?}"));
 }
 
-/// Goal: a server may hold several services, as a key/value server holds a Raft server. Method: two of them, called
-/// through one end, 50 times each at once; the count is the server's.
+/// Goal: a server may host several services, as a key/value server also hosts Raft.
+/// Method: two services get 50 concurrent calls each through one end. The server's count must
+/// include both.
 async fn several_services(sim: Sim) {
     let net = sim.network();
     net.add_server("server", calculator());
@@ -81,9 +82,11 @@ async fn several_services(sim: Sim) {
     net.cleanup();
 }
 
-/// Goal: the counters are right whatever becomes of a call. All requests count as taken, with their bytes; those whose
-/// handler was started count for the server, answered or not; replies count if they were delivered. Method: lose calls in
-/// every way there is, and work out the counters from the calls themselves.
+/// Goal: the counters are correct whatever happens to a call. Every request counts towards the
+/// network's totals, with its bytes. A request counts for the server if its handler started,
+/// whether or not it was answered. A reply counts if it was delivered.
+/// Method: the test loses calls in every possible way, and computes the expected counters from the
+/// calls themselves.
 async fn counts_of_lost_calls(sim: Sim) {
     let setup = Setup::make(sim.network(), 301);
     setup.net.reliable(false);
@@ -114,8 +117,9 @@ fn bytes_of<T: Serialize>(message: &T) -> u64 {
     labgob::encoded_len(message).expect("a message can be encoded") as u64
 }
 
-/// Goal: after the clean-up, no call begins any more, and those under way end as they would have. Method: clean up with
-/// calls in a handler, replies held back, and requests on dead ends.
+/// Goal: after `cleanup`, no new call starts, and calls in progress end as they would have.
+/// Method: the test cleans up while a call is in its handler, replies are held back, and requests
+/// wait on ends that reach no server.
 async fn cleanup(sim: Sim) {
     let (held_ids, late_ids) = (1..101, 101..121);
     let setup = Setup::make(sim.network(), late_ids.end);
@@ -125,7 +129,7 @@ async fn cleanup(sim: Sim) {
     setup.net.long_reordering(true);
     let held: Vec<_> = held_ids.map(|id| setup.mark(id)).collect();
     let dead: Vec<_> = (0..20).map(|i| tokio::spawn(into_nothing(setup.net.clone(), i))).collect();
-    // All are taken, and no reply that is held back has come.
+    // By now all requests have been accepted, and no held reply has arrived.
     sleep(Duration::from_millis(100)).await;
     let cleaned = Instant::now();
     setup.net.cleanup();
@@ -139,13 +143,13 @@ async fn cleanup(sim: Sim) {
     sim.check(!dead.contains(&true), "a dead end leads somewhere");
 }
 
-/// A call on an end of its own, which is bound to nobody.
+/// Makes a call on a new end whose server does not exist. Returns whether it was answered.
 async fn into_nothing(net: Network, i: usize) -> bool {
     let end: ClientEnd<ProbeRequest, ProbeResponse> = plug(&net, format!("dead {i}"), "nobody");
     Client::from(end).mark(context::current(), 0).await.is_ok()
 }
 
-/// Neither a good end nor a dead one makes a caller wait for the failure, and nothing of it is counted.
+/// Checks that calls fail at once and are not counted, whether or not their end reaches a server.
 async fn calls_fail_at_once(sim: &Sim, setup: &Setup, ids: Range<usize>) {
     let net = &setup.net;
     let counted = (net.total_count(), net.count("server"));

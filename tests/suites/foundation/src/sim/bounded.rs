@@ -1,4 +1,5 @@
-//! Bounded scenarios with a known error in each, to test `lab explore` and `lab shrink` on. There is no lab in them.
+//! Bounded scenarios with known bugs, for testing `lab explore` and `lab shrink`. They use no lab
+//! code.
 
 use std::sync::{
     Arc,
@@ -20,7 +21,7 @@ pub(super) const CASES: &[Case] = cases! {
     "sim" Fixture "TestFixtureRepetition" repetition "Test (sim): the same counter by chance";
 };
 
-/// The only request. Of a client that numbers its requests, no two are equal.
+/// The only request type. A client can number its requests to make them distinct.
 #[derive(Serialize, Deserialize)]
 struct Add(u64);
 
@@ -67,7 +68,7 @@ impl Group {
     }
 }
 
-/// One lost answer is enough; a lost request does no harm.
+/// Fails after one lost reply. A lost request does no harm.
 async fn counter(sim: Sim) {
     sim.begin(sim.title());
     let group = group(&sim, true);
@@ -79,7 +80,7 @@ async fn counter(sim: Sim) {
     group.check(&sim, 2);
 }
 
-/// It takes two faults, and not any two.
+/// Fails only after two specific faults.
 async fn patience(sim: Sim) {
     sim.begin(sim.title());
     let group = group(&sim, true);
@@ -88,7 +89,8 @@ async fn patience(sim: Sim) {
     sim.check(heard != [true, false, false], "both answers are missing after the first");
 }
 
-/// Nothing is wrong here. The second and the third call should show nothing that the first does not, and the fourth one is said to be nothing new.
+/// Never fails. A search should treat the second and third calls as repeats of the first, and the
+/// fourth is explicitly marked as nothing new.
 async fn repetitions(sim: Sim) {
     sim.begin(sim.title());
     let group = group(&sim, true);
@@ -100,7 +102,7 @@ async fn repetitions(sim: Sim) {
     group.add_numbered(1).await;
 }
 
-/// What never ends must not hold up a search.
+/// Loops forever after a failed call, which must not block a search.
 async fn endless(sim: Sim) {
     sim.begin(sim.title());
     let group = group(&sim, true);
@@ -112,7 +114,8 @@ async fn endless(sim: Sim) {
     }
 }
 
-/// Moments at which servers may fail: none, a cut, and crashes as well.
+/// Marks three moments at which a server may fail. The first allows no fault, the second allows a
+/// cut, and the third also allows crashes.
 async fn servers(sim: Sim) {
     sim.begin(sim.title());
     for (save, allowed) in [(1, AllowedFaults::None), (2, AllowedFaults::Network), (3, AllowedFaults::All)] {
@@ -121,14 +124,14 @@ async fn servers(sim: Sim) {
     }
 }
 
-/// Wrong with five servers and a lost answer.
+/// Fails with five servers and a lost reply.
 async fn size(sim: Sim) {
     sim.begin(sim.title());
     let heard = group(&sim, true).add().await;
     sim.check(heard || sim.servers() != Some(5), "one of five servers has no answer");
 }
 
-/// A test as `lab play` saves it: with its own schedule.
+/// Returns a test with its own schedule, as `lab play` saves it.
 pub(super) fn saved() -> Case {
     const SCHEDULE: &str =
         "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
@@ -136,7 +139,7 @@ pub(super) fn saved() -> Case {
         .played("TestFixtureSaved", SCHEDULE)
 }
 
-/// Most of what chance does to a hundred calls has nothing to do with the failure.
+/// Makes a hundred calls under random faults, most of which are irrelevant to the failure.
 async fn repetition(sim: Sim) {
     sim.begin(sim.title());
     let group = group(&sim, false);
@@ -146,7 +149,8 @@ async fn repetition(sim: Sim) {
     }
 }
 
-/// Goal: a search does not count what it has not tried. Method: a solution that lacks what the scenario needs.
+/// Goal: a search does not count runs that it could not try.
+/// Method: the scenario acts as if the solution lacked a required feature.
 async fn absent(sim: Sim) {
     sim.skip("the solution lacks it");
 }

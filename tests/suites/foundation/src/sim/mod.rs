@@ -1,12 +1,13 @@
-//! Tests of the test framework itself: every way to fail is reported as what it is. That careless code replays, every suite can show:
-//! `TestCarelessCode` comes with the simulator.
+//! Tests of the test framework itself: every kind of failure must be reported as that kind.
+//! `TestCarelessCode`, which shows that careless code replays too, comes with the simulator and is
+//! available in every suite.
 
 mod bounded;
 mod fixtures;
 
 use simulator::Case;
 
-/// Fixtures that fail on purpose, and bounded scenarios that can be made to.
+/// Returns fixtures that fail on purpose, and bounded scenarios that faults can make fail.
 pub(crate) fn cases() -> Vec<Case> {
     [fixtures::CASES, bounded::CASES, &[bounded::saved()]].concat()
 }
