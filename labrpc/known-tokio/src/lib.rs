@@ -1,8 +1,9 @@
-//! tokio, under its own name: every crate of the workspace that says `tokio` gets this one.
+//! A wrapper around tokio. Every crate in the workspace that uses `tokio` gets this crate instead.
 //!
-//! All of it is tokio's but for the ways to start a task: [`spawn`], [`task::spawn_local`] and [`task::JoinSet`].
-//! Those do the same, and the test framework knows the task: if a run hangs, its report says at which line each of them waits
-//! ([`tasks`]). Of tasks that are started through a `Handle` or a `Runtime`, it knows only the calls they make.
+//! It re-exports all of tokio, but replaces the ways to start a task: [`spawn`],
+//! [`task::spawn_local`] and [`task::JoinSet`]. These behave the same, and also track the task. If
+//! a run hangs, its report shows the line at which each tracked task is waiting ([`tasks`]). For a
+//! task that is started through a `Handle` or a `Runtime`, only its RPCs are tracked.
 //!
 //! The timers in [`time`] also differ in one corner case of the paused clock.
 

@@ -1,4 +1,4 @@
-//! As `tokio::task`, but each task that is started here is known.
+//! Like `tokio::task`, but every task that is started here is tracked.
 
 use std::{
     fmt,
@@ -12,7 +12,7 @@ pub use real::task::*;
 
 use crate::tasks::started;
 
-/// Starts a task, on behalf of the server that starts it.
+/// Spawns a task, which is attributed to the server that spawns it.
 #[track_caller]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
@@ -22,8 +22,9 @@ where
     real::spawn(started(one_type(future)))
 }
 
-/// All futures with the same answer as one type. For each type that is spawned, the compiler makes about a hundred
-/// functions of tokio's, which takes longer than the future itself. A build to run saves the allocation instead.
+/// Boxes the future, so that all futures with the same output have one type. The compiler generates
+/// about a hundred of tokio's functions for each spawned type, which takes longer than compiling
+/// the future itself. A release build avoids the allocation instead.
 #[cfg(debug_assertions)]
 fn one_type<T>(
     future: impl Future<Output = T> + Send + 'static,
@@ -36,7 +37,7 @@ fn one_type<F>(future: F) -> F {
     future
 }
 
-/// Starts a task that stays on this thread, inside a [`LocalSet`].
+/// Spawns a task that stays on this thread, inside a [`LocalSet`].
 #[track_caller]
 pub fn spawn_local<F>(future: F) -> JoinHandle<F::Output>
 where
@@ -46,18 +47,18 @@ where
     real::task::spawn_local(started(future))
 }
 
-/// Tasks that are waited for together. What is not here is tokio's own, by way of [`Deref`].
+/// A set of tasks that are awaited together. All other methods are tokio's own, through [`Deref`].
 pub struct JoinSet<T>(real::task::JoinSet<T>);
 
 impl<T> JoinSet<T> {
-    /// An empty one.
+    /// Creates an empty set.
     pub fn new() -> Self {
         Self(real::task::JoinSet::new())
     }
 }
 
 impl<T: 'static> JoinSet<T> {
-    /// Starts a task of this set.
+    /// Spawns a task in this set.
     #[track_caller]
     pub fn spawn<F>(&mut self, task: F) -> AbortHandle
     where
@@ -67,7 +68,7 @@ impl<T: 'static> JoinSet<T> {
         self.0.spawn(started(one_type(task)))
     }
 
-    /// The same on that runtime.
+    /// Spawns a task in this set on the given runtime.
     #[track_caller]
     pub fn spawn_on<F>(&mut self, task: F, handle: &Handle) -> AbortHandle
     where
@@ -77,7 +78,7 @@ impl<T: 'static> JoinSet<T> {
         self.0.spawn_on(started(one_type(task)), handle)
     }
 
-    /// Starts a task of this set that stays on this thread.
+    /// Spawns a task in this set that stays on this thread.
     #[track_caller]
     pub fn spawn_local<F>(&mut self, task: F) -> AbortHandle
     where
@@ -86,7 +87,7 @@ impl<T: 'static> JoinSet<T> {
         self.0.spawn_local(started(task))
     }
 
-    /// The same among these local tasks.
+    /// Spawns a task in this set on the given `LocalSet`.
     #[track_caller]
     pub fn spawn_local_on<F>(&mut self, task: F, local_set: &LocalSet) -> AbortHandle
     where
@@ -95,10 +96,10 @@ impl<T: 'static> JoinSet<T> {
         self.0.spawn_local_on(started(task), local_set)
     }
 
-    /// Waits for all of them.
+    /// Waits for all tasks and returns their outputs.
     ///
     /// # Panics
-    /// If one of them has.
+    /// Panics if any of the tasks panicked.
     pub async fn join_all(self) -> Vec<T> {
         self.0.join_all().await
     }

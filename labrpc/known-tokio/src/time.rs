@@ -1,9 +1,9 @@
 //! tokio's timers, with one change: a task cannot spin for ever on a timer that is due exactly now.
 //!
-//! The paused clock wakes a task exactly at its deadline. Code such as `sleep_until(deadline).await;
-//! if Instant::now() > deadline { … }` is correct on any real clock, which has moved on by then. On
-//! the paused clock it would set the same timer again and again, and time would never pass. So after
-//! many such timers in a row, the next one lasts a millisecond.
+//! The paused clock wakes a task exactly at its deadline. Code such as
+//! `sleep_until(deadline).await; if Instant::now() > deadline { … }` is correct on any real clock,
+//! which has moved on by then. On the paused clock it would set the same timer again and again, and
+//! time would never pass. So after many such timers in a row, the next one lasts a millisecond.
 
 use std::cell::Cell;
 

@@ -1,7 +1,8 @@
-//! A waker that notes who asks for it.
+//! A waker that records a backtrace whenever it is cloned.
 //!
-//! Whatever a task waits for keeps the task's waker, and so clones it, at the very bottom of the stack. The standard
-//! library makes wakers of its own kind only, whose clones nobody hears of; hence the table by hand.
+//! Whatever a task waits for stores the task's waker, so the innermost future clones it. The
+//! standard library's safe wakers cannot observe their clones, which is why this file builds its
+//! own vtable.
 
 #![allow(unsafe_code, reason = "only a waker with a table of its own sees that it is cloned")]
 
@@ -12,31 +13,31 @@ use std::{
     task::{RawWaker, RawWakerVTable, Waker},
 };
 
-/// More places than this are not noted of one task.
+/// The maximum number of backtraces that are recorded for one task.
 pub(super) const STACKS_MAX: usize = 8;
 
 static TABLE: RawWakerVTable = RawWakerVTable::new(clone, wake, wake_by_ref, drop_one);
 
-/// What is behind such a waker.
+/// The state that such a waker and its clones share.
 pub(super) struct Leaf {
     real: Waker,
     stacks: Mutex<Vec<Backtrace>>,
 }
 
 impl Leaf {
-    /// Wakes whom `real` wakes.
+    /// Creates a leaf that forwards wake-ups to `real`.
     pub(super) fn new(real: Waker) -> Arc<Self> {
         Arc::new(Self { real, stacks: Mutex::default() })
     }
 
-    /// A waker of this kind.
+    /// Returns a waker for this leaf.
     pub(super) fn waker(self: &Arc<Self>) -> Waker {
-        // SAFETY: the pointer is that of an `Arc<Leaf>` whose count belongs to the new waker, as all functions of the
-        // table expect. `Leaf` is `Send` and `Sync`.
+        // SAFETY: the pointer comes from an `Arc<Leaf>` whose reference count the new waker owns,
+        // as all functions of the vtable expect. `Leaf` is `Send` and `Sync`.
         unsafe { Waker::from_raw(RawWaker::new(Arc::into_raw(self.clone()).cast(), &TABLE)) }
     }
 
-    /// The stacks of those who have cloned the waker.
+    /// Takes the backtraces of the calls that cloned the waker.
     pub(super) fn take(&self) -> Vec<Backtrace> {
         mem::take(&mut *self.stacks.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -52,9 +53,9 @@ impl Leaf {
 }
 
 /// # Safety
-/// `leaf` is of a living waker of this table.
+/// `leaf` must be the data pointer of a live waker with this vtable.
 unsafe fn clone(leaf: *const ()) -> RawWaker {
-    // SAFETY: the waker that is cloned keeps its count; the new one gets one of its own.
+    // SAFETY: the original waker keeps its reference count, and the clone gets its own.
     let this = unsafe {
         Arc::increment_strong_count(leaf.cast::<Leaf>());
         &*leaf.cast::<Leaf>()
@@ -64,22 +65,22 @@ unsafe fn clone(leaf: *const ()) -> RawWaker {
 }
 
 /// # Safety
-/// As for [`clone`]; the waker ends here.
+/// As for [`clone`]. The call consumes the waker.
 unsafe fn wake(leaf: *const ()) {
-    // SAFETY: the count of the waker that ends is taken over.
+    // SAFETY: this takes over the reference count of the consumed waker.
     unsafe { Arc::from_raw(leaf.cast::<Leaf>()) }.real.wake_by_ref();
 }
 
 /// # Safety
 /// As for [`clone`].
 unsafe fn wake_by_ref(leaf: *const ()) {
-    // SAFETY: the waker lives on, and so does what is behind it.
+    // SAFETY: the waker stays alive, and so does its `Leaf`.
     unsafe { &*leaf.cast::<Leaf>() }.real.wake_by_ref();
 }
 
 /// # Safety
-/// As for [`clone`]; the waker ends here.
+/// As for [`clone`]. The call consumes the waker.
 unsafe fn drop_one(leaf: *const ()) {
-    // SAFETY: the count of the waker that ends is taken over.
+    // SAFETY: this takes over the reference count of the consumed waker.
     drop(unsafe { Arc::from_raw(leaf.cast::<Leaf>()) });
 }

@@ -1,12 +1,13 @@
-//! Tasks whose place is known: if a run hangs, its report says at which line each of them waits.
+//! Tracks tasks, so that the report of a hanging run can show the line at which each one is
+//! waiting.
 //!
-//! A task that waits is nowhere: its stack is gone until somebody wakes it. So [`waits`] wakes all that are known
-//! here once more, for nothing, which every future must bear. What a task waits for then asks for its waker, and the
-//! stack of that moment is the place (`leaf`).
+//! A waiting task has no stack until it is woken. [`waits`] therefore gives every tracked task a
+//! spurious wake-up, which every future must tolerate. The future that the task waits for then
+//! clones its waker, and the backtrace at that moment shows where the task is waiting (`leaf`).
 //!
-//! Known are tasks that were started by this crate, calls that wait for their answer, and handlers that have not
-//! answered. It costs nothing that a test could see, in no run: no event, no randomness, no time. Where nobody will
-//! ask, nothing is noted at all: who will says so beforehand ([`know_all`]).
+//! This module tracks tasks that this crate started, calls that are waiting for a reply, and
+//! handlers that have not replied yet. Tracking is invisible to tests, because it emits no events
+//! and uses no randomness or time. It is off until [`know_all`] is called.
 
 mod leaf;
 
@@ -27,9 +28,9 @@ use std::{
 use leaf::Leaf;
 use pin_project_lite::pin_project;
 
-/// Who is asked at most: more would say the same.
+/// The maximum number of tasks that are queried. More would only repeat the same locations.
 const ASKED_MAX: usize = 500;
-/// So often everybody else may go first, until those who were woken have been asked.
+/// How often `waits` yields at most while it waits for the woken tasks to be polled.
 const ROUNDS_MAX: usize = 10_000;
 
 static REGISTER: Mutex<Register> = Mutex::new(Register { next: 0, entries: BTreeMap::new() });
@@ -38,13 +39,13 @@ static ASKING: AtomicBool = AtomicBool::new(false);
 static REMEMBERING: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
-    /// On whose behalf this thread works now.
+    /// The server or client on whose behalf this thread is working.
     static OWNER: RefCell<Owner> = const { RefCell::new(None) };
-    /// Whether a known task is being polled.
+    /// Whether a tracked task is being polled.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
-    /// Whether the task that is being polled wants to know on whose behalf it is.
+    /// Whether the task that is being polled may learn its owner from a call that it makes.
     static LEARNING: Cell<bool> = const { Cell::new(false) };
-    /// Where the request was sent that is being handed over.
+    /// The backtrace of the sender of the request that is being delivered.
     static SENT_AT: RefCell<Option<Arc<Backtrace>>> = const { RefCell::new(None) };
 }
 
@@ -66,7 +67,7 @@ fn register() -> MutexGuard<'static, Register> {
     REGISTER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// From now on tasks are known. To be called before the first task that [`waits`] is to find.
+/// Turns tracking on. Call this before starting the first task that [`waits`] should find.
 pub fn know_all() {
     KNOWING.store(true, Ordering::Relaxed);
 }
@@ -74,29 +75,29 @@ pub fn know_all() {
 /// Where one task waits.
 #[derive(Debug)]
 pub struct Waiting {
-    /// The name of the server it works for, or of the client; `None` if nobody has said.
+    /// The name of the server or client that owns the task, if it is known.
     pub owner: Option<Arc<str>>,
-    /// Whether this is only a part of another one, which is reported, too.
+    /// Whether this future is part of another one, which is also reported.
     pub nested: bool,
-    /// The stacks of what it waits for: several if it waits for several things at a time.
+    /// The backtraces of what the task waits for. There are several if it waits for several things
+    /// at once.
     pub stacks: Vec<Backtrace>,
 }
 
-/// Does something on behalf of a server: so that tasks which are started in the meantime are known as its own.
+/// Runs `act` on behalf of a server, so that tasks that it starts are attributed to that server.
 pub fn on_behalf_of<T>(server: impl Into<Arc<str>>, act: impl FnOnce() -> T) -> T {
     let mut owner = Some(server.into());
     let _inside = Inside::enter(&mut owner);
     act()
 }
 
-/// The name of the server, or client, on whose behalf this thread works now. `None` if nobody has said, or nobody will
-/// ask ([`know_all`]).
+/// Returns the name of the server or client on whose behalf this thread is working. Returns `None`
+/// if it is unknown, or if tracking is off ([`know_all`]).
 pub fn current() -> Option<Arc<str>> {
     owner()
 }
 
-/// Does something that is no part of the task at hand, and on nobody's behalf, though the same thread does it in
-/// between.
+/// Runs `act` outside the current task and without an owner, although it runs on the same thread.
 pub fn apart<T>(act: impl FnOnce() -> T) -> T {
     if !KNOWING.load(Ordering::Relaxed) {
         return act();
@@ -107,25 +108,25 @@ pub fn apart<T>(act: impl FnOnce() -> T) -> T {
     act()
 }
 
-/// A future whose place is known, on behalf of the server or client that makes it.
+/// Tracks a future on behalf of the server or client that creates it.
 pub fn watched<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: owner(), learns: false, key: None }
 }
 
-/// The same, for a task of its own. If nobody has said on whose behalf it is, the first call that is made in it says
-/// so.
+/// Tracks a spawned task. If its owner is unknown, the first call that it makes determines the
+/// owner.
 pub(crate) fn started<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: owner(), learns: true, key: None }
 }
 
-/// The same, for the answer to a call. If nobody has said on whose behalf it is made, `speaker` knows: the server or
-/// client that uses its end.
+/// Tracks the wait for a call's reply. If the owner is unknown, `speaker` provides it: the server
+/// or client that uses the call's client end.
 pub fn watched_call<F: Future>(future: F, speaker: impl FnOnce() -> Option<Arc<str>>) -> Watched<F> {
     let owner = if KNOWING.load(Ordering::Relaxed) { owner_or(speaker) } else { None };
     Watched { future, owner, learns: false, key: None }
 }
 
-/// The same, for what a server does about a request.
+/// Tracks a server's handler for a request.
 pub fn watched_handler<F: Future>(future: F, server: Arc<str>) -> Watched<F> {
     Watched { future, owner: Some(server), learns: false, key: None }
 }
@@ -145,22 +146,22 @@ fn owner_or(speaker: impl FnOnce() -> Owner) -> Owner {
 }
 
 pin_project! {
-    /// A future whose place is known.
+    /// A tracked future.
     #[derive(Debug)]
     pub struct Watched<F> {
         #[pin]
         future: F,
         owner: Owner,
-        // Whether a call that is made in it may say on whose behalf it is.
+        // Whether a call inside the future may determine its owner.
         learns: bool,
-        // In the register, once it has had to wait.
+        // The future's key in the register, which it gets when it first has to wait.
         key: Option<u64>,
     }
 
     impl<F> PinnedDrop for Watched<F> {
         fn drop(this: Pin<&mut Self>) {
             let entry = this.key.and_then(|key| register().entries.remove(&key));
-            // Not under the lock: the last waker of a task may take the task along.
+            // Drop it outside the lock, because dropping a task's last waker may drop the task.
             drop(entry);
         }
     }
@@ -176,7 +177,7 @@ impl<F: Future> Future for Watched<F> {
         }
         let nested = INSIDE.get();
         let asked = this.key.filter(|key| ASKING.load(Ordering::Relaxed) && has_more_to_say(*key));
-        // If this is a part of another one, that one hears of this place too.
+        // If this future is nested in another one, the outer future records this location too.
         let leaf = asked.map(|_| Leaf::new(cx.waker().clone()));
         let polled = {
             let _inside = Inside::enter(this.owner);
@@ -189,7 +190,7 @@ impl<F: Future> Future for Watched<F> {
         if polled.is_pending() {
             match (asked, leaf) {
                 (Some(key), Some(leaf)) => note(key, this.owner, &leaf),
-                // Most handlers never wait: those need not be known.
+                // Register only futures that wait. Most handlers never do.
                 _ if this.key.is_none() => *this.key = Some(enter_register(this.owner, cx.waker(), nested)),
                 _ => {}
             }
@@ -198,7 +199,8 @@ impl<F: Future> Future for Watched<F> {
     }
 }
 
-/// A task that is polled again and again while others are still to be asked says the same each time.
+/// Returns whether the task has room for more backtraces. A task that is polled repeatedly while
+/// others are still being queried gives the same backtrace each time.
 fn has_more_to_say(key: u64) -> bool {
     let register = register();
     let stacks = register.entries.get(&key).and_then(|entry| entry.stacks.as_ref());
@@ -207,7 +209,7 @@ fn has_more_to_say(key: u64) -> bool {
 
 fn note(key: u64, owner: &Owner, leaf: &Leaf) {
     if let Some(entry) = register().entries.get_mut(&key) {
-        // It may have learnt that since it was entered.
+        // The task may have learned its owner since it was registered.
         entry.owner.clone_from(owner);
         entry.stacks.get_or_insert_default().extend(leaf.take());
     }
@@ -222,7 +224,7 @@ fn enter_register(owner: &Owner, waker: &Waker, nested: bool) -> u64 {
     key
 }
 
-/// While this lives, its thread works on behalf of that owner.
+/// A guard that makes its thread work on behalf of `owner` until it is dropped.
 struct Inside<'a> {
     owner: &'a mut Owner,
     was_inside: bool,
@@ -244,17 +246,18 @@ impl Drop for Inside<'_> {
     }
 }
 
-/// From now on each request keeps the stack by which it was sent. That costs more than the request.
+/// Makes every further request capture its sender's backtrace. This costs more than the request
+/// itself.
 pub fn remember_senders() {
     REMEMBERING.store(true, Ordering::Relaxed);
 }
 
-/// The stack of a request that is sent now, if it is to be remembered.
+/// Captures the backtrace for a request that is being sent, if that is enabled.
 pub fn sender() -> Option<Arc<Backtrace>> {
     REMEMBERING.load(Ordering::Relaxed).then(|| Arc::new(Backtrace::force_capture()))
 }
 
-/// Hands a request over to its handler.
+/// Runs `act`, which delivers a request to its handler, with the sender's backtrace available.
 pub fn hand_over<T>(sent_at: Option<Arc<Backtrace>>, act: impl FnOnce() -> T) -> T {
     struct Over;
     impl Drop for Over {
@@ -267,19 +270,20 @@ pub fn hand_over<T>(sent_at: Option<Arc<Backtrace>>, act: impl FnOnce() -> T) ->
     act()
 }
 
-/// By which stack the request was sent that this thread is handing over to its handler, for who reports a panic.
-/// Known only if [`remember_senders`] was called.
+/// Returns the sender's backtrace for the request that this thread is delivering, for use in a
+/// panic report. It is available only if [`remember_senders`] was called.
 pub fn sent_at() -> Option<Arc<Backtrace>> {
     SENT_AT.with_borrow(Clone::clone)
 }
 
-/// Whether somebody asks just now where tasks wait.
+/// Returns whether tasks are currently being asked where they wait.
 pub fn are_asked() -> bool {
     ASKING.load(Ordering::Relaxed)
 }
 
-/// Where all known tasks wait, in the order in which they have begun to wait. To be awaited when a run has come to
-/// its end: each task is woken for nothing, and what it waits for is not touched.
+/// Returns where all tracked tasks are waiting, in the order in which they began to wait. Await
+/// this at the end of a run. It wakes each task spuriously and does not affect what the task waits
+/// for.
 pub async fn waits() -> Vec<Waiting> {
     ASKING.store(true, Ordering::Relaxed);
     let asked: Vec<(u64, Waker)> =
@@ -313,7 +317,7 @@ mod tests {
         stack.to_string().contains("src/tasks/mod.rs:")
     }
 
-    // One test: the register is the process's, and a run has a process of its own.
+    // This is a single test, because the register is global. A real run has its own process.
     #[real::test(crate = "real")]
     async fn who_waits_is_found_and_wakes_up_all_the_same() {
         know_all();
@@ -334,7 +338,7 @@ mod tests {
             found.iter().filter(|waiting| waiting.owner.as_deref() == Some("7")).collect();
         assert_eq!(found.len(), 1, "{found:?}");
         assert!(!found[0].stacks.is_empty() && found[0].stacks.iter().all(is_of_this_file), "{found:?}");
-        // It was woken for nothing, and wakes up when there is something.
+        // After the spurious wake-up, the task still wakes for the real event.
         drop(never);
         task.await.expect("the task ends");
         assert!(waits().await.iter().all(|waiting| waiting.owner.as_deref() != Some("7")));

@@ -5,7 +5,8 @@ use std::{
     process::{Command, Stdio},
 };
 
-/// Opens an address, if there is a screen and somebody who opens things. The address is printed anyhow, so nothing is said if not.
+/// Opens the address if there is a display and a program to open it. Failures are silent, because
+/// the address is printed anyway.
 pub(crate) fn open(address: &str) {
     let has_screen = ["DISPLAY", "WAYLAND_DISPLAY"].into_iter().any(|name| env::var_os(name).is_some());
     let opener = match env::consts::OS {

@@ -45,7 +45,7 @@ pub(crate) struct Play {
     pub(crate) faults: Option<u8>,
 }
 
-/// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
+/// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
 pub(crate) fn parse() -> Play {
     let command = Cli::command().mut_subcommand("play", usage::without_empty_variables);
     let Command::Play(question) = usage::parse::<Cli>(command).command;

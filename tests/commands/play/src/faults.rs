@@ -1,30 +1,31 @@
-//! The faults of a run that the stage offers: one each, wherever something new happens.
+//! The faults that the page offers for a run, one at each point where something new happens.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use trace::{Event, Message, Messages, Name, Trace, What};
 
-/// What only repeats is offered again after so many milliseconds.
+/// A fault on a repeated event is offered again after this many milliseconds.
 const AGAIN_AFTER: u64 = 1000;
-/// So much can happen to messages in one run, and so much to servers.
+/// The maximum number of message faults offered for one run, and separately of server faults.
 const EACH_MAX: usize = 200;
 
-/// A fault, and the moment at which it happens, in milliseconds of the run's clock.
+/// A fault and its time, in milliseconds on the run's clock.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Fault {
     pub(crate) at_ms: u64,
-    /// As a schedule has it.
+    /// The fault's line in a schedule.
     pub(crate) line: String,
 }
 
-/// All of them, in the order of time. `command`: what a client would ask a leader of Lab 2 for next.
+/// Returns all faults to offer, in time order. `command` is the next command that a client would
+/// submit to a leader in Lab 2.
 pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
     let mut order: Vec<&Event> = trace.events.iter().collect();
     order.sort_by_key(|event| event.micros());
     let command = trace.header.part.starts_with('2').then_some(command);
     let mut faults = Faults { command, ..Faults::default() };
     let messages = Messages::new(order.iter().copied());
-    // What happens in one millisecond has happened before anything can be done.
+    // All events of one millisecond happen before any fault can be injected.
     for tick in order.chunk_by(|one, other| millisecond(one) == millisecond(other)) {
         for event in tick {
             match messages.of(event) {
@@ -39,7 +40,8 @@ pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
     all
 }
 
-/// If there are too many faults, as many of each kind as there is room for, evenly. Each comes with its kind.
+/// Reduces too many faults to an evenly spaced sample of each kind that fits the limit. Each fault
+/// is given with its kind.
 fn thinned(found: Vec<(String, Fault)>) -> Vec<Fault> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     found.iter().for_each(|(kind, _)| *counts.entry(kind.clone()).or_default() += 1);
@@ -49,7 +51,7 @@ fn thinned(found: Vec<(String, Fault)>) -> Vec<Fault> {
     let is_kept = |(kind, fault): (String, Fault)| {
         let (count, place) = (counts[&kind], seen.entry(kind).or_default());
         *place += 1;
-        // The same share of all that have come so far.
+        // Keep a constant fraction of the faults seen so far.
         (count <= most || *place * most / count > (*place - 1) * most / count).then_some(fault)
     };
     found.into_iter().filter_map(is_kept).collect()
@@ -59,7 +61,7 @@ fn millisecond(event: &Event) -> u64 {
     event.micros() / 1000
 }
 
-/// What is known of a server.
+/// A server's current state.
 #[derive(Default)]
 struct Server {
     is_down: bool,
@@ -69,12 +71,12 @@ struct Server {
 
 #[derive(Default)]
 struct Faults<'a> {
-    /// What can happen to messages, each with its kind; and to servers.
+    /// The message faults, each with its kind. `acts` holds the server faults in the same way.
     messages: Vec<(String, Fault)>,
     acts: Vec<(String, Fault)>,
     command: Option<char>,
     servers: BTreeMap<&'a str, Server>,
-    /// What has been offered since a server has changed, each with its part of the run.
+    /// The kinds that have been offered since a server last changed, each with its time interval.
     offered: HashSet<(String, u64)>,
 }
 
@@ -89,14 +91,15 @@ impl<'a> Faults<'a> {
             What::Connects => known.is_cut = false,
             _ => known.leads = event.text(Name::Role).map_or(known.leads, |role| role == "leader"),
         }
-        // The same may have other consequences now.
+        // The same fault may have different consequences now.
         self.offered.clear();
     }
 
     fn offer_message(&mut self, event: &Event, message: &Message<'_>, sent_ms: u64) {
         let (name, kind) =
             (message.name(), format!("{} from {} to {}", message.method, message.from, message.to));
-        // What is never delivered cannot be lost. Copies matter where somebody counts.
+        // Only delivered messages can be lost. Duplicates matter only for clients' requests, which
+        // must be applied once.
         let acts = if message.from.starts_with("client ") { 3 } else { 2 };
         let (about, kind, at_ms, acts) = match event.name() {
             "deliver" => (name, kind, sent_ms, acts),
@@ -111,9 +114,9 @@ impl<'a> Faults<'a> {
         }
     }
 
-    /// What can be done to servers in the millisecond after this one.
+    /// Offers the server faults that are possible in the next millisecond.
     fn offer_servers(&mut self, now: u64) {
-        // They are only being started.
+        // At time 0 the servers are still starting.
         if now == 0 || !self.offered.insert((String::new(), now / AGAIN_AFTER)) {
             return;
         }

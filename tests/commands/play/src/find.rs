@@ -1,4 +1,5 @@
-//! *Find a fault from here*: the search of `lab explore`, begun in the middle of the run that is on the stage.
+//! *Find a fault from here*: the search of `lab explore`, started in the middle of the run that the
+//! page shows.
 
 use std::{convert::Infallible, fs, io, sync::Arc, time::Duration};
 
@@ -11,38 +12,39 @@ use serde::Serialize;
 
 use crate::program::{Order, Program, message_of};
 
-/// So many faults more than the schedule has.
+/// The maximum number of faults that the search adds to the schedule.
 const FAULTS_MAX: usize = 2;
-/// As long as somebody looks on.
+/// The time limit, which is about as long as a user will wait.
 const TIME: Duration = Duration::from_secs(10);
 
-/// What the page gets, a line for each.
+/// A status update for the page, sent as one line.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum News {
-    /// What has been tried so far, in words.
+    /// A description of what has been tried so far.
     Tried(String),
-    /// Some faults break something: their lines, and what that is.
+    /// The search found faults that cause a failure. Holds their schedule lines and the failure
+    /// message.
     Found { schedule: String, failure: String },
-    /// Nothing was found; what was tried, in words.
+    /// The search found nothing. Holds a description of what was tried.
     Nothing(String),
     /// The search could not be done.
     Failed(String),
 }
 
-/// Searches from the moment on that is asked for. Ends when the stream is dropped.
+/// Searches from the requested time onward. Dropping the stream stops the search.
 pub(crate) fn from_here(
     program: Arc<Program>,
     order: Order,
 ) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send {
     let (sender, receiver) = mpsc::unbounded();
     let work = async move {
-        // A page that does not listen any more has dropped this, too.
+        // Errors can be ignored, because a page that stops listening drops this future too.
         let send = |news| drop(sender.unbounded_send(news));
         let last = search(&program, &order, |text| send(News::Tried(text))).await;
         send(last.unwrap_or_else(|error| News::Failed(error.to_string())));
     };
-    // The work says nothing but what it sends, and so in that order.
+    // The future yields no items itself, so all updates arrive through the channel, in order.
     let work = work.into_stream().filter_map(|()| future::ready(None));
     stream::select(receiver, work).map(|news| {
         let line = serde_json::to_string(&news).expect("plain data always encodes") + "\n";

@@ -1,30 +1,31 @@
-//! Who may ask: our own page, and no other page that the same browser shows.
+//! Accepts requests only from our own page, and not from other pages in the same browser.
 //!
-//! Any page may send requests to 127.0.0.1. So the address has a secret in it, which no other page can know; a name that leads here by a trick of DNS is
-//! refused by its `Host`, and a request that another page sends by its `Origin`.
+//! Any page can send requests to 127.0.0.1, so the address contains a secret that no other page can
+//! know. In addition, the `Host` header rejects DNS rebinding, and the `Origin` header rejects
+//! requests from other pages.
 
 use hyper::{HeaderMap, header};
 
-/// What a request must have.
+/// The values that a request must match.
 #[derive(Clone, Debug)]
 pub(crate) struct Guard {
-    /// `127.0.0.1:4711`.
+    /// The host and port, such as `127.0.0.1:4711`.
     host: String,
     secret: String,
 }
 
 impl Guard {
-    /// With a secret of its own.
+    /// Creates a guard with a new secret.
     pub(crate) fn new(port: u16) -> Self {
         Guard { host: format!("127.0.0.1:{port}"), secret: format!("{:032x}", rand::random::<u128>()) }
     }
 
-    /// The address of the page.
+    /// Returns the address of the page.
     pub(crate) fn address(&self) -> String {
         format!("http://{}/{}/", self.host, self.secret)
     }
 
-    /// What is asked for behind the secret; `None`: refused.
+    /// Returns the part of the path after the secret, or `None` if the request is rejected.
     pub(crate) fn asked<'a>(&self, path: &'a str, headers: &HeaderMap) -> Option<&'a str> {
         let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
         let is_here = text(header::HOST) == Some(&self.host);

@@ -1,21 +1,22 @@
-//! A run that is to stay: a test of one's own, in the suite that is there for them.
+//! Saves a run as a test in the suite for the user's own tests.
 
 use std::{fs, io, path::Path};
 
 use protocol::TestCase;
 use runner::suites;
 
-/// Where tests of one's own are.
+/// The file that lists the user's own tests.
 const SUITE: &str = "tests/suites/my-tests/src/lib.rs";
 
-/// What a test is called, and its files.
+/// The names of a test and of its module.
 #[derive(Debug, PartialEq, Eq)]
 struct Names {
     test: String,
     module: String,
 }
 
-/// `leader dies` in part 2A is `TestMineLeaderDies2A`, in a file `played_leader_dies_2a.rs`.
+/// Derives the names. For example, `leader dies` in part 2A becomes `TestMineLeaderDies2A` in the
+/// file `played_leader_dies_2a.rs`.
 fn names(wanted: &str, part: &str) -> Option<Names> {
     let words: Vec<&str> =
         wanted.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
@@ -28,7 +29,7 @@ fn names(wanted: &str, part: &str) -> Option<Names> {
 /// Writes the test, and returns the command that runs it.
 ///
 /// # Errors
-/// What is in its way.
+/// Fails if the name is invalid or taken, or if the suite's files cannot be updated.
 pub(crate) fn as_test(
     root: &Path,
     case: &TestCase,
@@ -54,7 +55,8 @@ pub(crate) fn as_test(
     Ok(format!("make test-{} TEST={} SEED={seed}", case.part, names.test))
 }
 
-/// The list of all own tests with one module more: after the last one that is declared, and before the list is handed out.
+/// Returns the suite's source with one more module. The module is declared after the last one, and
+/// its tests are added just before the list is returned.
 fn listed(text: &str, module: &str) -> Option<String> {
     let (before, after) = text.rsplit_once("\nmod ")?;
     let (last, after) = after.split_once('\n')?;

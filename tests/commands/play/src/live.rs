@@ -1,4 +1,4 @@
-//! The student's code, while it is edited: at every save it is built, and the page gets the result.
+//! Rebuilds the student's code whenever a file is saved, and sends the result to the page.
 
 use std::{io, path::Path, sync::Arc};
 
@@ -10,20 +10,20 @@ use tokio::{sync::watch, task::spawn_blocking};
 
 use crate::program::Program;
 
-/// What the page learns of the code.
+/// The build status that the page receives.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct News {
-    /// Grows with every piece of news.
+    /// A sequence number that increases with every update.
     pub(crate) number: u64,
     /// The file that was saved.
     saved: String,
-    /// Whether cargo is still at it.
+    /// Whether cargo is still running.
     is_building: bool,
-    /// What cargo says, if it does not build.
+    /// Cargo's output, if the build failed.
     errors: String,
 }
 
-/// The program as it was built last, and the news about it.
+/// The most recently built program and the build status.
 pub(crate) struct Live {
     program: watch::Sender<Arc<Program>>,
     news: watch::Sender<News>,
@@ -34,19 +34,20 @@ impl Live {
         Live { program: watch::Sender::new(Arc::new(program)), news: watch::Sender::default() }
     }
 
-    /// The program that runs from now on.
+    /// Returns the program to use for new runs.
     pub(crate) fn program(&self) -> Arc<Program> {
         self.program.borrow().clone()
     }
 
-    /// Waits for news after those of this number.
+    /// Waits for an update with a sequence number above `number`.
     pub(crate) async fn after(&self, number: u64) -> News {
         let mut news = self.news.subscribe();
         let latest = news.wait_for(|news| news.number > number).await;
         latest.expect("the sender is here").clone()
     }
 
-    /// Builds at every save. Where there are no sources, or those of another solution are in a copy, nothing is watched.
+    /// Rebuilds whenever a file is saved. Watches nothing if there are no sources, or if another
+    /// solution is built from a copy.
     pub(crate) async fn follow(&self) {
         let Some(root) = workspace::find().filter(|_| other_solutions().is_empty()) else {
             return std::future::pending().await;
@@ -58,7 +59,7 @@ impl Live {
     }
 
     async fn watch(&self, root: &Path) -> io::Result<()> {
-        // It looks at every folder of the sources, and the page is asked for at the same time.
+        // Scanning every source folder would block the page, which is requested at the same time.
         let below = root.to_owned();
         let mut saved = spawn_blocking(move || Saved::below(&below)).await??;
         let suite = self.program().suite.name.clone();

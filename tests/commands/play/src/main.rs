@@ -1,4 +1,5 @@
-//! `lab play`: a run as a stage in the browser, where the user can lose a message, crash a server, and see what comes of it.
+//! `lab play`: shows a run in the browser, where the user can drop a message or crash a server and
+//! see the effect.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -17,8 +18,8 @@
 //! | `browser` | who opens it? |
 //! | `page/*.js` | how does it look, and what can one do to it? |
 //!
-//! The server keeps nothing: a schedule comes in, the run is done by it from its beginning, and its trace goes out. Going back in time is running
-//! again. Start reading at `server::serve`.
+//! The server keeps no state. It receives a schedule, executes the run from its beginning, and
+//! returns the trace. Going back in time is simply another run. Start reading at `server::serve`.
 
 mod browser;
 mod cli;
@@ -49,7 +50,7 @@ fn main() -> ExitCode {
     code.unwrap_or_else(|error| complain(&error)).into()
 }
 
-/// Serves the page until somebody presses Ctrl-C.
+/// Serves the page until the user presses Ctrl-C.
 fn play(question: &cli::Play) -> io::Result<u8> {
     let first = match program::First::new(question) {
         Ok(first) => first,
@@ -76,14 +77,15 @@ fn play(question: &cli::Play) -> io::Result<u8> {
         }
         let served = server::Served::bind(question.port, program, first).await?;
         let address = served.address();
-        // A program that reads the address from a pipe may close it then: a second line would end the server.
+        // Print only one line. A program that reads the address from a pipe may then close it, and
+        // a second line would end the server.
         line(&address)?;
         if !question.no_browser {
             note("  in your browser; Ctrl-C ends");
             browser::open(&address);
         }
         tokio::select! {
-            // Dropping the other side ends the runs that go on.
+            // Dropping the other branch ends the runs in progress.
             code = signals.next() => Ok(code),
             () = served.serve() => Ok(0),
         }

@@ -1,4 +1,4 @@
-//! What the browser gets: one page that loads nothing from elsewhere.
+//! Builds the page, which loads no external resources.
 
 use serde_json::json;
 
@@ -6,7 +6,7 @@ use crate::program::{Answer, First};
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
-/// After those of the diagram, in the order in which they need each other.
+/// The page's scripts, in dependency order. They follow the diagram's scripts.
 const SCRIPTS: &str = concat!(
     include_str!("page/time.js"),
     include_str!("page/servers.js"),
@@ -22,7 +22,8 @@ const SCRIPTS: &str = concat!(
     include_str!("page/begin.js")
 );
 
-/// The page with its first run in it; `runs`: all that can be asked for if there is no server, see `pages`.
+/// Returns the page with its first run embedded. For a page without a server, `runs` holds every
+/// run that can be requested. See `pages`.
 pub(crate) fn page(first: &First, answer: &Answer, chance: usize, runs: &str) -> serde_json::Result<String> {
     let First { case, order, outline, .. } = first;
     let play = json!({
@@ -42,7 +43,7 @@ pub(crate) fn page(first: &First, answer: &Answer, chance: usize, runs: &str) ->
     Ok(trace::diagram::assemble(TEMPLATE, &parts))
 }
 
-/// What the page gets for another schedule.
+/// Returns the response that the page receives for a new schedule.
 pub(crate) fn news(answer: &Answer) -> serde_json::Result<String> {
     let data = if answer.data.is_empty() { "null" } else { &answer.data };
     Ok(format!("{{\"answer\":{},\"data\":{data}}}", serde_json::to_string(answer)?))

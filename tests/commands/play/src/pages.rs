@@ -1,10 +1,11 @@
-//! A page that needs no server: every run that can be asked for is in it.
+//! Builds a page that needs no server, because it contains every run that can be requested.
 //!
-//! A run has most of its events in common with the one that has one fault less. So it is kept as what is different, next to the others that differ from
-//! the same one, and all of these are compressed together.
+//! A run shares most of its events with its parent, the run with one fault fewer. It is therefore
+//! stored as a difference from its parent, and all followers of one parent are compressed together.
 //!
-//! The page has a line for each run that can be followed by others, beginning with the first one, in the order in which they were done: first those with
-//! one fault, then those with two. A line is JSON, compressed (`deflate-raw`) and written as base64:
+//! The page has one line for each run that can have followers. The first run comes first, then the
+//! runs with one fault, then those with two, in the order in which they were executed. Each line is
+//! JSON, compressed with `deflate-raw` and encoded as base64:
 //!
 //! | field | what it has |
 //! | --- | --- |
@@ -12,7 +13,7 @@
 //! | `lines` | what each follower has in its schedule in addition |
 //! | `runs` | the followers, as [`rest`] and [`columns`] make them |
 //!
-//! The last line has what is said in all of them: [`Said`].
+//! The last line holds the interned contents of all runs: [`Said`].
 
 use std::{
     collections::VecDeque,
@@ -36,34 +37,35 @@ use crate::{
     steps::Step,
 };
 
-/// What is added to the schedule of another run.
+/// The lines that a run adds to its parent's schedule.
 #[derive(Clone)]
 struct Added<'a> {
     lines: String,
-    /// Faults before this moment are those of other runs.
+    /// Faults before this time belong to other runs.
     from_ms: u64,
-    /// So many faults can still follow.
+    /// How many more faults can follow.
     left: usize,
-    /// Where that is in a schedule that is played in steps.
+    /// The corresponding step, if the schedule is played in steps.
     step: Option<&'a Step>,
 }
 
-/// A run that others can follow.
+/// A run that can have followers.
 struct Run<'a> {
     added: Added<'a>,
     schedule: String,
-    /// What the page gets of it.
+    /// The data that the page receives for this run.
     news: Value,
     faults: Vec<Fault>,
 }
 
-/// The text near the top of a page.
+/// Text near the top of a page that identifies it as ours.
 const MARK: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
 
-/// Writes a page that opens with the first run, and says where it is.
+/// Writes a page that opens with the first run, and prints its path.
 ///
 /// # Errors
-/// If the schedule cannot be read, a run cannot be done, or something else is in the place of the file.
+/// Fails if the schedule is invalid, a run cannot be executed, or the path holds something other
+/// than such a page.
 pub(crate) async fn save(program: &Program, first: &First, faults_max: usize, file: &Path) -> io::Result<()> {
     may_replace(file, MARK).map_err(io::Error::other)?;
     let answer = program.run(&first.order).await?;
@@ -76,17 +78,18 @@ pub(crate) async fn save(program: &Program, first: &First, faults_max: usize, fi
     line(&file.display().to_string())
 }
 
-/// Does all runs that can follow this one, with at most so many faults more than it says, and the steps of the schedule. Returns the lines of the page.
+/// Executes all runs that can follow this one, through the schedule's steps and with up to
+/// `order.faults` additional faults. Returns the page's lines.
 ///
 /// # Errors
-/// If a run cannot be done.
+/// Fails if a run cannot be executed.
 pub(crate) async fn all_runs(program: &Program, order: &Order, outline: &Step) -> io::Result<String> {
     let (mut page, mut said, mut count) = (String::new(), Said::default(), 1);
     let added = Added { lines: String::new(), from_ms: 0, left: order.faults, step: Some(outline) };
     let first = Run::new(program.traced(order).await?, order.schedule.clone(), added, &mut said)?;
     let mut waiting = VecDeque::from([Some(first)]);
     while let Some(before) = waiting.pop_front() {
-        // Nothing follows it.
+        // This run has no followers.
         let Some(before) = before else {
             page.push('\n');
             continue;
@@ -121,13 +124,13 @@ impl<'a> Run<'a> {
         let command = char::from(b'a' + (calls % 26) as u8);
         let is_next = |fault: &Fault| {
             let about = fault.line.rsplit_once(": ").map_or("", |(about, _)| about);
-            // Of one thing, one fault is enough.
+            // Allow only one fault per subject.
             fault.at_ms >= added.from_ms && !schedule.lines().any(|line| line.starts_with(about))
         };
         let mut faults = if added.left > 0 { faults(&trace, command) } else { Vec::new() };
         faults.retain(is_next);
         let mut news = json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
-        // The same sources make the same page.
+        // Zero the timing, so that the same sources produce the same page.
         news["answer"]["milliseconds"] = 0.into();
         let has_text = added.step.is_some_and(|step| !step.text.is_empty());
         if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| has_text) {
@@ -136,7 +139,8 @@ impl<'a> Run<'a> {
         Ok(Run { added, schedule, news, faults })
     }
 
-    /// What can be added next. After a step, so many faults can follow again.
+    /// Returns the additions that can come next. After a step, `faults_max` faults are allowed
+    /// again.
     fn followers(&self, faults_max: usize) -> Vec<Added<'a>> {
         let steps = self.added.step.into_iter().flat_map(|step| &step.next).map(|step| Added {
             lines: step.schedule.clone(),
@@ -154,7 +158,8 @@ impl<'a> Run<'a> {
     }
 }
 
-/// A run without what it has in common with the one before: of each list, how many items are the same at its beginning and at its end, and the others.
+/// Returns a run as a difference from its parent. Each list is stored as the lengths of the common
+/// prefix and suffix, followed by the items between them.
 fn rest(before: &Value, run: &Value) -> Value {
     match (before, run) {
         (Value::Object(before), Value::Object(fields)) => {
@@ -172,7 +177,8 @@ fn rest(before: &Value, run: &Value) -> Value {
     }
 }
 
-/// Each value of a run as a list with that value in all runs: so what is alike is adjacent, and is compressed better.
+/// Transposes the runs, so that each field becomes a list of its values in all runs. Similar values
+/// are then adjacent and compress better.
 fn columns(runs: &[Value]) -> Value {
     match runs.first() {
         Some(Value::Object(fields)) => {
@@ -184,7 +190,7 @@ fn columns(runs: &[Value]) -> Value {
     }
 }
 
-/// A line of the page.
+/// Compresses and encodes one line of the page.
 fn compressed(line: &Value) -> io::Result<String> {
     let mut bytes = DeflateEncoder::new(Vec::new(), Compression::best());
     bytes.write_all(line.to_string().as_bytes())?;

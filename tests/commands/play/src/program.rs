@@ -1,4 +1,4 @@
-//! The program with the test, and what one run of it did.
+//! Runs the program that contains the test, and reports the result.
 
 use std::{fs, io, path::Path, time::Instant};
 
@@ -19,63 +19,65 @@ use crate::{
     steps::{self, Step},
 };
 
-/// How a run says that a line of its schedule meant nothing.
+/// The prefix of a run's note that a line of its schedule had no effect.
 const NEVER: &str = "note: of the schedule, this never came about: ";
 
-/// Bytes of a schedule: all that chance decides in the longest test is a tenth of it.
+/// The size limit for a schedule, in bytes. It is ten times the size of all random decisions in the
+/// longest test.
 pub(crate) const SCHEDULE_BYTES_MAX: u64 = 16 << 20;
 
-/// What the stage opens with.
+/// The run that the page opens with.
 pub(crate) struct First {
     pub(crate) case: TestCase,
     pub(crate) order: Order,
-    /// What the schedule says of itself, and the steps that can follow.
+    /// The schedule's description and the steps that can follow.
     pub(crate) outline: Step,
-    /// Whether chance decides what no schedule does, as in a run of `lab test`.
+    /// Whether decisions that no schedule makes are random, as in a run of `lab test`.
     pub(crate) is_by_chance: bool,
 }
 
-/// Why there is nothing to open.
+/// Why no run can be opened.
 pub(crate) struct Refusal {
     pub(crate) why: String,
     pub(crate) code: u8,
 }
 
-/// One run, as the page orders it.
+/// The page's request for one run.
 #[derive(Clone, Debug, Default, Deserialize)]
 pub(crate) struct Order {
     pub(crate) seed: u64,
-    /// As a file has it.
+    /// The schedule, in the file format.
     pub(crate) schedule: String,
-    /// What it is to be called, if it is to be kept.
+    /// The test's name, if the run is to be saved as a test.
     #[serde(default)]
     pub(crate) name: String,
-    /// From which moment on a fault is looked for, in milliseconds of the run's clock.
+    /// The time from which to search for a fault, in milliseconds on the run's clock.
     #[serde(default)]
     pub(crate) at_ms: u64,
-    /// How many faults more the runs of a page have at most.
+    /// The maximum number of additional faults in the runs of a saved page.
     #[serde(default)]
     pub(crate) faults: usize,
 }
 
-/// What became of it.
+/// The result of a run.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Answer {
-    /// Why the run failed, in its own words; none if it went well.
+    /// The run's failure message, or `None` if it passed.
     failure: Option<String>,
-    /// Lines of the schedule that meant nothing in this run.
+    /// The lines of the schedule that had no effect in this run.
     never: Vec<String>,
-    /// The first line that cannot be read, from 1, and why. Then nothing was run.
+    /// The number of the first invalid line, starting at 1, and the reason. If this is set, nothing
+    /// was run.
     pub(crate) error: Option<(usize, String)>,
-    /// It took so long on the wall.
+    /// The run's wall time.
     milliseconds: u64,
-    /// What the diagram knows, as text: it is JSON already.
+    /// The diagram's data, already serialized as JSON.
     #[serde(skip)]
     pub(crate) data: String,
 }
 
 impl First {
-    /// Finds the test that is meant, and its first schedule.
+    /// Finds the requested test and its initial schedule.
     pub(crate) fn new(question: &cli::Play) -> Result<First, Refusal> {
         let usage = |why: String| Refusal { why, code: USAGE };
         let all = suites::cases();
@@ -118,7 +120,7 @@ impl First {
     }
 }
 
-/// What clients ask for where nobody has said anything yet.
+/// Returns a part's default schedule of client calls.
 fn beginning(part: &str) -> &'static str {
     match part {
         "2A" => include_str!("schedules/2A.schedule"),
@@ -132,7 +134,8 @@ fn beginning(part: &str) -> &'static str {
     }
 }
 
-/// Why a run failed. Where a panic comes from is the half of it.
+/// Returns a failure's message. For a panic it includes the location, which is half of the
+/// information.
 pub(crate) fn message_of(Failure { kind, message, file, line, .. }: Failure) -> String {
     if kind == FailureKind::Panic { format!("{file}:{line}: {message}") } else { message }
 }
@@ -145,22 +148,23 @@ fn with(case: &TestCase, folder: &Path) -> Option<Suite> {
 pub(crate) struct Program {
     pub(crate) suite: Suite,
     pub(crate) case: TestCase,
-    /// What chance has decided in the run that was asked for, as a schedule: all runs begin with that, and the player has a say before it.
+    /// The random decisions of the requested run, as a schedule. Every run follows them, and the
+    /// user's decisions take precedence.
     chance: String,
 }
 
 impl Program {
-    /// The one next to this program that has it.
+    /// Finds the suite next to this executable that contains the test.
     pub(crate) fn of(case: &TestCase) -> Option<Program> {
         Some(Program { suite: with(case, &suites::folder().ok()?)?, case: *case, chance: String::new() })
     }
 
-    /// The same test in a program that has just been built.
+    /// Returns the same test in a newly built program.
     pub(crate) fn rebuilt(&self, folder: &Path) -> Option<Program> {
         Some(Program { suite: with(&self.case, folder)?, case: self.case, chance: self.chance.clone() })
     }
 
-    /// Does a run by chance, and from now on all others by what chance has decided there.
+    /// Executes a run with random decisions, and records them for all later runs.
     pub(crate) async fn begin_by_chance(&mut self, seed: u64) -> io::Result<()> {
         let folder = tempfile::tempdir()?;
         let noted = folder.path().join("noted");
@@ -171,17 +175,18 @@ impl Program {
         Ok(())
     }
 
-    /// How many decisions chance has made.
+    /// Returns the number of recorded random decisions.
     pub(crate) fn decided_by_chance(&self) -> usize {
         self.chance.lines().count()
     }
 
-    /// All that is decided in a run: what was asked for comes first, and so overrules chance.
+    /// Returns a run's full schedule. The requested decisions come first, so they override the
+    /// random ones.
     pub(crate) fn whole(&self, wanted: &Order) -> String {
         format!("{}{}", wanted.schedule, self.chance)
     }
 
-    /// Does a run by its schedule, from its beginning.
+    /// Executes a run from its beginning, following the requested schedule.
     pub(crate) async fn run(&self, wanted: &Order) -> io::Result<Answer> {
         if let Err(error) = Schedule::read(&wanted.schedule) {
             return Ok(Answer { error: Some((error.line, error.why)), ..Answer::default() });
@@ -190,7 +195,8 @@ impl Program {
         Ok(Answer { data: trace::diagram::json(&trace, None)?, ..answer })
     }
 
-    /// The same by a schedule that can be read, with the trace in the place of [`Answer::data`].
+    /// Like `run` for a valid schedule, but returns the trace instead of filling in
+    /// [`Answer::data`].
     pub(crate) async fn traced(&self, wanted: &Order) -> io::Result<(Answer, Trace)> {
         let (folder, begin) = (tempfile::tempdir()?, Instant::now());
         let schedule = folder.path().join("schedule");

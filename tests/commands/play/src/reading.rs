@@ -1,4 +1,4 @@
-//! A trace that is read while its run writes it: either takes as long as the other.
+//! Reads a trace while its run is writing it, because reading takes as long as writing.
 
 use std::{
     fs::File,
@@ -10,26 +10,27 @@ use nix::{sys::stat::Mode, unistd::mkfifo};
 use tokio::task::{JoinHandle, spawn_blocking};
 use trace::{Refusal, Trace};
 
-/// A trace that grows.
+/// A trace that is still being written.
 pub(crate) struct Reading {
-    /// Where the run writes it to.
+    /// The named pipe to which the run writes.
     pub(crate) file: PathBuf,
-    /// As long as this is open, the trace has no end.
+    /// While this handle is open, the reader sees no end of file.
     open: File,
     trace: JoinHandle<Result<Trace, Refusal>>,
 }
 
 impl Reading {
-    /// Makes the file, which must not be there.
+    /// Creates the named pipe, which must not exist yet.
     pub(crate) fn begin(file: PathBuf) -> io::Result<Reading> {
         mkfifo(&file, Mode::S_IRWXU)?;
-        // For both directions, because to open one end alone waits for the other.
+        // Open it for both reading and writing, because opening only one end blocks until the other
+        // is opened.
         let open = File::options().read(true).write(true).open(&file)?;
         let text = BufReader::new(File::open(&file)?);
         Ok(Reading { file, open, trace: spawn_blocking(|| Trace::hear(text)) })
     }
 
-    /// All of it, once the run is over.
+    /// Returns the whole trace. Call this once the run is over.
     pub(crate) async fn end(self) -> io::Result<Trace> {
         drop(self.open);
         self.trace.await?.map_err(|refusal| io::Error::other(refusal.to_string()))

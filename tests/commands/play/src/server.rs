@@ -1,4 +1,5 @@
-//! The server on 127.0.0.1: the page, and a run for each schedule that it sends.
+//! The HTTP server on 127.0.0.1. It serves the page, and executes a run for each schedule that the
+//! page sends.
 
 use std::{convert::Infallible, io, net::Ipv4Addr, sync::Arc};
 
@@ -25,16 +26,16 @@ use crate::{
     steps::Step,
 };
 
-/// A schedule, and some words around it.
+/// The size limit for a request body, which holds a schedule and a few other fields.
 const BODY_MAX: usize = SCHEDULE_BYTES_MAX as usize + 4096;
 
-/// The page may only run what it brings along, and talk to nobody but us.
+/// The page may run only its own inline scripts, and connect only to this server.
 const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 type Answer = Response<UnsyncBoxBody<Bytes, Infallible>>;
 
-/// What is served.
+/// A server that is bound to its port.
 pub(crate) struct Served {
     listener: TcpListener,
     shared: Arc<Shared>,
@@ -47,19 +48,19 @@ struct Shared {
 }
 
 impl Served {
-    /// Listens on this port of this machine alone; 0: a free one.
+    /// Listens on this port of the loopback address. Port 0 picks a free port.
     pub(crate) async fn bind(port: u16, program: Program, first: First) -> io::Result<Served> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
         let guard = Guard::new(listener.local_addr()?.port());
         Ok(Served { listener, shared: Arc::new(Shared { guard, live: Live::new(program), first }) })
     }
 
-    /// The address of the page.
+    /// Returns the address of the page.
     pub(crate) fn address(&self) -> String {
         self.shared.guard.address()
     }
 
-    /// Answers until it is dropped, and with it all that was asked for.
+    /// Serves requests until the future is dropped, which also cancels all requests in progress.
     pub(crate) async fn serve(self) {
         let mut connections = JoinSet::new();
         let shared = self.shared.clone();
@@ -67,14 +68,15 @@ impl Served {
         tokio::pin!(follow);
         loop {
             tokio::select! {
-                // Too many open files, for example: who asks next may have more luck.
+                // Ignore errors such as too many open files, because the next connection may
+                // succeed.
                 accepted = self.listener.accept() => if let Ok((stream, _)) = accepted {
                     let shared = self.shared.clone();
                     let answer = service_fn(move |request| {
                         let shared = shared.clone();
                         async move { Ok::<_, Infallible>(shared.answer(request).await) }
                     });
-                    // A browser that goes away is no error.
+                    // It is not an error if the browser disconnects.
                     connections.spawn(async move {
                         http1::Builder::new().serve_connection(TokioIo::new(stream), answer).await.ok();
                     });
@@ -119,7 +121,7 @@ impl Shared {
         ))
     }
 
-    /// The next news of the code, as soon as there are any.
+    /// Waits for the next build status and returns it.
     async fn code(&self, after: Option<&str>) -> io::Result<Answer> {
         let number = after.and_then(|after| after.parse().ok()).unwrap_or(0);
         Ok(response(
@@ -137,13 +139,14 @@ impl Shared {
         Ok(response(StatusCode::OK, "text/plain", command))
     }
 
-    /// A line for each piece of news. A page that has heard enough hangs up, and so ends the search.
+    /// Streams the search's updates, one per line. The page stops the search by closing the
+    /// connection.
     async fn find(&self, request: Request<Incoming>) -> io::Result<Answer> {
         let news = find::from_here(self.live.program(), read(request).await?);
         Ok(answer(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
     }
 
-    /// All that a page without a server needs.
+    /// Returns all runs that a page without a server needs.
     async fn all_runs(&self, request: Request<Incoming>) -> io::Result<Answer> {
         let runs = pages::all_runs(&self.live.program(), &read(request).await?, &Step::default()).await?;
         Ok(response(StatusCode::OK, "text/plain", runs))

@@ -8,15 +8,16 @@
 //! #>> It goes on. A majority has the entry.
 //! ```
 //!
-//! The signs say how deep a step is: what follows with one more is a choice after it. To a run that plays the file as a whole, these lines are comments.
+//! The number of `>` signs gives a step's depth. The following steps with one more sign are the
+//! choices after it. A run that plays the whole file treats these lines as comments.
 
 use protocol::schedule::Schedule;
 use serde::Serialize;
 
-/// One step, and all that can follow it.
+/// One step and the steps that can follow it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Step {
-    /// What is said of it. The first sentence is its title.
+    /// The step's description. Its first sentence is the title.
     pub(crate) text: String,
     /// The lines that it adds to the schedule.
     pub(crate) schedule: String,
@@ -24,7 +25,7 @@ pub(crate) struct Step {
 }
 
 impl Step {
-    /// When its first line happens, in milliseconds of the run's clock.
+    /// Returns the time of the step's earliest line, in milliseconds on the run's clock.
     pub(crate) fn begins_ms(&self) -> u64 {
         let schedule = Schedule::read(&self.schedule).unwrap_or_default();
         let moments =
@@ -33,7 +34,7 @@ impl Step {
     }
 }
 
-/// Reads a file; one that has no steps is a single one.
+/// Parses a file. A file without step markers is a single step.
 pub(crate) fn read(file: &str) -> Step {
     let mut steps = vec![(0, Step::default())];
     for line in file.split_inclusive('\n') {
@@ -51,7 +52,7 @@ pub(crate) fn read(file: &str) -> Step {
             _ => last.schedule += line,
         }
     }
-    // From the end on, so that whatever follows a step is whole when the step comes.
+    // Work backwards, so that a step's followers are complete before the step is reached.
     let mut open: Vec<(usize, Step)> = Vec::new();
     for (depth, mut step) in steps.into_iter().rev() {
         while open.last().is_some_and(|(other, _)| *other > depth) {
@@ -60,7 +61,7 @@ pub(crate) fn read(file: &str) -> Step {
         open.push((depth, step));
     }
     let (_, mut whole) = open.pop().expect("it begins with one");
-    // What comes before the first step is nothing, or all.
+    // The text before the first step is either empty or the whole schedule.
     if whole.next.len() == 1 && whole.schedule.trim().is_empty() { whole.next.remove(0) } else { whole }
 }
 

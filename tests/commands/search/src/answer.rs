@@ -1,4 +1,4 @@
-//! What a command says in the end: to people, or to a program.
+//! A command's final output, for people or as JSON.
 
 use std::{io, time::Duration};
 
@@ -7,16 +7,16 @@ use serde::Serialize;
 
 use crate::found::Account;
 
-/// The last word.
+/// The result of a command.
 #[derive(Serialize)]
 pub(crate) struct Answer {
     /// What was found, if anything.
     pub(crate) found: Option<Account>,
-    /// Runs it took.
+    /// The number of runs it took.
     pub(crate) runs: u64,
-    /// Seconds on the wall.
+    /// The wall time in seconds.
     pub(crate) seconds: f64,
-    /// If nothing was found, what that means.
+    /// If nothing was found, a sentence that says what was tried.
     pub(crate) sentence: String,
 }
 
@@ -25,10 +25,10 @@ impl Answer {
         Answer { found, runs, seconds: took.as_secs_f64(), sentence }
     }
 
-    /// Says it.
+    /// Prints the result.
     ///
     /// # Errors
-    /// If nobody listens.
+    /// Fails if standard output is closed.
     pub(crate) fn say(&self, as_json: bool) -> io::Result<()> {
         match &self.found {
             _ if as_json => line(&serde_json::to_string(self)?),

@@ -86,7 +86,7 @@ impl Shrink {
     }
 }
 
-/// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
+/// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
 pub(crate) fn parse() -> Command {
     let command = ["explore", "shrink"]
         .into_iter()

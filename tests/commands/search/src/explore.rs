@@ -1,4 +1,4 @@
-//! `lab explore`: which scenarios are meant, and what there is to say of them in the end.
+//! `lab explore`: selects the scenarios, searches them and reports the result.
 
 use std::{io, time::Instant};
 
@@ -44,7 +44,7 @@ pub(crate) async fn explore(question: &cli::Explore) -> io::Result<u8> {
     Ok(if found.is_some() { FAILED } else { PASSED })
 }
 
-/// The scenarios that any of these patterns means: by part, by lab, or by name.
+/// Returns the scenarios that any of these patterns matches by part, lab or name.
 fn scenarios(patterns: &[String]) -> Vec<TestCase> {
     let means = |case: &TestCase, pattern: &String| {
         let is_lab = pattern.len() == 1 && case.part.starts_with(pattern);

@@ -1,4 +1,4 @@
-//! A schedule that breaks something: played once more, kept, and reported.
+//! Replays, saves and reports a failing schedule.
 
 use std::{
     fs, io,
@@ -21,7 +21,7 @@ use trace::Trace;
 
 use crate::{shape::shape, summary::summary};
 
-/// The report of it.
+/// The report of a failing schedule.
 #[derive(Debug, Serialize)]
 pub(crate) struct Account {
     part: &'static str,
@@ -30,16 +30,16 @@ pub(crate) struct Account {
     /// The failure in a few lines.
     #[serde(rename = "headline")]
     message: String,
-    /// All faults; also how long messages take on a healthy link, where that is said of few of them.
+    /// All faults, followed by the message delays on healthy links if there are only a few.
     decisions: Vec<String>,
-    /// Of how many messages the schedule also says how long they take.
+    /// The number of message delays in the schedule that are not listed here.
     delays: usize,
-    /// The time was over before the faults had become as few as they can.
+    /// Whether time ran out before the faults were minimized.
     pub(crate) is_unfinished: bool,
-    /// Of the crashes and cuts that the test brings about, those that are not listed do not happen either.
+    /// Whether the test's own crashes and partitions are also skipped unless they are listed.
     #[serde(rename = "without_accidents")]
     without_test_faults: bool,
-    /// What comes of it.
+    /// The event summary of the run.
     #[serde(rename = "story")]
     summary: Vec<String>,
     /// What is wrong with the key that the failure is about, as far as the events show it.
@@ -47,14 +47,15 @@ pub(crate) struct Account {
     events: PathBuf,
     schedule: PathBuf,
     replay: String,
-    /// The first line of its own failure, if that has other numbers than the original one.
+    /// The first line of the shrunk run's failure, if its numbers differ from the original's.
     #[serde(skip)]
     own_message: Option<String>,
-    /// How it ended when it was played once more, if otherwise.
+    /// How the replay ended, if it ended differently.
     otherwise: Option<String>,
 }
 
-/// Plays the schedule, and keeps it and its events next to those of other failures. Not if its events are there already, in `traced`.
+/// Replays the schedule, and saves it and its trace next to those of other failures. If `traced`
+/// already holds its trace, copies that instead of replaying.
 ///
 /// # Errors
 /// If the files cannot be written.
@@ -75,13 +76,13 @@ pub(crate) async fn play(
         None => run(case, seed, play, mode, Limits::default()).await.record.failure,
     };
     let is_same = again.as_ref().is_some_and(|again| shape(again) == shape(&found.failure));
-    // Only the parent knows where it hangs.
+    // Only the parent knows where a run hangs, so the messages of a hang may differ.
     let is_known = is_same || found.failure.kind == FailureKind::Hang;
     let otherwise =
         again.map_or_else(|| "it passes".to_owned(), |again| first_line(&again.message).to_owned());
     let trace = Trace::read(&events).ok();
     let cause = trace.as_ref().map(trace::history::cause).unwrap_or_default();
-    // The search that has found it has written it.
+    // The search wrote this schedule, so it is valid.
     let listed = Schedule::read(&found.schedule).unwrap_or_default();
     let (decisions, delays) = worth_reading(&listed);
     Ok(Account {
@@ -103,13 +104,13 @@ pub(crate) async fn play(
     })
 }
 
-/// Does one run of a test.
+/// Executes one run of a test.
 pub(crate) async fn run(case: &TestCase, seed: u64, play: Play, trace: TraceMode, limits: Limits) -> Ended {
     let suite = suites::of(case).expect("the caller has it from a suite");
     search::run(suite, case, seed, play, trace, limits).await
 }
 
-/// Writes a file that others are to find, with its folder.
+/// Writes a file, creating its folder if necessary.
 pub(crate) fn keep(file: &Path, text: &str) -> io::Result<()> {
     let cannot =
         |error: io::Error| io::Error::new(error.kind(), format!("cannot write {}: {error}", file.display()));
@@ -119,7 +120,8 @@ pub(crate) fn keep(file: &Path, text: &str) -> io::Result<()> {
     fs::write(file, text).map_err(cannot)
 }
 
-/// A kept schedule may be edited by hand. If it was changed after its run had written `events`, it gets a name that nothing else has.
+/// Renames a saved schedule to an unused name if it was edited by hand, which is the case if it is
+/// newer than `events`.
 fn spare_edited(schedule: &Path, events: &Path) -> io::Result<()> {
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
     if written(schedule) <= written(events) {
@@ -133,7 +135,7 @@ fn spare_edited(schedule: &Path, events: &Path) -> io::Result<()> {
 }
 
 impl Account {
-    /// As people read it; `runs`: so many it took.
+    /// Formats the report for people. `runs` is the number of runs it took.
     pub(crate) fn report(&self, runs: u64) -> String {
         let lines = |lines: &[String]| indented(&lines.join("\n"), 6);
         let decisions = match self.decisions.len() {
@@ -189,10 +191,11 @@ impl Account {
     }
 }
 
-/// So many decisions are read.
+/// The maximum number of decisions that a report shows.
 const SHOWN_MAX: usize = 10;
 
-/// The faults, and the usual delays if they are few; and how many delays are left out.
+/// Returns the faults, followed by the normal delays if there are only a few, and the number of
+/// omitted delays.
 fn worth_reading(schedule: &Schedule) -> (Vec<String>, usize) {
     let (delays, faults): (Vec<_>, Vec<_>) =
         schedule.decisions().iter().partition(|decision| decision.verb == Verb::Takes);
@@ -201,7 +204,7 @@ fn worth_reading(schedule: &Schedule) -> (Vec<String>, usize) {
     (decisions.map(explained).collect(), delays.len() - shown)
 }
 
-/// The line of a schedule. `cut 2 of 0: happens` does not explain itself.
+/// Formats a decision, with an explanation for cryptic lines such as `cut 2 of 0: happens`.
 fn explained(decision: &Decision) -> String {
     match decision.about.split_once(" of ").filter(|_| decision.verb == Verb::Happens) {
         Some((fault, "the servers")) => format!("{decision} (the test's own {fault})"),
@@ -210,10 +213,10 @@ fn explained(decision: &Decision) -> String {
     }
 }
 
-/// Of a failure message, so many lines of so many characters.
+/// The maximum number of lines of a failure message, and of characters per line.
 const MESSAGE: [usize; 2] = [5, 110];
 
-/// The message in a few short lines: a value follows the words that announce it.
+/// Shortens a message to a few short lines. A value is joined to the line that introduces it.
 fn shortened(message: &str) -> String {
     let [lines_max, width] = MESSAGE;
     let mut lines: Vec<String> = Vec::new();
@@ -244,7 +247,7 @@ fn first_line(text: &str) -> &str {
 mod tests {
     use super::*;
 
-    /// Goal: nobody takes for the cause what was only left over. Method: an account of a search that time has ended.
+    /// The faults that remain when time runs out are not presented as the cause.
     #[test]
     fn what_is_left_when_time_is_over_is_no_cause() {
         let account = Account {
@@ -276,7 +279,7 @@ mod tests {
         assert!(printed.lines().count() < 25 && !printed.contains("no other faults"), "{printed}");
     }
 
-    /// Goal: what the test itself does to a server reads differently from the fate of a message.
+    /// The test's own server faults are worded differently from other decisions.
     #[test]
     fn a_fault_of_the_test_is_explained() {
         let explained = |line| explained(&Decision::read(line).expect("a decision"));
@@ -287,7 +290,8 @@ mod tests {
         assert_eq!(explained("save 2 of 0: crash"), "save 2 of 0: crash");
     }
 
-    /// Goal: a wrong value is there with what it should be, however long both are. Method: the message of a read, and a short one.
+    /// A wrong value is shown with the expected value, however long both are. The test uses the
+    /// message of a failed read, and a short message.
     #[test]
     fn a_message_is_not_cut_before_what_it_announces() {
         let value = "x".repeat(500);

@@ -1,4 +1,4 @@
-//! All schedules of one scenario with so many faults, searched by several processes.
+//! Searches all schedules of one scenario with a given number of faults, in several processes.
 
 use std::{
     fs, io,
@@ -15,39 +15,39 @@ use crate::{
     runs::{Limits, run},
 };
 
-/// What is to be searched.
+/// The parameters of one level of the search.
 #[derive(Clone, Copy)]
 pub(crate) struct Level<'a> {
     pub(crate) case: TestCase,
-    /// The program that has it.
+    /// The suite that contains the scenario.
     pub(crate) suite: &'a Suite,
     pub(crate) wanted: &'a Wanted,
     pub(crate) faults: usize,
-    /// Which part of the last faults is tried; 1: all.
+    /// The fraction of the choices for the last fault that is tried. 1 means all.
     pub(crate) part: f64,
     pub(crate) time: Duration,
 }
 
-/// What has come of it.
+/// The result of one level.
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
     pub(crate) tried: u64,
-    /// No schedule is left, but for what was left out on purpose.
+    /// Whether all schedules were tried, except those that were deliberately skipped.
     pub(crate) is_whole: bool,
     pub(crate) found: Option<Found>,
-    /// Why the test does not run with this solution, if it does not.
+    /// Why the test was skipped for this solution, if it was.
     pub(crate) skipped: Option<String>,
     pub(crate) took: Duration,
 }
 
-/// A search ends by itself when its time is over; then its process has this long to do so.
+/// A search stops by itself when its time is up. Its process then has this long to exit.
 const GRACE: Duration = Duration::from_secs(30);
 
 impl Level<'_> {
-    /// Searches it.
+    /// Runs the search.
     ///
     /// # Errors
-    /// If a process of the search cannot do its work, or files cannot be written.
+    /// Fails if a search process cannot do its work, or if files cannot be written.
     pub(crate) async fn search(self) -> io::Result<Outcome> {
         let folder = tempfile::tempdir()?;
         let started = Instant::now();
@@ -75,14 +75,15 @@ impl Level<'_> {
             all.is_whole &= share.is_whole;
             if share.found.is_some() {
                 all.found = share.found;
-                // The others would search on for what is not needed any more.
+                // Stop the other processes, whose results are no longer needed.
                 break;
             }
         }
         Ok(Outcome { took: started.elapsed(), ..all })
     }
 
-    /// The one run without a further fault: one like any other, with a guard that says where it hangs if it does not go on.
+    /// Executes the single run without additional faults. It is a normal run, with a guard that
+    /// reports where it hangs.
     async fn fault_free(&self, file: &Path) -> io::Result<Outcome> {
         fs::write(file, "")?;
         let ended = self.run(Play::Schedule(file.to_owned()), Limits::default()).await;
@@ -117,7 +118,7 @@ impl Level<'_> {
     }
 }
 
-/// What a process has written; none if it has not come to its end.
+/// Reads a process's report. Returns `None` if the process did not finish.
 fn read(report: &Path) -> io::Result<Option<Outcome>> {
     let text = match fs::read_to_string(report) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

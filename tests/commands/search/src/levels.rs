@@ -1,4 +1,4 @@
-//! First no fault in any scenario, then one, then two.
+//! Searches all scenarios with no faults, then with one, then with two, and so on.
 
 use std::{
     io,
@@ -10,27 +10,29 @@ use runner::{output::grouped, suites::Suite};
 
 use crate::{Found, level::Level};
 
-/// Schedules a process tries in a second, until that is known.
+/// The assumed number of schedules per second and process, until the rate has been measured.
 const USUAL_RATE: f64 = 1000.0;
-/// So much of the time that is left is planned for: estimates are estimates.
+/// The fraction of the remaining time that is planned for, because the estimates are inexact.
 const PLANNED: f64 = 0.8;
-/// Of fewer schedules, most of the time is the start of the processes.
+/// The minimum number of schedules for measuring the rate. With fewer, starting the processes takes
+/// most of the time.
 const SAMPLE_MIN: u64 = 500;
 
-/// What is searched for, and for how long.
+/// The options of a search.
 #[derive(Clone, Debug)]
 pub struct Wanted {
-    /// The most faults of a schedule.
+    /// The maximum number of faults in a schedule.
     pub faults: usize,
-    /// The timers of the servers are drawn from it.
+    /// The seed that determines the servers' timers.
     pub seed: u64,
-    /// The search ends after this time on the wall, and says what was tried by then.
+    /// The search stops after this much wall time, and reports what it has tried.
     pub time: Duration,
-    /// Whether it also tries what should show nothing new.
+    /// Whether to also try schedules that are expected to be redundant.
     pub unreduced: bool,
-    /// Processes that search at the same time.
+    /// The number of processes that search in parallel.
     pub jobs: usize,
-    /// From where on, in a run that has a schedule, and in which nothing is wrong; none: where the test says so, in a run without faults.
+    /// The point at which the search starts, in a scheduled run that passes. If `None`, it starts
+    /// where the test allows faults, in a fault-free run.
     pub start: Option<Start>,
 }
 
@@ -38,7 +40,7 @@ pub struct Wanted {
 #[derive(Debug, Default, PartialEq)]
 struct Tried {
     tried: u64,
-    /// About so many schedules there are.
+    /// The estimated total number of schedules.
     there_are: u64,
     is_whole: bool,
 }
@@ -50,7 +52,8 @@ struct Scenario<'a> {
     schedules: Vec<u64>,
 }
 
-/// How many schedules there are with one fault more. Each that is known can be followed by any of the first faults, but in one order only.
+/// Estimates the number of schedules with one more fault. Each known schedule can be combined with
+/// any first fault, but in only one order.
 fn expected(schedules: &[u64]) -> u64 {
     match schedules {
         [] => 1,
@@ -65,17 +68,18 @@ pub struct Search<'a> {
     wanted: &'a Wanted,
     scenarios: Vec<Scenario<'a>>,
     until: Instant,
-    /// Schedules in a second, of all processes together.
+    /// Schedules per second, for all processes together.
     rate: f64,
     levels: Vec<Tried>,
-    /// Tests that do not run with this solution, each with the reason.
+    /// The tests that were skipped for this solution, each with the reason.
     skipped: Vec<String>,
 }
 
 impl<'a> Search<'a> {
-    /// Its time begins now. Each test comes with the program that has it.
+    /// Creates a search, whose time limit starts now. Each test is given with the suite that
+    /// contains it.
     pub fn new(wanted: &'a Wanted, scenarios: impl IntoIterator<Item = (TestCase, &'a Suite)>) -> Self {
-        // The run that a search begins in has been done.
+        // The run in which the search starts has already been executed.
         let known = wanted.start.as_ref().map(|_| Tried { tried: 1, there_are: 1, is_whole: true });
         let schedules: Vec<u64> = known.iter().map(|level| level.tried).collect();
         let scenario = |(case, suite)| Scenario { case, suite, schedules: schedules.clone() };
@@ -84,10 +88,11 @@ impl<'a> Search<'a> {
         Search { wanted, scenarios, until, rate, levels: known.into_iter().collect(), skipped: Vec::new() }
     }
 
-    /// One number of faults after the other, until something is found or the time is over. `progress` hears of each that is done.
+    /// Searches with an increasing number of faults, until it finds a failure or time runs out.
+    /// Calls `progress` after each completed level.
     ///
     /// # Errors
-    /// If a process of the search cannot do its work, or files cannot be written.
+    /// Fails if a search process cannot do its work, or if files cannot be written.
     pub async fn all_levels(
         &mut self,
         progress: impl Fn(String) + Send,
@@ -106,15 +111,15 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    /// Runs so far.
+    /// Returns the number of runs so far.
     pub fn runs(&self) -> u64 {
         self.levels.iter().map(|level| level.tried).sum()
     }
 
-    /// What it means that nothing was found: no more than was tried.
+    /// Describes a search that found nothing, claiming no more than was tried.
     pub fn sentence(&self) -> String {
         match &self.levels[..] {
-            // How many there are in the middle of a run, nobody knows before.
+            // The number of schedules from the middle of a run is not known in advance.
             [_, first] if self.wanted.start.is_some() && !first.is_whole => format!(
                 "{} schedules with 1 fault tried, and there are more; none breaks an invariant",
                 grouped(first.tried)
@@ -123,7 +128,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// All scenarios with so many faults. Each has its share of the time that is left.
+    /// Searches all scenarios with this many faults. Each gets an equal share of the remaining
+    /// time.
     async fn level(&mut self, faults: usize, all: &mut Tried) -> io::Result<Option<(TestCase, Found)>> {
         let (count, mut skipped) = (self.scenarios.len(), Vec::new());
         for place in 0..count {
@@ -160,7 +166,8 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    /// Which part of the last faults can be tried in that time, if there are so many schedules.
+    /// Returns the fraction of the last faults that can be tried in `time`, given `expected`
+    /// schedules.
     fn part(&self, expected: u64, time: Duration) -> f64 {
         (self.rate * time.as_secs_f64() * PLANNED / expected.max(1) as f64).min(1.0)
     }

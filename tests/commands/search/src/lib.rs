@@ -1,4 +1,4 @@
-//! The search of `lab explore`, for other programs: `lab play` begins one in the middle of a run.
+//! The search of `lab explore` as a library. `lab play` uses it to search from the middle of a run.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -17,16 +17,16 @@ use std::{num::NonZeroUsize, thread};
 pub use levels::{Search, Wanted};
 pub use runs::{Limits, run};
 
-/// A schedule that breaks something.
+/// A schedule that causes a failure.
 #[derive(Debug)]
 pub struct Found {
-    /// As a file has it.
+    /// The schedule, in the file format.
     pub schedule: String,
-    /// What it breaks.
+    /// The failure that it causes.
     pub failure: protocol::Failure,
 }
 
-/// So many processes can do something at the same time.
+/// Returns the number of processes that can run in parallel.
 pub fn cores() -> usize {
     thread::available_parallelism().map_or(1, NonZeroUsize::get)
 }

@@ -1,5 +1,6 @@
-//! `lab explore`: tries every schedule with few faults in bounded scenarios, fewest first. `lab shrink`: makes of a failed run the smallest schedule that fails in
-//! the same way. Both end in an event summary.
+//! `lab explore` tries every schedule with a few faults in bounded scenarios, fewest faults first.
+//! `lab shrink` reduces a failed run to the smallest schedule that fails in the same way. Both
+//! finish with an event summary.
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -11,8 +12,9 @@
 //! | `summary` | what happened, in the paper's words? |
 //! | `answer` | for people, or for a program? |
 //!
-//! A program of its own, next to `lab`. Which schedules are tried, the library of this crate knows; how a search is done inside a run, the crate
-//! `simulator`; how a list becomes short, `protocol::schedule`. Start reading at `explore::explore`.
+//! This is a separate program, installed next to `lab`. This crate's library chooses the schedules
+//! to try, the `simulator` crate searches inside a run, and `protocol::schedule` shrinks a list.
+//! Start reading at `explore::explore`.
 
 mod answer;
 mod cli;
@@ -37,7 +39,7 @@ fn conduct(command: &cli::Command) -> io::Result<u8> {
     Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut signals = Signals::new()?;
         tokio::select! {
-            // Dropping the other side ends whatever it has started.
+            // Dropping the other branch ends everything that it has started.
             code = signals.next() => Ok(code),
             code = async {
                 match command {

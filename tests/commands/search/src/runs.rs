@@ -1,4 +1,4 @@
-//! One run, as `lab test` does it.
+//! Executes one run in the same way as `lab test`.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use runner::{
     suites::Suite,
 };
 
-/// Does one run of a test that this suite has. The run is strict, so that a search also finds and
+/// Executes one run of a test in this suite. The run is strict, so that a search also finds and
 /// shrinks warnings.
 pub async fn run(
     suite: &Suite,
@@ -24,11 +24,11 @@ pub async fn run(
     child::run(suite.command().into(), &spec, None).await
 }
 
-/// How long a run may take, if not as long as usual.
+/// Overrides for a run's default time limits.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Limits {
-    /// On the wall, more or less.
+    /// The approximate limit on wall time.
     pub wall: Option<Duration>,
-    /// On its own clock.
+    /// The limit on the run's own clock.
     pub seconds: Option<f64>,
 }

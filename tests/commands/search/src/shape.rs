@@ -1,10 +1,12 @@
-//! Whether two failures are the same one.
+//! Decides whether two failures are the same.
 
 use protocol::Failure;
 
-/// What a failure has in common with others of the same cause: its kind, and its first line without what differs from run to run.
+/// Returns what failures with the same cause have in common: the kind, and the first line without
+/// the details that vary between runs.
 ///
-/// A broken invariant is known by its name: which servers broke it in which term is a matter of the run.
+/// A violated invariant is identified by its name alone, because the servers and the term vary
+/// between runs.
 pub(crate) fn shape(failure: &Failure) -> String {
     let first = failure.message.lines().next().unwrap_or_default();
     let invariant = first

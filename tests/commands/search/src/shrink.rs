@@ -1,4 +1,4 @@
-//! `lab shrink`: from all decisions of a run to those that its failure needs.
+//! `lab shrink`: reduces a run's decisions to those that its failure needs.
 
 use std::{
     io,
@@ -72,7 +72,7 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
         );
         return Ok(HARNESS_FAULT);
     }
-    // Without the time to do it again even once, the run itself has to show what is wrong.
+    // If there was no time for even one replay, report the original run and its trace.
     let (schedule, traced) = smallest.map_or((noted.clone(), Some(&*events)), |smallest| (smallest, None));
     let found = Found { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
     let mut account = play(&case, question.seed, &found, traced).await?;
@@ -81,22 +81,22 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
     Ok(FAILED)
 }
 
-/// Does the runs.
+/// Runs the candidate schedules.
 struct Shrinker<'a> {
     case: TestCase,
     seed: u64,
     jobs: usize,
     until: Instant,
-    /// So long the run itself has taken.
+    /// The wall time of the original run.
     wall_seconds: f64,
     folder: &'a Path,
-    /// All that the run itself went by.
+    /// All decisions of the original run.
     noted: &'a Schedule,
     failure: Failure,
     /// Whether the test's own crashes and cuts are decisions too.
     with_test_faults: bool,
     runs: std::cell::Cell<u64>,
-    /// The time was over before every fault had been tried.
+    /// Whether time ran out before every fault had been tried.
     is_unfinished: std::cell::Cell<bool>,
 }
 
@@ -119,7 +119,7 @@ impl<'a> Shrinker<'a> {
             with_test_faults: holds_always(&failure) || noted.only_listed_faults(),
             failure,
             runs: std::cell::Cell::new(1),
-            // Until every fault has been tried.
+            // This stays true until every fault has been tried.
             is_unfinished: std::cell::Cell::new(true),
         }
     }
@@ -132,14 +132,16 @@ impl<'a> Shrinker<'a> {
         self.noted.with_decisions(decisions.to_vec()).with_only_listed_faults(self.with_test_faults)
     }
 
-    /// The smallest schedule that was found in time. None if not even the whole one fails alike.
+    /// Returns the smallest schedule found in time, or `None` if not even the full schedule fails
+    /// in the same way.
     async fn smallest(&self, all: &[Decision]) -> io::Result<Option<Schedule>> {
         let is_meant = |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
         let all: Vec<Decision> = all.iter().filter(is_meant).cloned().collect();
         if self.is_late() || self.first_alike(std::slice::from_ref(&all)).await?.is_none() {
             return Ok(None);
         }
-        // Faults are few, and what one wants to know; usual delays are many.
+        // Shrink the faults first, because they are few and interesting, while normal delays are
+        // many.
         let is_delay = |decision: &Decision| decision.verb == Verb::Takes;
         let (delays, faults) = self.without_kinds(all).await?.into_iter().partition(is_delay);
         let (faults, is_whole) = self.fewest(faults, &delays).await?;
@@ -148,7 +150,8 @@ impl<'a> Shrinker<'a> {
         Ok(Some(self.schedule(&[faults, delays].concat())))
     }
 
-    /// As few of these as time allows, while the others stay; and whether it allowed to try them all.
+    /// Shrinks `all` as far as time allows, while keeping `others`. Also returns whether there was
+    /// time to try every removal.
     async fn fewest(&self, all: Vec<Decision>, others: &[Decision]) -> io::Result<(Vec<Decision>, bool)> {
         let mut shrinking = Shrinking::new(all);
         loop {
@@ -162,7 +165,8 @@ impl<'a> Shrinker<'a> {
         }
     }
 
-    /// Most decisions of a run say how long a message takes, and mostly that does not matter: whole kinds go at once.
+    /// Removes whole kinds of decisions at once. Most decisions are message delays, which rarely
+    /// matter.
     async fn without_kinds(&self, mut kept: Vec<Decision>) -> io::Result<Vec<Decision>> {
         let kinds: [&[Verb]; 5] = [
             &[Verb::Takes, Verb::Fails, Verb::Waits, Verb::Again, Verb::Lost],
@@ -186,22 +190,26 @@ impl<'a> Shrinker<'a> {
         Ok(kept)
     }
 
-    /// A candidate that has not failed by then will not fail in the same way any more: with fewer faults some things take longer, but not much. Where time
-    /// itself is what ran out, a candidate has as much of it. And none goes on when the time for all is over, or when it has taken far longer than the run: on a
-    /// fault-free network many clients do ten times as much, and that is no smaller run.
+    /// Returns a candidate's time limits. A candidate that has not failed somewhat later than the
+    /// original will not fail in the same way, because fewer faults make things take only slightly
+    /// longer. If the original ran out of time, the candidate gets the same limit. A candidate is
+    /// also stopped when the overall time is up, or when it takes far more wall time than the
+    /// original. On a fault-free network many clients do ten times as much work, and such a run is
+    /// not smaller.
     fn limits(&self) -> Limits {
         const LATER: f64 = 1.5;
         const AT_LEAST: f64 = 5.0;
         let is_of_time = matches!(self.failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
         let seconds = (!is_of_time).then_some(self.failure.seconds * LATER + AT_LEAST);
         let left = self.until.saturating_duration_since(Instant::now());
-        // The first repetition is the same run once more, and decides whether there is anything to shrink.
+        // The first replay repeats the original run, and shows whether there is anything to shrink.
         let is_same = self.runs.get() == 1;
         let most = if is_same { left } else { left.min(Duration::from_secs_f64(2.0 * self.wall_seconds)) };
         Limits { seconds, wall: Some(most.max(Duration::from_secs(1))) }
     }
 
-    /// Plays these schedules at the same time: the place of the first that fails as the run did.
+    /// Runs these schedules in parallel. Returns the index of the first one that fails like the
+    /// original run.
     async fn first_alike(&self, candidates: &[Vec<Decision>]) -> io::Result<Option<usize>> {
         let mut plays = Vec::new();
         for (place, candidate) in candidates.iter().enumerate() {
@@ -217,8 +225,9 @@ impl<'a> Shrinker<'a> {
     }
 }
 
-/// Whether the failure is one whatever the test does: a broken invariant, a panic, commands that differ. Others say what the test expected after what it had
-/// done to the servers, and mean nothing if it had not.
+/// Returns whether the failure is a bug whatever the test does, such as a violated invariant, a
+/// panic, or differing commands. Other failures reflect what the test expects after its own faults,
+/// and mean nothing without those faults.
 fn holds_always(failure: &Failure) -> bool {
     failure.message.contains('§') || matches!(failure.kind, FailureKind::Panic | FailureKind::Apply)
 }

@@ -8,27 +8,29 @@ use std::{
 use protocol::schedule::{Decision, Schedule, Verb};
 use trace::{Event, Messages, Sentence, Trace, Weight, What, history, paper_name, seconds};
 
-/// A summary has no more lines than this.
+/// The maximum number of lines in a summary.
 const LINES_MAX: usize = 25;
-/// Where shards move, so many of them are about the key in question, and so many about faults.
+/// In a run with shards, the maximum number of lines about the affected key. `OF_FAULTS` limits the
+/// lines about faults.
 const OF_A_KEY: usize = 10;
 const OF_FAULTS: usize = 6;
-/// What happens within a millisecond happens at the same time.
+/// Events within about a millisecond count as simultaneous.
 const SAME_MICROS: u64 = 1_500;
-/// So many lines back a series is looked for. There may be a million.
+/// How many lines back to look for a series. There may be a million lines.
 const LOOK_BACK: usize = 50;
-/// So many servers are named that do the same.
+/// The maximum number of servers that one line names.
 const NAMED_MAX: usize = 3;
 
-/// One line: an event, and the servers that do the same at that time.
+/// One line: an event, and the servers that do the same thing at that time.
 struct Line<'a> {
     event: &'a Event,
     sentence: Sentence,
     servers: Vec<String>,
 }
 
-/// The faults, what decides in Raft, and what clients saw, up to the failure. Where that is too much, what matters least is left out. Where
-/// shards move, the history of the key in question takes the place of Raft.
+/// Summarizes the faults, Raft's decisive events and what clients saw, up to the failure. If there
+/// are too many lines, the least important are omitted. In a run with shards, the affected key's
+/// history replaces Raft's events.
 pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     let mut lines = lines(trace);
     let (mut texts, most) = match history::way(trace, OF_A_KEY) {
@@ -47,9 +49,9 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     texts.into_iter().map(|(micros, text)| format!("{:>10}  {text}", seconds(micros))).collect()
 }
 
-/// All sentences from the begin of the test to its failure.
+/// Returns all sentences from the start of the test to its failure.
 fn lines(trace: &Trace) -> Vec<Line<'_>> {
-    // A trace has it from a run that could read it.
+    // The run that wrote the trace could parse this schedule, so it is valid.
     let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
     let (faults, messages, mut away) = (faults(&schedule), Messages::new(&trace.events), Away::default());
     let begin = trace.events.iter().position(|event| matches!(event.what(), What::Begins { .. }));
@@ -68,7 +70,8 @@ fn lines(trace: &Trace) -> Vec<Line<'_>> {
     lines
 }
 
-/// One line for what several servers do at the same time, and of a series its last one.
+/// Merges what several servers do at the same time into one line, and keeps only the last line of a
+/// series.
 fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
     let mut joined: Vec<Line<'_>> = Vec::new();
     for line in lines {
@@ -92,7 +95,8 @@ fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
     joined
 }
 
-/// Where the same server has just done the same with another entry. Minor events and other series do not interrupt it.
+/// Returns the index of the recent line in which the same server did the same thing for another
+/// entry. Minor events and other series do not interrupt a series.
 fn series(earlier: &[Line<'_>], line: &Line<'_>) -> Option<usize> {
     let recent = earlier.iter().enumerate().rev().take(if line.sentence.is_series { LOOK_BACK } else { 0 });
     let mut recent =
@@ -110,7 +114,8 @@ struct Away<'a> {
 }
 
 impl<'a> Away<'a> {
-    /// Tests also connect servers that are connected, and cut off those that they crash.
+    /// Returns false for an event that changes nothing. Tests also connect servers that are already
+    /// connected, and disconnect servers that they crash.
     fn is_news(&mut self, event: &'a Event) -> bool {
         let server = event.server();
         match event.what() {
@@ -125,7 +130,7 @@ impl<'a> Away<'a> {
     }
 }
 
-/// What a schedule does to requests and replies, in words, by their names.
+/// Descriptions of a schedule's faults, by the name of the request or reply.
 type Faults<'a> = HashMap<&'a str, Vec<String>>;
 
 fn faults(schedule: &Schedule) -> Faults<'_> {
@@ -138,7 +143,7 @@ fn faults(schedule: &Schedule) -> Faults<'_> {
     faults
 }
 
-/// What happens to the request or reply that leaves with this event.
+/// Describes the faults that hit the request or reply that this event sends.
 fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<Sentence> {
     let message = messages.of(event)?;
     let (about, answer) = match event.what() {
@@ -147,7 +152,7 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
         _ => return None,
     };
     let mut done = faults.get(&*about)?.clone();
-    // How late the caller learns of a loss is no second fault.
+    // A delay in reporting a loss to the caller is not a second fault.
     if done.iter().any(|fault| fault == LOST) {
         done.retain(|fault| !fault.starts_with(HELD_UP));
     }
@@ -169,7 +174,7 @@ fn done(decision: &Decision) -> Option<String> {
 const LOST: &str = "is lost";
 const HELD_UP: &str = "is held up";
 
-/// As the paper writes the names of its RPCs.
+/// Converts a method's name to camel case, as the paper writes its RPCs.
 fn camel(method: &str) -> String {
     let word = |word: &str| {
         let mut letters = word.chars();
@@ -243,7 +248,8 @@ mod tests {
         assert!(lines[0].ends_with("S2 crashes"), "{lines:?}");
     }
 
-    /// Goal: where shards move, one reads what has happened to the key, and not who has led. Method: a key whose shard moves, while all servers of a group crash.
+    /// In a run with shards, the summary shows what happened to the key, and not who was leader.
+    /// Here a key's shard moves while all servers of a group crash.
     #[test]
     fn where_shards_move_the_summary_is_about_the_key() {
         let crash = |server: &str| json!({"t": 30, "topic": "CRASH", "server": server, "event": "crash"});
