@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+const POSTPONED: &str = "POSTPONED";
+
 /// An answer. All text in it is the labs': see [`super::text`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Answer {
@@ -24,6 +26,16 @@ pub(super) enum Answer {
 impl Answer {
     /// Done.
     pub(super) const OK: Answer = Answer::Word("OK");
+
+    /// The answer to steps that were left undone because of [`Step::Limits`](super::steps::Step).
+    /// No client ever sees it.
+    pub(super) fn postponed() -> Answer {
+        Answer::Error(POSTPONED.into())
+    }
+
+    pub(super) fn is_postponed(&self) -> bool {
+        matches!(self, Answer::Error(text) if text == POSTPONED)
+    }
 
     /// Some text.
     pub(super) fn text(text: impl Into<String>) -> Answer {

@@ -9,16 +9,20 @@
 //! | `resp` | what do Redis clients want? |
 //! | `kv_store` | how does the service of Lab 3 do it? |
 //! | `steps`, `answer` | what do Redis clients ask of its map, beyond the labs' commands, and what does it answer? |
+//! | `limits` | how large may commands, values and replies be? |
 //! | `status`, `metrics`, `log` | how is the server, and how is that reported? |
+//! | `registration` | how does a group of Lab 4 tell the controller its id? |
 //! | `text` | how do bytes become the labs' text? |
 
 mod answer;
 mod file;
 mod kv_store;
+mod limits;
 mod log;
 mod metrics;
 mod place;
 mod port;
+pub mod registration;
 mod resp;
 mod settings;
 pub mod status;

@@ -55,8 +55,12 @@ impl Place {
             party = party.with_tls(Tls::load(folder).map_err(|error| Usage(error.to_string()))?);
         }
         let ends = settings.peers.iter().enumerate();
-        let peers = ends.map(|(id, address)| party.end_to(&name(id), address)).collect();
+        let peers: Vec<End> = ends.map(|(id, address)| party.end_to(&name(id), address)).collect();
         port::check(&own, &party, settings.insecure).await?;
+        if let Some(folder) = &settings.data {
+            let checked = Raft::check_directory(folder, &peers, me).await;
+            checked.with_context(|| format!("{} was left unchanged", folder.display()))?;
+        }
         let listener = party.listen(&own).await.with_context(|| format!("cannot listen at {own}"))?;
         let open = async |address: &Option<String>| match address {
             Some(address) => Port::open(address, &party, settings.insecure).await.map(Some),
@@ -76,6 +80,7 @@ impl Place {
         };
         let persister = persister.limited(settings.store_bytes_max).replaceable();
         let persister = if settings.accept_loss { persister.accepting_loss() } else { persister };
+        let persister = if settings.restored { persister.restored() } else { persister };
         tracing::info!(
             "goes on with {} MB of log and {} MB of snapshot",
             persister.raft_state_size() >> 20,
@@ -141,7 +146,7 @@ impl Place {
     /// Serves the others until it is stopped.
     ///
     /// # Errors
-    /// If its disk fails: then it must not go on. If it cannot listen for signals.
+    /// If its disk fails, its peers belong to another group, or it cannot listen for signals.
     pub async fn serve(self, services: Arc<Server>, raft: &Raft) -> anyhow::Result<()> {
         if self.redis.is_some() {
             return Err(Usage("this server keeps no keys, so it has no use for --redis".into()).into());
@@ -161,11 +166,13 @@ impl Place {
                 interrupted = tokio::signal::ctrl_c() => interrupted?,
             }
             close(&self.answering).await;
+            self.persister.close().await;
             anyhow::Ok(())
         };
         tokio::select! {
             () = self.listener.serve(services) => {}
             ended = asked_to_end => ended?,
+            mismatch = raft.mismatch() => return Err(mismatch.into()),
             error = self.persister.failure() => anyhow::bail!("the disk has failed, and nothing is certain there: {error}"),
         }
         tracing::info!("ends");

@@ -33,8 +33,12 @@ pub struct Settings {
     /// Where to keep its state; without it, the server remembers nothing when it ends
     #[arg(long, value_name = "FOLDER", value_parser = paths())]
     pub(super) data: Option<PathBuf>,
-    /// If most servers of the group have lost data, go on with the most that one of them has: acknowledged writes may
-    /// be gone
+    /// The data directory was restored from a copy: wait for all other servers before voting. Pass
+    /// this until the server has caught up, and leave it out at later starts
+    #[arg(long)]
+    pub(super) restored: bool,
+    /// If most servers of the group have lost data, continue from the most complete surviving log.
+    /// Acknowledged writes may be gone
     #[arg(long)]
     pub(super) accept_loss: bool,
     /// How much keys and values may have together, in bytes: then only what needs no room is done

@@ -1,16 +1,25 @@
 //! What Redis clients ask of the map, beyond the three commands of the labs. All steps of one command are in one
 //! entry of the log: nobody sees some of them done and others not.
 
-use std::iter;
+use std::{iter, ops::Range};
 
 use serde::{Deserialize, Serialize};
 
-use super::{SLOTS, answer::Answer, slot, text};
+use super::{
+    SLOTS,
+    answer::Answer,
+    limits::{PIPELINED_REPLY_BYTES_MAX, REPLY_BYTES_MAX, REPLY_TOO_LARGE, VALUE_BYTES_MAX, VALUE_TOO_LARGE},
+    slot, text,
+};
 use crate::values::Values;
 
 /// About so many keys make a part of a scan.
 const SCAN_KEYS: usize = 10_000;
 const SCAN_PARTS_MAX: usize = 64;
+/// What each name in a list of keys counts in addition to its length.
+const NAME_BYTES: usize = 8;
+/// The longest value that [`Step::Add`] can make.
+const NUMBER_BYTES: usize = 20;
 
 const NO_INTEGER: &str = "ERR value is not an integer or out of range";
 const OVERFLOW: &str = "ERR increment or decrement would overflow";
@@ -54,6 +63,15 @@ pub(super) enum Step {
     Scan(u16),
     /// How many bytes all keys and values have.
     Bytes,
+    /// Comes first and has no answer. A later write that would exceed a limit is refused.
+    ///
+    /// Logs of data format 2 lack this step. Their writes may have been acknowledged, so they take
+    /// effect whatever their size, and only the reply is limited.
+    Limits {
+        /// If true and the reply could exceed [`PIPELINED_REPLY_BYTES_MAX`], no step is carried out
+        /// and the only answer is [`Answer::postponed`].
+        is_pipelined: bool,
+    },
 }
 
 /// On what condition values are replaced.
@@ -73,6 +91,20 @@ impl Steps {
         Steps { place: place.into(), steps: vec![Step::Delete(Vec::new())] }
     }
 
+    /// Appends to a value, unless it would grow too large. See [`Steps::refusal`].
+    pub fn append(key: String, value: String) -> Steps {
+        Steps {
+            place: key.clone(),
+            steps: vec![Step::Limits { is_pipelined: false }, Step::Append(key, value)],
+        }
+    }
+
+    /// Returns the error message in the service's output for a single step, if it was refused.
+    pub fn refusal(mut output: &str) -> Option<String> {
+        let Answer::Error(message) = Answer::read(&mut output)? else { return None };
+        Some(message)
+    }
+
     /// Whether the map stays as it is.
     pub(crate) fn is_read(&self) -> bool {
         self.steps.iter().all(Step::is_read)
@@ -86,10 +118,41 @@ impl Steps {
     /// Carries them out, and tells the answer to each.
     pub(crate) fn carry_out(self, values: &mut Values) -> String {
         let mut answers = String::new();
-        for step in self.steps {
-            step.carry_out(values).write(&mut answers);
+        let limits = self.steps.first().filter(|step| matches!(step, Step::Limits { .. }));
+        if limits == Some(&Step::Limits { is_pipelined: true })
+            && self.reply_bound(values) > PIPELINED_REPLY_BYTES_MAX
+        {
+            Answer::postponed().write(&mut answers);
+            return answers;
+        }
+        let (refuses_writes, mut replied) = (limits.is_some(), 0);
+        for step in self.steps.into_iter().skip(usize::from(refuses_writes)) {
+            let bytes = step.reply_bytes(values);
+            // A larger value from an older log can still be read by itself.
+            let is_only_value = replied == 0 && step.values_returned() == 1;
+            let answer = if replied + bytes > REPLY_BYTES_MAX && bytes > 0 && !is_only_value {
+                if !refuses_writes && !step.is_read() {
+                    step.carry_out(values);
+                }
+                Answer::Error(REPLY_TOO_LARGE.into())
+            } else if refuses_writes && step.outgrows_value(values) {
+                Answer::Error(VALUE_TOO_LARGE.into())
+            } else {
+                replied += bytes;
+                step.carry_out(values)
+            };
+            answer.write(&mut answers);
         }
         answers
+    }
+
+    /// An upper bound for the bytes of values in the reply. Earlier steps may grow each of them.
+    fn reply_bound(&self, values: &Values) -> usize {
+        let growth = self.new_bytes() + NUMBER_BYTES;
+        let bound = |step: &Step| {
+            step.values_returned().saturating_mul(growth).saturating_add(step.reply_bytes(values))
+        };
+        self.steps.iter().map(bound).fold(0, usize::saturating_add)
     }
 }
 
@@ -98,6 +161,7 @@ impl Step {
         match self {
             Step::Get(_) | Step::GetAll(_) | Step::Part(..) | Step::Length(_) => true,
             Step::Count(_) | Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes => true,
+            Step::Limits { .. } => true,
             Step::Set { .. } | Step::Append(..) | Step::Add(..) | Step::Delete(_) | Step::Take(_) => false,
         }
     }
@@ -109,7 +173,7 @@ impl Step {
             Step::Take(key) | Step::Part(key, ..) | Step::Length(key) => vec![key],
             Step::GetAll(keys) | Step::Delete(keys) | Step::Count(keys) => keys.iter_mut().collect(),
             Step::Set { pairs, .. } => pairs.iter_mut().map(|(key, _)| key).collect(),
-            Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes => Vec::new(),
+            Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes | Step::Limits { .. } => Vec::new(),
         }
     }
 
@@ -118,8 +182,46 @@ impl Step {
         match self {
             Step::Set { pairs, .. } => pairs.iter().map(|(key, value)| key.len() + value.len()).sum(),
             Step::Append(key, value) => key.len() + value.len(),
+            Step::Add(key, _) => key.len(),
             _ => 0,
         }
+    }
+
+    /// How many bytes the client has sent for its keys and values.
+    pub(super) fn argument_bytes(&mut self) -> usize {
+        let bytes = |text: &String| text.chars().count();
+        let values = match self {
+            Step::Set { pairs, .. } => pairs.iter().map(|(_, value)| bytes(value)).sum(),
+            Step::Append(_, value) => bytes(value),
+            _ => 0,
+        };
+        values + self.keys().into_iter().map(|key| bytes(key)).sum::<usize>()
+    }
+
+    /// How many stored values its answer contains.
+    pub(super) fn values_returned(&self) -> usize {
+        match self {
+            Step::Get(_) | Step::Take(_) | Step::Part(..) | Step::Set { give_old: true, .. } => 1,
+            Step::GetAll(keys) => keys.len(),
+            _ => 0,
+        }
+    }
+
+    /// How many bytes of keys and values its answer would contain. A scan limits itself.
+    fn reply_bytes(&self, values: &Values) -> usize {
+        match self {
+            Step::Get(key) | Step::Take(key) => values.length(key),
+            Step::GetAll(keys) => keys.iter().map(|key| values.length(key)).sum(),
+            Step::Set { pairs, give_old: true, .. } => pairs.first().map_or(0, |(key, _)| values.length(key)),
+            Step::Part(key, first, last) => part(values.length(key), *first, *last).len(),
+            Step::Keys => values.keys().map(name_bytes).sum(),
+            _ => 0,
+        }
+    }
+
+    /// Whether it would make a value too large. All other values fit into one command.
+    fn outgrows_value(&self, values: &Values) -> bool {
+        matches!(self, Step::Append(key, more) if values.length(key) + text::to_bytes(more).len() > VALUE_BYTES_MAX)
     }
 
     fn carry_out(self, values: &mut Values) -> Answer {
@@ -139,7 +241,7 @@ impl Step {
             Step::Take(key) => Answer::maybe(values.remove(&key)),
             Step::Part(key, first, last) => {
                 let value = values.get(&key).map_or_else(Default::default, text::to_bytes);
-                Answer::Text(text::from_bytes(part(&value, first, last)))
+                Answer::Text(text::from_bytes(value.get(part(value.len(), first, last)).unwrap_or_default()))
             }
             Step::Length(key) => count(values.length(&key)),
             Step::Count(keys) => count(keys.iter().filter(|key| values.contains_key(key)).count()),
@@ -151,6 +253,7 @@ impl Step {
             }
             Step::Scan(first) => scan(values, first),
             Step::Bytes => count(values.bytes()),
+            Step::Limits { .. } => Answer::OK,
         }
     }
 }
@@ -179,23 +282,36 @@ fn add(values: &mut Values, key: String, number: i64) -> Answer {
     Answer::Number(sum)
 }
 
-fn part(value: &[u8], first: i64, last: i64) -> &[u8] {
-    let length = value.len() as i64;
+/// The bytes from `first` to `last` in a value of this length. Negative ones count from the end.
+fn part(length: usize, first: i64, last: i64) -> Range<usize> {
+    let length = length as i64;
     let place = |place: i64| if place < 0 { length.saturating_add(place).max(0) } else { place.min(length) };
     let end = place(last).saturating_add(1).min(length);
     if first < 0 && last < 0 && first > last {
-        return &[];
+        return 0..0;
     }
-    value.get(place(first) as usize..end as usize).unwrap_or_default()
+    place(first) as usize..end as usize
+}
+
+fn name_bytes(key: &str) -> usize {
+    key.len() + NAME_BYTES
 }
 
 /// A map has no place at which one could go on after it has changed. So each part goes through all of it, and takes
 /// the keys of some slots: of more if there are many keys, or the parts would be too many.
 fn scan(values: &Values, first: u16) -> Answer {
     let parts = (values.len() / SCAN_KEYS).clamp(1, SCAN_PARTS_MAX) as u16;
-    let end = first.saturating_add(SLOTS / parts);
+    let mut end = first.saturating_add(SLOTS / parts);
+    let in_slots = |slots: Range<u16>| values.keys().filter(move |key| slots.contains(&slot(key)));
+    let is_small_store = values.bytes() <= REPLY_BYTES_MAX;
+    while !is_small_store && in_slots(first..end).map(name_bytes).sum::<usize>() > REPLY_BYTES_MAX {
+        if end == first + 1 {
+            return Answer::Error(REPLY_TOO_LARGE.into());
+        }
+        end = first + (end - first) / 2;
+    }
     let next = if end < SLOTS { end } else { 0 };
-    let keys = values.keys().filter(|key| (first..end).contains(&slot(key)));
+    let keys = in_slots(first..end);
     Answer::List(iter::once(Answer::Number(next.into())).chain(keys.map(Answer::text)).collect())
 }
 
@@ -245,6 +361,74 @@ mod tests {
         }
         let steps = vec![Step::Get(k()), set("k", "2", Only::Always, false)];
         assert!(!Steps { place: k(), steps }.is_read(), "one of them changes something");
+    }
+
+    fn all(values: &mut Values, steps: Vec<Step>) -> Vec<Answer> {
+        let text = Steps { place: String::new(), steps }.carry_out(values);
+        let mut rest = text.as_str();
+        iter::from_fn(|| Answer::read(&mut rest)).collect()
+    }
+
+    /// A map in which `k` has just over half of what a value or a reply may have.
+    fn half_full() -> (Values, String) {
+        let (mut values, half) = (Values::default(), "x".repeat(REPLY_BYTES_MAX / 2 + 1));
+        values.insert("k", &half);
+        (values, half)
+    }
+
+    #[test]
+    fn a_step_that_would_exceed_a_limit_is_refused_and_changes_nothing() {
+        let ((mut values, half), k) = (half_full(), || "k".to_owned());
+        let refused = [
+            Step::Get(k()),
+            Step::GetAll(vec![k(); 300]),
+            Step::Part(k(), 0, -1),
+            Step::Take(k()),
+            set("k", "new", Only::Always, true),
+        ];
+        let before = [Step::Limits { is_pipelined: false }, Step::Get(k())];
+        let after = [Step::Append(k(), half.clone()), Step::Part(k(), 0, 0), Step::Length(k())];
+        let answers = all(&mut values, [&before[..], &refused, &after].concat());
+        let expected = [
+            vec![Answer::text(&half)],
+            vec![Answer::Error(REPLY_TOO_LARGE.into()); refused.len()],
+            vec![Answer::Error(VALUE_TOO_LARGE.into()), Answer::text("x"), Answer::Number(half.len() as i64)],
+        ];
+        assert!(answers == expected.concat(), "{:?}", answers.iter().map(Answer::size).collect::<Vec<_>>());
+    }
+
+    /// An entry of data format 2 that asks for gigabytes must not stop a server from starting.
+    #[test]
+    fn an_entry_without_limits_keeps_its_effects_and_has_a_limited_reply() {
+        let ((mut values, half), k) = (half_full(), || "k".to_owned());
+        let steps = [vec![Step::Append(k(), half.clone())], vec![Step::Get(k()); 20], vec![Step::Take(k())]];
+        let answers = all(&mut values, steps.concat());
+        assert!(answers[1] == Answer::Text(half.repeat(2)), "a value beyond the limit can be read");
+        assert!(answers[2..].iter().all(|answer| *answer == Answer::Error(REPLY_TOO_LARGE.into())));
+        assert_eq!(values.len(), 0);
+    }
+
+    #[test]
+    fn pipelined_steps_are_postponed_as_a_whole_if_their_own_writes_enlarge_the_reply() {
+        let values = &mut Values::default();
+        let steps = |reads| {
+            let write =
+                [Step::Limits { is_pipelined: true }, set("k", &"x".repeat(1000), Only::Always, false)];
+            [write.to_vec(), vec![Step::Get("k".into()); reads]].concat()
+        };
+        assert_eq!((all(values, steps(100)), values.len()), (vec![Answer::postponed()], 0));
+        assert_eq!((all(values, steps(10)).len(), values.len()), (11, 1));
+    }
+
+    #[test]
+    fn long_keys_are_scanned_in_more_parts() {
+        let values = &mut Values::default();
+        for tag in ["{a}", "{b}"] {
+            values.insert(&(tag.to_owned() + &"k".repeat(REPLY_BYTES_MAX / 2)), "");
+        }
+        assert!(one(values, Step::Keys) == Answer::Error(REPLY_TOO_LARGE.into()));
+        let Answer::List(page) = one(values, Step::Scan(0)) else { panic!("no list") };
+        assert!(page.len() == 2 && page[0] == Answer::Number((SLOTS / 2).into()));
     }
 
     #[test]

@@ -21,7 +21,7 @@ const LINE_BYTES_MAX: usize = 256;
 
 /// What the programs of the labs send to each other, and put into each other's logs. It is read by the order of its
 /// fields, so **any change of a message or of a command gets another number.**
-pub const PROTOCOL: u32 = 2;
+pub const PROTOCOL: u32 = 3;
 
 /// A name that cannot be part of a greeting.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -28,6 +28,8 @@ mod read_index;
 #[cfg(feature = "disk")]
 mod rejoin;
 
+#[cfg(feature = "disk")]
+pub use self::rejoin::Mismatch;
 use super::{Arc, Mutex, Ordering, Raft, Shared, Status};
 use crate::{Persister, RaftEnd, ServerId};
 
@@ -37,7 +39,7 @@ pub(super) struct Server {
     reads: read_index::Reads,
     under_way: on_disk::UnderWay,
     #[cfg(feature = "disk")]
-    pub(super) rejoining: rejoin::Rejoining,
+    rejoining: Option<rejoin::Rejoining>,
 }
 
 impl Server {
@@ -54,7 +56,7 @@ impl Server {
     /// Whether this server and its peers save to disks, real or simulated.
     pub(super) fn has_disk(&self, persister: &Persister) -> bool {
         #[cfg(feature = "disk")]
-        if self.rejoining.is_asking() {
+        if self.rejoining.is_some() {
             return true;
         }
         persister.is_on_disk()

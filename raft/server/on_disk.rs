@@ -85,6 +85,17 @@ impl Shared {
 
     /// Sends one request: votes when the own one is durable, large requests once.
     pub(in crate::node) async fn send_with_disk(self: Arc<Self>, Message { to, seq, request }: Message) {
+        #[cfg(feature = "disk")]
+        if !self.is_in_group(to).await {
+            let term = match &request {
+                Request::RequestVote(args) => args.term,
+                Request::AppendEntries(args) => args.term,
+                Request::InstallSnapshot(args) => args.term,
+            };
+            // A candidate asks again at once, and a foreign peer answers without delay.
+            tokio::time::sleep(crate::timing::HEARTBEAT_INTERVAL).await;
+            return self.handle_reply(|core, _| core.no_answer(to, seq, term));
+        }
         let bytes =
             |args: &AppendEntriesArgs| args.entries.iter().map(|entry| entry.command.len()).sum::<usize>();
         match request {
@@ -125,7 +136,10 @@ impl Shared {
         let reply = self.send_pieces(to, Large::Snapshot(args)).await;
         let sent = InstallSnapshotSent { term, last_included_index, seq: self.end_large(to) };
         self.handle_reply(|core, now| match reply {
-            Ok(Reply::Snapshot(reply)) => core.install_snapshot_reply(to, sent, reply, now),
+            // A server that is still rejoining refuses with term 0, and has installed nothing.
+            Ok(Reply::Snapshot(reply)) if reply.term >= term => {
+                core.install_snapshot_reply(to, sent, reply, now)
+            }
             _ => core.no_answer(to, sent.seq, sent.term),
         });
     }

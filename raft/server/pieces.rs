@@ -180,7 +180,9 @@ impl Shared {
 
     async fn take_piece(self: &Arc<Self>, piece: Piece) -> Taken {
         #[cfg(feature = "disk")]
-        if !self.server.rejoining.listens().await {
+        if let Some(rejoining) = &self.server.rejoining
+            && !rejoining.follows().await
+        {
             return Taken::Part(0);
         }
         let mut incoming = self.server.under_way.pieces.incoming.lock().await;

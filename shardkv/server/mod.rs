@@ -1,6 +1,7 @@
 //! Lab 4 as real processes: how slots become shards, and addresses ends.
 
 pub(crate) mod piece_service;
+mod registration;
 mod transfers;
 
 use std::{
@@ -12,13 +13,14 @@ use std::{
 use kvraft::{
     KvClerk,
     kv::Command,
-    program::{Part, SLOTS, Store, slot, status::Members},
+    program::{Part, SLOTS, Steps, Store, slot, status::Members},
 };
 use labrpc::{End, tcp::Party};
 use raft::Term;
 use shardctrler::{Config, N_SHARDS};
 
 pub use piece_service::{ShardPieceEnd, ShardPieceService, ShardPieceServiceClient};
+pub use registration::Registration;
 pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClient, Transfers};
 
 pub use crate::machine::pieces::{Parts, Piece, next_piece};
@@ -72,6 +74,19 @@ impl AnyClerk {
                 clerk.submit(command).await
             }
         }
+    }
+
+    /// Appends to a value, exactly once. Unlike [`Command::Append`], this keeps the size limit.
+    ///
+    /// # Errors
+    /// The server's message if the value would become too large. Nothing has changed then.
+    pub async fn append(&mut self, key: String, value: String) -> Result<(), String> {
+        let key = match self {
+            AnyClerk::Lab3(_) => key,
+            AnyClerk::Lab4(_) => kept_key(&key, slot(&key)),
+        };
+        let output = self.submit(Command::Steps(Steps::append(key, value))).await;
+        Steps::refusal(&output).map_or(Ok(()), Err)
     }
 }
 

@@ -8,7 +8,7 @@ use labrpc::End;
 use shardctrler::{Gid, NO_GROUP};
 use shardkv::{
     ShardKvServer,
-    program::{Directory, ShardStore, Transfers},
+    program::{Directory, Registration, ShardStore, Transfers},
 };
 
 /// Serves the shards that the controller gives to its group. A new group gets some when it joins: kvctl join.
@@ -36,17 +36,21 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let mut place = Place::take(arguments.settings, &format!("group-{}", arguments.gid)).await?;
     let directory = Directory::new(place.party.clone());
     let controller: Vec<End> = arguments.controller.iter().map(|address| directory.end(address)).collect();
+    let registration = Registration::new(arguments.gid, controller.clone());
     let server = ShardKvServer::start(shardkv::Place {
         peers: place.peers.iter().map(End::client).collect(),
         me: place.me,
         persister: place.persister.clone(),
         raft_state_bytes_max: Some(arguments.log_bytes_max),
         gid: arguments.gid,
-        controller: controller.clone(),
+        controller: registration.guarded_controller(),
         make_end: directory.make_end(),
     });
     let services = server.services().with(Transfers::of(server.clone()).service());
     let services = place.with_status(services, server.raft())?;
     place.open_redis(server.raft(), ShardStore::new(server.clone(), directory, controller))?;
-    place.serve(services, server.raft()).await
+    tokio::select! {
+        ended = place.serve(services, server.raft()) => ended,
+        Err(refusal) = registration.register(server.raft()) => Err(refusal),
+    }
 }

@@ -20,7 +20,7 @@ use tokio::{
 use super::{Store, turns::Turns, work};
 use crate::{
     kv::Command,
-    program::{answer::Answer, steps::Steps},
+    program::{answer::Answer, limits::PIPELINED_REPLY_BYTES_MAX, steps::Steps},
 };
 
 /// Nobody knows whether a command was carried out. No client takes this code for a reason to repeat it by itself, as
@@ -102,7 +102,16 @@ impl<C: Send + 'static> Clerks<C> {
             tokio::spawn(self.clone().settle::<S>(part, clerk, nothing));
             return Err(Answer::Error(UNCERTAIN.into()));
         };
-        self.free(here.is_some_and(|(slot, since, _)| store.keeps(slot) == Some(since))).push(clerk);
+        if let Some(nothing) = nothing.filter(|_| output.len() > PIPELINED_REPLY_BYTES_MAX) {
+            // Every server keeps the reply to a clerk's last write, so make that a short one.
+            let clerks = self.clone();
+            tokio::spawn(async move {
+                S::submit(&mut clerk, Command::Steps(nothing)).await;
+                clerks.free(false).push(clerk);
+            });
+        } else {
+            self.free(here.is_some_and(|(slot, since, _)| store.keeps(slot) == Some(since))).push(clerk);
+        }
         let mut rest = output.as_str();
         Ok(work(output.len(), || iter::from_fn(|| Answer::read(&mut rest)).collect()))
     }

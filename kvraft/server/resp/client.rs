@@ -6,7 +6,12 @@ use super::{
     command::{Asked, Survey, Wording},
     reply::Version,
 };
-use crate::program::{answer::Answer, steps::Step, text};
+use crate::program::{
+    answer::Answer,
+    limits::{ARGUMENTS_MAX, COMMAND_BYTES_MAX, TRANSACTION_TOO_LARGE},
+    steps::Step,
+    text,
+};
 
 /// The version of Redis whose answers these are.
 pub(super) const LIKE_REDIS: &str = "7.0.0";
@@ -29,6 +34,9 @@ struct Transaction {
     parts: Vec<Part>,
     /// Something in it was refused: so all of it will be.
     is_refused: bool,
+    /// The bytes of its parts, and how many arguments they have.
+    bytes: usize,
+    arguments: usize,
 }
 
 /// One command of a transaction.
@@ -94,9 +102,20 @@ impl Client {
         self.transaction.is_some()
     }
 
-    /// One more command of a transaction.
-    pub(super) fn keep(&mut self, part: Part) -> Answer {
-        self.transaction.get_or_insert_default().parts.push(part);
+    /// Queues one more command of a transaction, unless that would make it too large.
+    pub(super) fn keep(&mut self, mut part: Part) -> Answer {
+        let transaction = self.transaction.get_or_insert_default();
+        let (bytes, arguments) = match &mut part {
+            Part::Data(step, _) => (step.argument_bytes(), step.keys().len()),
+            Part::Said(answer) => (answer.size(), 1),
+        };
+        transaction.bytes += bytes;
+        transaction.arguments += arguments;
+        if transaction.bytes > COMMAND_BYTES_MAX || transaction.arguments > ARGUMENTS_MAX {
+            (transaction.is_refused, transaction.parts) = (true, Vec::new());
+            return Answer::Error(TRANSACTION_TOO_LARGE.into());
+        }
+        transaction.parts.push(part);
         Answer::Word("QUEUED")
     }
 
@@ -231,6 +250,17 @@ mod tests {
         hears(client, "MULTI", "OK");
         hears(client, "DISCARD", "OK");
         hears(client, "PING", "PONG");
+    }
+
+    #[test]
+    fn a_transaction_is_no_larger_than_a_command() {
+        let client = &mut Client::new();
+        hears(client, "MULTI", "OK");
+        let append =
+            || Part::Data(Step::Append("k".into(), "x".repeat(COMMAND_BYTES_MAX / 2)), Wording::Whole);
+        assert_eq!(client.keep(append()), Answer::Word("QUEUED"));
+        assert_eq!(client.keep(append()), Answer::Error(TRANSACTION_TOO_LARGE.into()));
+        hears(client, "EXEC", "EXECABORT");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use std::{collections::HashMap, future::Future, io, pin::Pin, sync::Arc, time::Duration};
+use std::{collections::HashMap, io, iter, mem, pin::Pin, sync::Arc, time::Duration};
 
 use bytes::{Bytes, BytesMut};
 use futures::{
@@ -19,7 +19,7 @@ use tokio::{
 use super::{
     Store,
     client::Client,
-    door::{Door, Here, Reply},
+    door::{Door, Here, Pending, Reply, Retry},
     incoming::Incoming,
     reply::{self, Version},
     turns::Turns,
@@ -35,14 +35,14 @@ const FAREWELL_MAX: Duration = Duration::from_secs(10);
 type Ear = Incoming<ReadHalf<Box<dyn Wire>>>;
 
 /// An answer, or what it takes to have it.
-type Awaited<'a> = MaybeDone<Pin<Box<dyn Future<Output = Answer> + Send + 'a>>>;
+type Awaited<'a> = MaybeDone<Pending<'a>>;
 
 /// What a client has asked since it was answered last.
 struct UnderWay<'a, S: Store> {
     door: &'a Door<S>,
     mouth: WriteHalf<Box<dyn Wire>>,
     output: BytesMut,
-    replies: Vec<(Awaited<'a>, Version)>,
+    replies: Vec<(Awaited<'a>, Version, Option<Retry<'a>>)>,
     turns: &'a Turns,
     /// What is under way to which slots.
     slots: HashMap<u16, Here>,
@@ -72,7 +72,9 @@ impl<S: Store> Door<S> {
                 Ok(Some((words, _))) if words.is_empty() => {}
                 Ok(Some((words, since))) if !client.is_gone => {
                     let bytes = words.iter().map(|word| word.len() + size_of::<Bytes>()).sum();
-                    let (slots, reply) = work(bytes, || self.begin((&mut client, &turns), &words, since));
+                    let is_pipelined = !under_way.slots.is_empty();
+                    let (slots, reply) =
+                        work(bytes, || self.begin((&mut client, &turns), &words, since, is_pipelined));
                     under_way.add(&mut ear, slots, (reply, client.version)).await?;
                 }
                 // More may have come by then.
@@ -84,7 +86,7 @@ impl<S: Store> Door<S> {
                 }
                 Err(problem) => {
                     let refusal = MaybeDone::Done(Answer::Error(problem.clone()));
-                    under_way.replies.push((refusal, client.version));
+                    under_way.replies.push((refusal, client.version, None));
                     under_way.finish(&mut ear).await?;
                     ear.farewell(FAREWELL_MAX).await;
                     return Err(io::Error::new(io::ErrorKind::InvalidData, problem));
@@ -115,16 +117,17 @@ impl<'a, S: Store> UnderWay<'a, S> {
         if self.answering.is_none() {
             self.answering = Some(self.door.answering.read().await);
         }
-        let mut reply = match reply {
-            Reply::Ready(answer) => MaybeDone::Done(answer),
-            Reply::Pending(future) | Reply::Alone(future) => maybe_done(future),
+        let (mut reply, retry) = match reply {
+            Reply::Ready(answer) => (MaybeDone::Done(answer), None),
+            Reply::Pending(future) | Reply::Alone(future) => (maybe_done(future), None),
+            Reply::Pipelined(future, retry) => (maybe_done(future), Some(retry)),
         };
         // From now on it is in the log, if this server puts it there.
         let is_begun = !is_alone && self.door.clerks.are_settled();
         if is_begun {
             _ = poll!(&mut reply);
         }
-        self.replies.push((reply, version));
+        self.replies.push((reply, version, retry));
         if !is_begun {
             self.wait(ear).await;
         }
@@ -132,27 +135,38 @@ impl<'a, S: Store> UnderWay<'a, S> {
     }
 
     async fn wait(&mut self, ear: &mut Ear) {
-        ear.during(self.turns.wait_for(self.replies.iter_mut().map(|(reply, _)| reply))).await;
+        ear.during(self.turns.wait_for(self.replies.iter_mut().map(|(reply, ..)| reply))).await;
     }
 
     /// Waits for all answers, and sends them.
     async fn finish(&mut self, ear: &mut Ear) -> io::Result<()> {
         self.wait(ear).await;
-        let answers = self.replies.drain(..).map(|(mut reply, version)| {
-            (Pin::new(&mut reply).take_output().expect("it was waited for"), version)
-        });
-        let answers: Vec<_> = answers.collect();
-        work(answers.iter().map(|(answer, _)| answer.size()).sum(), || {
-            answers.iter().for_each(|(answer, version)| reply::write(answer, *version, &mut self.output));
-            drop(answers);
-        });
+        let mut has_retried = false;
+        for (mut reply, version, retry) in mem::take(&mut self.replies) {
+            let is_postponed = Pin::new(&mut reply).output_mut().is_some_and(|answer| answer.is_postponed());
+            // A later read is repeated too, so that it does not return an older value than the retry.
+            if let Some(retry) = retry.filter(|retry| is_postponed || has_retried && retry.is_read) {
+                has_retried = true;
+                self.send(ear).await?;
+                reply = maybe_done(retry.command);
+                ear.during(self.turns.wait_for(iter::once(&mut reply))).await;
+            }
+            let answer = Pin::new(&mut reply).take_output().expect("it was waited for");
+            let output = &mut self.output;
+            work(answer.size(), move || reply::write(&answer, version, output));
+        }
         self.slots.clear();
+        self.send(ear).await?;
+        self.answering = None;
+        Ok(())
+    }
+
+    /// Sends the answers that have been encoded so far.
+    async fn send(&mut self, ear: &mut Ear) -> io::Result<()> {
         let send = async {
             self.mouth.write_all_buf(&mut self.output).await?;
             self.mouth.flush().await
         };
-        ear.during(send).await?;
-        self.answering = None;
-        Ok(())
+        ear.during(send).await
     }
 }

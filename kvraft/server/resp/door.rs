@@ -77,12 +77,23 @@ struct Way {
 /// not be in the log.
 pub(super) type Here = Option<(Term, bool)>;
 
+/// A command that is carried out when this is polled.
+pub(super) type Pending<'a> = Pin<Box<dyn Future<Output = Answer> + Send + 'a>>;
+
 /// An answer, or what it takes to have it.
 pub(super) enum Reply<'a> {
     Ready(Answer),
-    Pending(Pin<Box<dyn Future<Output = Answer> + Send + 'a>>),
+    Pending(Pending<'a>),
     /// The same, with nothing else under way.
-    Alone(Pin<Box<dyn Future<Output = Answer> + Send + 'a>>),
+    Alone(Pending<'a>),
+    /// A pipelined command, which is [postponed](Answer::postponed) if its reply is large.
+    Pipelined(Pending<'a>, Retry<'a>),
+}
+
+/// A pipelined command once more, to be carried out after the earlier replies have been sent.
+pub(super) struct Retry<'a> {
+    pub(super) command: Pending<'a>,
+    pub(super) is_read: bool,
 }
 
 impl<S: Store> Door<S> {
@@ -101,12 +112,14 @@ impl<S: Store> Door<S> {
         since + READ_MAX.max(self.manners.answer_max)
     }
 
-    /// What it takes to answer a command that came then; and which slots it is about.
+    /// Returns the slots of a command that arrived at `since`, and what it takes to answer it.
+    /// `is_pipelined` says that other commands of this client are under way.
     pub(super) fn begin<'a>(
         &'a self,
         (client, turns): (&mut Client, &'a Turns),
         words: &[Bytes],
         since: Instant,
+        is_pipelined: bool,
     ) -> (Vec<(u16, Here)>, Reply<'a>) {
         let task = client.hears(understood(words));
         let asked = (since, client.reads_anywhere);
@@ -123,9 +136,11 @@ impl<S: Store> Door<S> {
                 };
                 (Vec::new(), reply)
             }
-            Task::Data(step, wording) => self.begin_data(vec![step], asked, turns, move |mut answers| {
-                wording.of(answers.next().unwrap_or(Answer::Nothing))
-            }),
+            Task::Data(step, wording) => {
+                self.begin_data(vec![step], asked, turns, is_pipelined, move |mut answers| {
+                    wording.of(answers.next().unwrap_or(Answer::Nothing))
+                })
+            }
             Task::Transaction(parts) => {
                 let (mut steps, mut rest) = (Vec::new(), Vec::new());
                 for part in parts {
@@ -137,7 +152,7 @@ impl<S: Store> Door<S> {
                         Part::Said(answer) => rest.push(Err(answer)),
                     }
                 }
-                self.begin_data(steps, asked, turns, move |mut answers| {
+                self.begin_data(steps, asked, turns, is_pipelined, move |mut answers| {
                     let answers = rest.into_iter().map(|part| match part {
                         Ok(wording) => wording.of(answers.next().unwrap_or(Answer::Nothing)),
                         Err(answer) => answer,
@@ -148,12 +163,43 @@ impl<S: Store> Door<S> {
         }
     }
 
-    /// Has steps carried out together, and their answers put into words.
+    /// Like [`Door::begin_steps`], but keeps a pipeline from holding many large replies at once.
     fn begin_data<'a>(
+        &'a self,
+        steps: Vec<Step>,
+        asked: (Instant, bool),
+        turns: &'a Turns,
+        is_pipelined: bool,
+        worded: impl FnOnce(vec::IntoIter<Answer>) -> Answer + Clone + Send + 'a,
+    ) -> (Vec<(u16, Here)>, Reply<'a>) {
+        let is_read = steps.iter().all(Step::is_read);
+        if !is_pipelined || !is_read && steps.iter().all(|step| step.values_returned() == 0) {
+            return self.begin_steps(steps, asked, turns, false, worded);
+        }
+        let (mut slots, first) = match self.begin_steps(steps.clone(), asked, turns, true, worded.clone()) {
+            (slots, Reply::Pending(first)) => (slots, first),
+            answered => return answered,
+        };
+        if !is_read {
+            // Later commands for these slots must wait, or they could overtake the retry.
+            slots.iter_mut().for_each(|(_, here)| *here = None);
+        }
+        let command = Box::pin(async move {
+            match self.begin_steps(steps, (Instant::now(), asked.1), turns, false, worded).1 {
+                Reply::Ready(answer) => answer,
+                Reply::Pending(answer) | Reply::Alone(answer) | Reply::Pipelined(answer, _) => answer.await,
+            }
+        });
+        (slots, Reply::Pipelined(first, Retry { command, is_read }))
+    }
+
+    /// Has steps carried out together, and their answers put into words.
+    fn begin_steps<'a>(
         &'a self,
         mut steps: Vec<Step>,
         asked: (Instant, bool),
         turns: &'a Turns,
+        is_pipelined: bool,
         worded: impl FnOnce(vec::IntoIter<Answer>) -> Answer + Send + 'a,
     ) -> (Vec<(u16, Here)>, Reply<'a>) {
         if steps.is_empty() {
@@ -179,6 +225,9 @@ impl<S: Store> Door<S> {
             *key = self.store.key(mem::take(key), slot);
         }
         let place = steps.iter_mut().flat_map(Step::keys).next().map_or_else(String::new, |key| key.clone());
+        if is_pipelined || !is_read {
+            steps.insert(0, Step::Limits { is_pipelined });
+        }
         let command = Command::Steps(Steps { place, steps });
         let goes_at_once = S::ASKS_HERE_FIRST && !seems_full && !command.is_large();
         let here = since.filter(|_| goes_at_once).map(|term| (term, is_read));
@@ -192,6 +241,7 @@ impl<S: Store> Door<S> {
             }
             let here = since.map(|since| (slot, since, turns));
             match self.clerks.carry_out(&self.store, (S::part(slot), here), command, end).await {
+                Ok(answers) if answers.first().is_some_and(Answer::is_postponed) => Answer::postponed(),
                 Ok(answers) => worded(answers.into_iter()),
                 Err(refusal) => refusal,
             }

@@ -8,7 +8,8 @@ use tokio::{
     time::Instant,
 };
 
-use super::words::{COMMAND_BYTES_MAX, Input};
+use super::words::Input;
+use crate::program::limits::COMMAND_BYTES_MAX;
 
 /// What is read at a time, at least.
 const READ_BYTES: usize = 4 << 10;

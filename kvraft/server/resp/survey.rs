@@ -11,6 +11,7 @@ use crate::{
     kv::Command,
     program::{
         answer::Answer,
+        limits::{REPLY_BYTES_MAX, TOO_MANY_KEYS},
         steps::{Step, Steps},
         text,
     },
@@ -113,7 +114,15 @@ impl<S: Store> Door<S> {
 
     async fn keys(&self, pattern: &Bytes, end: Instant) -> Result<Answer, Answer> {
         let parts = self.everywhere(Step::Keys, end).await?;
-        Ok(Answer::List(parts.into_iter().flat_map(|part| fitting::<S>(part, pattern)).collect()))
+        if parts.iter().any(|part| matches!(part, Answer::Error(_))) {
+            return Err(Answer::Error(TOO_MANY_KEYS.into()));
+        }
+        let keys: Vec<_> = parts.into_iter().flat_map(|part| fitting::<S>(part, pattern)).collect();
+        let length = |key: &Answer| if let Answer::Text(key) = key { key.len() } else { 0 };
+        if keys.iter().map(length).sum::<usize>() > REPLY_BYTES_MAX {
+            return Err(Answer::Error(TOO_MANY_KEYS.into()));
+        }
+        Ok(Answer::List(keys))
     }
 
     async fn scan(&self, cursor: u64, pattern: &Bytes, end: Instant) -> Result<Answer, Answer> {
@@ -124,8 +133,9 @@ impl<S: Store> Door<S> {
             places.into_iter().enumerate().skip(first).find_map(|(number, place)| Some((number, place?)));
         let Some((number, place)) = here else { return Ok(page(0, Vec::new())) };
         let step = Step::Scan(if number == first { slot } else { 0 });
-        let Answer::List(mut keys) = self.look((number, place), step, end).await? else {
-            return Ok(page(0, Vec::new()));
+        let mut keys = match self.look((number, place), step, end).await? {
+            Answer::List(keys) => keys,
+            refusal => return Err(refusal),
         };
         let next = match keys.remove(0) {
             Answer::Number(next) if next > 0 => ((number as u64) << SLOT_BITS) + next as u64,

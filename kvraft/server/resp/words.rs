@@ -5,10 +5,11 @@ use std::mem;
 use bytes::{Buf, Bytes, BytesMut};
 
 use super::typed;
-use crate::program::text;
+use crate::program::{
+    limits::{ARGUMENTS_MAX, COMMAND_BYTES_MAX},
+    text,
+};
 
-/// The largest command: as one log entry it has to travel in one message, several times over.
-pub(super) const COMMAND_BYTES_MAX: usize = 32 << 20;
 /// The longest line that is not a part of a value.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
@@ -50,6 +51,9 @@ impl Input {
         }
         while self.missing > 0 {
             let Some(word) = self.word()? else { return Ok(None) };
+            if self.words.len() == ARGUMENTS_MAX {
+                return Err(format!("ERR a command has at most {ARGUMENTS_MAX} arguments"));
+            }
             self.words.push(word);
             self.missing -= 1;
         }

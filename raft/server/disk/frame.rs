@@ -25,7 +25,8 @@ use super::Change;
 /// | version | what is new |
 /// | --- | --- |
 /// | 2 | commands of Redis clients, which some programs had put into folders of version 1 |
-pub const FORMAT: u8 = 2;
+/// | 3 | the group's id and the log's length in the note; limits in commands; group ids in the controller |
+pub const FORMAT: u8 = 3;
 
 /// A log file begins with its format and version.
 const fn magic(version: u8) -> [u8; 12] {
@@ -79,6 +80,8 @@ pub(super) struct Contents {
     pub(super) changes: Vec<Change>,
     /// How many bytes of an unfinished write stood at the end.
     pub(super) torn: usize,
+    /// Where the last complete frame ends.
+    pub(super) length: usize,
 }
 
 /// The beginning of a log file.
@@ -152,7 +155,7 @@ pub(super) fn read(file: &Bytes) -> Result<Contents, Damage> {
         return Err(damage(at, "is damaged"));
     }
     let torn = file[at..].iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
-    Ok(Contents { label, changes, torn })
+    Ok(Contents { label, changes, torn, length: at })
 }
 
 /// The content of the frame at `at`, if there is a whole one.

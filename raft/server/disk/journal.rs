@@ -26,8 +26,17 @@ const PIECE_BYTES: usize = 1 << 20;
 /// journal, too, and takes half as long again.
 const STEP_BYTES: u64 = 32 << 10;
 
-/// The file with the note: a checksum, and the note.
+/// The file with the note: a checksum, [`POSITION_MAGIC`], a [`Position`], and the note. In data
+/// format 2 the note follows the checksum directly.
 const NOTE: &str = "note";
+const POSITION_MAGIC: &[u8] = b"log position\n";
+
+/// How far the log was durable when the note was written: the log file's number and its length.
+/// The log alone cannot show that it has lost its end, because a crash also leaves a torn write.
+type Position = (u64, u64);
+
+/// A position that no log reaches. It marks a shortened log until the next note is written.
+const UNREACHABLE: Position = (u64::MAX, u64::MAX);
 
 /// The end of a name that does not count yet.
 const UNFINISHED: &str = ".new";
@@ -38,6 +47,8 @@ pub(super) struct Journal {
     label: Label,
     /// Number of the newest file.
     number: u64,
+    /// Number of the current log file.
+    log_number: u64,
     salt: u64,
     log: Box<dyn File>,
     /// Length of the log, and what it was at the beginning.
@@ -55,6 +66,8 @@ pub(super) struct Found {
     pub(super) note: Bytes,
     /// Bytes of a write that was under way when the server died.
     pub(super) torn: usize,
+    /// The log ends before the position in the note, so it has lost durable changes.
+    pub(super) is_shortened: bool,
     label: Label,
     number: u64,
 }
@@ -76,26 +89,31 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Found, Reason> {
         let why = "a newer version of this program has written it, and only that one can go on with it";
         return Err(Reason::io(format!("read {log}"), io::Error::new(io::ErrorKind::Unsupported, why)));
     }
-    let Contents { label, changes, torn } = frame::read(&bytes).map_err(damaged)?;
+    let Contents { label, changes, torn, length } = frame::read(&bytes).map_err(damaged)?;
     if label.owner != owner {
         return Err(Reason::Foreign { owner: label.owner, expected: owner.to_owned() });
     }
     let snapshot = label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
-    let note = read_note(folder, &names)?;
-    Ok(Found { changes, snapshot, note, torn, label, number })
+    let (position, note) = read_note(folder, &names)?;
+    let is_shortened = (number, length as u64) < position;
+    Ok(Found { changes, snapshot, note, torn, is_shortened, label, number })
 }
 
-/// The note; empty if there is none.
-fn read_note(folder: &dyn Folder, names: &[String]) -> Result<Bytes, Reason> {
+/// Reads the note, which is empty if there is none, and the position that was saved with it.
+pub(super) fn read_note(folder: &dyn Folder, names: &[String]) -> Result<(Position, Bytes), Reason> {
     if !names.iter().any(|name| name == NOTE) {
-        return Ok(Bytes::new());
+        return Ok(Default::default());
     }
     let mut bytes = read_file(folder, NOTE)?;
     let crc = bytes.try_get_u32_le().ok();
     if crc != Some(crc32fast::hash(&bytes)) {
         return Err(Reason::Damaged { file: NOTE.into(), offset: 0, what: "is damaged" });
     }
-    Ok(bytes)
+    let Some(mut rest) = bytes.strip_prefix(POSITION_MAGIC).filter(|rest| rest.len() >= 16) else {
+        return Ok((Position::default(), bytes));
+    };
+    let position = (rest.get_u64_le(), rest.get_u64_le());
+    Ok((position, bytes.slice_ref(rest)))
 }
 
 fn read_file(folder: &dyn Folder, name: &str) -> Result<Bytes, Reason> {
@@ -120,10 +138,24 @@ impl Journal {
         found: Found,
         state: &RaftState,
     ) -> io::Result<Journal> {
-        let Found { label, number, .. } = found;
+        let Found { label, number, note, is_shortened, .. } = found;
         let (log, buffer, sliced) = (Box::new(NoFile), Vec::new(), None);
-        let mut journal =
-            Journal { folder, label, number, salt: 0, log, length: 0, length_first: 0, buffer, sliced };
+        let mut journal = Journal {
+            folder,
+            label,
+            number,
+            log_number: number,
+            salt: 0,
+            log,
+            length: 0,
+            length_first: 0,
+            buffer,
+            sliced,
+        };
+        if is_shortened {
+            // The new log would hide the loss if the server crashed before it has recorded it.
+            journal.write_note_at(UNREACHABLE, &note)?;
+        }
         journal.begin(state, None)?;
         Ok(journal)
     }
@@ -149,9 +181,14 @@ impl Journal {
 
     /// Replaces the note, and returns when that is durable.
     pub(super) fn write_note(&mut self, note: &Bytes) -> io::Result<()> {
+        self.write_note_at((self.log_number, self.length), note)
+    }
+
+    fn write_note_at(&mut self, (number, length): Position, note: &[u8]) -> io::Result<()> {
+        let content = [POSITION_MAGIC, &number.to_le_bytes(), &length.to_le_bytes(), note].concat();
         let new = unfinished(NOTE);
         let mut file = self.folder.create(&new)?;
-        file.write(&[&crc32fast::hash(note).to_le_bytes(), &note[..]].concat())?;
+        file.write(&[&crc32fast::hash(&content).to_le_bytes(), &content[..]].concat())?;
         file.sync()?;
         self.folder.rename(&new, NOTE)?;
         self.folder.sync()
@@ -183,6 +220,7 @@ impl Journal {
         }
         frame::put_changes(&mut self.buffer, self.salt, &[]);
         self.write()?;
+        self.log_number = self.number;
         self.length_first = self.length;
         self.log.sync()?;
         self.folder.rename(&new, &name)?;

@@ -1,8 +1,15 @@
 //! What a server remembers of its group, so that it can recognise an old disk and a new one: see `server/rejoin.rs`.
 
-use bytes::Bytes;
+use std::path::Path;
 
-use super::Persister;
+use bytes::Bytes;
+use tokio::sync::oneshot;
+
+use super::{
+    Persister,
+    files::{Folder, RealFolder},
+    journal,
+};
 
 /// The note, and whether anybody needs it.
 #[derive(Clone, Debug, Default)]
@@ -10,6 +17,8 @@ pub(crate) struct Note {
     pub(super) bytes: Bytes,
     is_replaceable: bool,
     accepts_loss: bool,
+    /// The directory was restored from a copy, or its log has lost its end.
+    pub(super) may_have_forgotten: bool,
 }
 
 impl Persister {
@@ -30,6 +39,38 @@ impl Persister {
         self
     }
 
+    /// Declares that the directory was restored from a copy. A [replaceable](Persister::replaceable)
+    /// server then waits for all other servers before it votes.
+    #[must_use]
+    pub fn restored(self) -> Self {
+        self.lock().note.may_have_forgotten = true;
+        self
+    }
+
+    /// Prepares for a clean exit by recording the length of the log, so that the next start notices
+    /// if any of it is missing. From now on [`Persister::flushed`] never returns, so the server
+    /// acknowledges nothing more. Never returns if the disk has failed.
+    pub async fn close(&self) {
+        let Some(disk) = &self.disk else { return };
+        disk.seal().await;
+        // Under the lock, so that a newer note cannot be overwritten by this one.
+        let written = {
+            let stored = self.lock();
+            stored.note.is_replaceable.then(|| disk.put_note(stored.note.bytes.clone()))
+        };
+        durable(written).await;
+    }
+
+    /// Reads the note in `directory` without changing any file. `None` if it cannot be read.
+    pub(crate) fn note_in(directory: &Path) -> Option<Bytes> {
+        let folder = RealFolder::new(directory);
+        Some(journal::read_note(&folder, &folder.names().ok()?).ok()?.1)
+    }
+
+    pub(crate) fn may_have_forgotten(&self) -> bool {
+        self.lock().note.may_have_forgotten
+    }
+
     pub(crate) fn accepts_loss(&self) -> bool {
         self.lock().note.accepts_loss
     }
@@ -46,14 +87,17 @@ impl Persister {
     /// Replaces the note at once. What is returned ends when that is durable: never if the disk has failed, as
     /// [`Persister::flushed`].
     pub(crate) fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
-        let written = self.disk.as_ref().map(|disk| disk.put_note(note.clone()));
-        self.lock().note.bytes = note;
-        async {
-            if let Some(written) = written
-                && written.await.is_err()
-            {
-                std::future::pending::<()>().await;
-            }
-        }
+        let mut stored = self.lock();
+        stored.note.bytes = note.clone();
+        durable(self.disk.as_ref().map(|disk| disk.put_note(note)))
+    }
+}
+
+/// Waits until a note is durable, which is at once without a disk and never if the disk has failed.
+async fn durable(written: Option<oneshot::Receiver<()>>) {
+    if let Some(written) = written
+        && written.await.is_err()
+    {
+        std::future::pending::<()>().await;
     }
 }

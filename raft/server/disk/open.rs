@@ -118,11 +118,14 @@ pub(super) fn open_in(
 /// Does once more what was done.
 fn restore(found: &mut Found) -> Stored {
     let mut stored = Stored { snapshot: std::mem::take(&mut found.snapshot), ..Stored::default() };
-    stored.note.bytes = std::mem::take(&mut found.note);
+    stored.note.bytes = found.note.clone();
+    stored.note.may_have_forgotten = found.is_shortened;
     for change in found.changes.drain(..) {
         stored.apply(&Change { snapshot: None, ..change });
     }
-    if found.torn > 0 {
+    if found.is_shortened {
+        tracing::warn!("the log is shorter than it was, so it has lost durable changes");
+    } else if found.torn > 0 {
         tracing::info!(bytes = found.torn, "the last write was not finished, and is left out");
     }
     stored

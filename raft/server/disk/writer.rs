@@ -48,6 +48,8 @@ struct Waiting {
     note: Option<Bytes>,
     note_done: Vec<oneshot::Sender<()>>,
     closed: bool,
+    /// No later save is reported as durable, see [`Persister::close`].
+    sealed: bool,
 }
 
 impl Queue {
@@ -163,7 +165,25 @@ impl Disk {
 
     /// The same for tasks.
     pub(crate) async fn flushed(&self) {
-        let saves = self.queue.lock().saves;
+        let (saves, sealed) = {
+            let waiting = self.queue.lock();
+            (waiting.saves, waiting.sealed)
+        };
+        self.durable(if sealed { u64::MAX } else { saves }).await;
+    }
+
+    /// Waits until the saves so far are durable. Later calls of [`Disk::flushed`] never return.
+    pub(super) async fn seal(&self) {
+        let saves = {
+            let mut waiting = self.queue.lock();
+            waiting.sealed = true;
+            waiting.saves
+        };
+        self.durable(saves).await;
+    }
+
+    /// Waits until the first `saves` saves are durable.
+    async fn durable(&self, saves: u64) {
         let is_durable = |progress: &Progress| progress.as_ref().is_ok_and(|durable| *durable >= saves);
         if self.progress.clone().wait_for(is_durable).await.is_err() {
             std::future::pending::<()>().await;

@@ -1,42 +1,58 @@
-//! Goal: nothing that was committed is lost, and no term has two leaders, although disks are replaced all the time:
-//! at any moment, a minority of the servers may have forgotten something, or get an old copy while all others run.
-//! Method: servers without I/O in a simulation, made from a seed. Messages are late, lost, doubled, and reach the
-//! next incarnation of a server; servers crash between any two saves; the network falls apart. The properties of
-//! Figure 3 are checked after every event.
+//! Seeded tests of the recovery rule, on servers without I/O. Messages are delayed, lost,
+//! duplicated and delivered to a later incarnation. Servers crash between any two saves, and the
+//! network splits. Disks are emptied, cut short, or replaced by a copy from any earlier instant,
+//! within the limits that the manual states. The properties of Figure 3 are checked after every
+//! event, and each run must end with a leader and with every server recovered.
 
-mod former_disk;
+mod directory;
+mod rule;
 mod simulation;
 
 use std::time::Duration;
 
-use simulation::Simulation;
+use simulation::{Counts, Simulation};
 
-/// How many seeds are tried; `LAB_REPLACED_DISKS=100000` looks longer.
+/// How many seeds are tried for each group size. `LAB_REPLACED_DISKS=2000` searches longer.
 fn seeds() -> u64 {
-    std::env::var("LAB_REPLACED_DISKS").map_or(50, |count| count.parse().expect("a number"))
+    std::env::var("LAB_REPLACED_DISKS").map_or(40, |count| count.parse().expect("a number"))
 }
 
-fn live(servers: usize) {
-    let (mut replaced, mut put_back, mut committed) = (0, 0, 0);
+fn survives_disk_faults(servers: usize) {
+    let mut counts = Counts::default();
     for seed in 0..seeds() {
         println!("{servers} servers, seed {seed}");
-        let mut simulation = Simulation::new(servers, seed);
+        let mut simulation = Simulation::new(servers, seed, &mut counts);
         simulation.run(Duration::from_secs(20));
         simulation.run_without_faults();
-        replaced += simulation.replaced;
-        put_back += simulation.put_back;
-        committed += simulation.committed.len();
     }
-    println!("{replaced} disks replaced, {put_back} old copies put back, {committed} entries committed");
-    assert!(replaced as u64 > seeds() && put_back as u64 > seeds() / 4 && committed as u64 > 10 * seeds());
+    println!("{servers} servers: {counts:?}");
+    let Counts { emptied, restored, undeclared, cut, committed } = counts;
+    assert!(committed > 5 * seeds());
+    // A lone server has no peer to recover from, so it only crashes.
+    assert!(servers == 1 || [emptied, restored, undeclared, cut].iter().all(|count| *count > seeds() / 10));
 }
 
 #[test]
-fn three_servers_lose_one_disk_after_the_other() {
-    live(3);
+fn one_server_survives_crashes() {
+    survives_disk_faults(1);
 }
 
 #[test]
-fn five_servers_lose_two_disks_at_a_time() {
-    live(5);
+fn two_servers_survive_disk_faults() {
+    survives_disk_faults(2);
+}
+
+#[test]
+fn three_servers_survive_disk_faults() {
+    survives_disk_faults(3);
+}
+
+#[test]
+fn four_servers_survive_disk_faults() {
+    survives_disk_faults(4);
+}
+
+#[test]
+fn five_servers_survive_disk_faults() {
+    survives_disk_faults(5);
 }

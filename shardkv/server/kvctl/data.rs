@@ -31,7 +31,9 @@ pub(crate) async fn run(whom: &Whom, command: Command) -> anyhow::Result<()> {
     let asked = match &command {
         Command::Get { key } => kv::Command::Get { key: text(key) },
         Command::Put { key, value } => kv::Command::Put { key: text(key), value: text(value) },
-        Command::Append { key, value } => kv::Command::Append { key: text(key), value: text(value) },
+        Command::Append { key, value } => {
+            return clerk(whom)?.append(text(key), text(value)).await.map_err(anyhow::Error::msg);
+        }
     };
     let answer = clerk(whom)?.submit(asked).await;
     // The others answer what only Redis clients want to know.

@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use kvraft::{
     Kv, StateMachine,
     kv::Command,
-    program::status::StatusEnd,
+    program::{registration::RegistrationEnd, status::StatusEnd},
     service::ServiceEnd,
     session::{Request, Sessions},
 };
@@ -81,6 +81,7 @@ fn what_is_sent_has_this_number() {
         ("groups", ServerEnd::layout()),
         ("transfers", TransferEnd::layout()),
         ("status", StatusEnd::layout()),
+        ("registration", RegistrationEnd::layout()),
         // What a leader has in its log, the others get.
         ("commands of a group", layout::<shardkv::Command>()),
     ];

@@ -103,16 +103,18 @@ fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
     printed(&["--servers", &group.addresses(), "put", "other", "1"]);
     let leader = group.leader();
     let mut client = connect(&group.redis(leader as u16));
-    // That of redis-rb. All others wait for longer, or repeat nothing.
-    client.set_read_timeout(Some(Duration::from_secs(1))).expect("a time-out");
+    // The timeout of redis-rb, which is the shortest. It is not set on the socket, because a read
+    // with a timeout can be interrupted by the signal that reports a stopped child process.
+    let timeout = Duration::from_secs(1);
     let followers = || (0..3).filter(|id| *id != leader).map(|id| &group.servers[id]);
     followers().for_each(|server| server.signal("STOP"));
     for (value, code) in [("x", "UNCERTAIN"), ("y", "CLUSTERDOWN")] {
+        let start = std::time::Instant::now();
         let refusal = client.append::<_, _, ()>("k", value).expect_err("there is no majority");
+        assert!(start.elapsed() < timeout, "{code} came after {:?}", start.elapsed());
         assert_eq!(refusal.code(), Some(code), "{refusal}");
     }
     followers().for_each(|server| server.signal("CONT"));
-    client.set_read_timeout(None).expect("no time-out");
     let found: usize = client.strlen("k").expect("there is a majority again");
     assert!(found <= 1, "what was refused was done");
     assert_eq!(client.append("k", "z"), Ok(found + 1), "what was uncertain has come later");

@@ -111,3 +111,32 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
         }
     }
 }
+
+/// A short command that asks for gigabytes is refused, and a pipeline that does so is answered one
+/// reply at a time. Either way the server's memory stays far below the sum of the values.
+#[test]
+fn short_commands_cannot_ask_for_unlimited_memory() {
+    const READS: usize = 300;
+    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let leader = group.leader();
+    let mut client = connect(&group, leader);
+    let value = "v".repeat(1 << 20);
+    let () = client.set("k", &value).expect("it is kept");
+    let refusal = client.mget::<_, ()>(vec!["k"; READS]).expect_err("it is too much");
+    assert!(refusal.to_string().contains("reply would exceed"), "{refusal}");
+    let (mut transaction, mut pipeline) = (redis::pipe(), redis::pipe());
+    transaction.atomic().set("a", "b");
+    for _ in 0..READS {
+        transaction.get("k");
+        pipeline.get("k");
+    }
+    let refusal = transaction.query::<Vec<String>>(&mut client).expect_err("it is too much");
+    assert!(refusal.to_string().contains("reply would exceed"), "{refusal}");
+    let values: Vec<String> = pipeline.getset("k", "new").get("k").query(&mut client).expect("each one fits");
+    assert!(values[..=READS].iter().all(|found| *found == value) && values[READS + 1] == "new");
+    if let Ok(status) = fs::read_to_string(format!("/proc/{}/status", group.servers[leader].pid())) {
+        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
+        let kilobytes: usize = peak.expect("Linux reports it").trim().parse().expect("a number");
+        assert!(kilobytes << 10 < READS * value.len(), "{kilobytes} kB");
+    }
+}

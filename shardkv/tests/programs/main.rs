@@ -10,6 +10,7 @@ mod compared;
 mod formats;
 mod groups;
 mod health;
+mod identity;
 mod keys;
 mod large;
 mod order;

@@ -16,7 +16,7 @@ use shardkv::program::{AnyClerk, Directory};
 use crate::rig::{Group, host, printed, program};
 
 /// The releases, as their archives begin.
-const RELEASES: [&str; 2] = ["", "c895a2b-"];
+const RELEASES: [&str; 3] = ["", "c895a2b-", "1494174-"];
 
 /// An archive of a release, and where its servers' folders are.
 fn unpacked(release: &str, name: &str) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
@@ -78,6 +78,7 @@ fn data_of_lab_4_is_opened_whole() {
     assert!(config.starts_with("configuration 7\n"), "{config}");
     assert!(config.contains("group 1  shards 1 2 3 4  ") && config.contains("group 2  shards 0 5 6 7 8 9  "));
     lab_4_of("c895a2b-");
+    assert!(lab_4_of("1494174-").starts_with("configuration 7\n"));
 }
 
 /// Reads all of Lab 4. Returns its configuration.

@@ -3,7 +3,7 @@
 
 use std::{fs, path::Path};
 
-use crate::rig::{Group, host, kvctl, printed};
+use crate::rig::{Group, Server, host, kvctl, printed};
 
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("room");
@@ -23,7 +23,8 @@ fn a_server_with_another_disk_catches_up() {
     let (follower, backup) = ((group.leader() + 1) % 3, tempfile::tempdir().expect("a folder"));
     let folder = group.folder(follower).to_owned();
     copy(&folder, backup.path());
-    for (is_empty, words) in [(true, "has lost its data"), (false, "is older than what this server had")] {
+    for (is_empty, words) in [(true, "has lost its data"), (false, "may be older than what this server had")]
+    {
         (0..20).for_each(|key| drop(put(&key.to_string())));
         group.servers[follower].kill();
         fs::remove_dir_all(&folder).expect("it is there");
@@ -89,4 +90,40 @@ fn what_is_left_is_used_when_the_operator_accepts_the_loss() {
     (0..3).for_each(|server| group.restart(server));
     assert_eq!(printed(&["--servers", &addresses, "get", "key"]), "value");
     forgetful.into_iter().for_each(|server| group.servers[server].says("has all its data again"));
+}
+
+/// Server 0 forgets a write that only it and server 1 have. It must not elect server 2 while server
+/// 1 is down, whether the operator has declared a restored copy or its log has lost its end.
+#[test]
+fn a_restored_copy_and_a_shortened_log_wait_for_all_other_servers() {
+    for is_restored in [true, false] {
+        let mut group = Group::start("kvserver", &host(), 7000, &[]);
+        let (addresses, backup) = (group.addresses(), tempfile::tempdir().expect("a folder"));
+        let folder = group.folder(0).to_owned();
+        printed(&["--servers", &addresses, "put", "key", "before"]);
+        group.wait_until_healthy();
+        group.servers[2].kill();
+        group.servers[0].signal("STOP");
+        copy(&folder, backup.path());
+        group.servers[0].signal("CONT");
+        printed(&["--servers", &addresses, "put", "key", "acknowledged"]);
+        group.servers[0].terminate();
+        group.servers[1].kill();
+        if is_restored {
+            fs::remove_dir_all(&folder).expect("it is there");
+            copy(backup.path(), &folder);
+        } else {
+            let log = folder.join("log-00000001");
+            let bytes = fs::read(&log).expect("it is there");
+            let value = bytes.windows(12).position(|window| window == b"acknowledged").expect("it was saved");
+            fs::write(&log, &bytes[..value]).expect("room");
+        }
+        group.servers[0] = Server::start(group.command(0).args(is_restored.then_some("--restored")));
+        group.restart(2);
+        let answer = kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]);
+        assert!(!answer.status.success(), "{}", String::from_utf8_lossy(&answer.stdout));
+        group.restart(1);
+        assert_eq!(printed(&["--servers", &addresses, "get", "key"]), "acknowledged");
+        group.servers[0].says("has all its data again");
+    }
 }

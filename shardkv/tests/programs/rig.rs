@@ -68,6 +68,12 @@ impl Server {
         assert!(status.is_ok_and(|status| status.success()), "{signal}");
     }
 
+    /// Stops it cleanly, and waits for that.
+    pub(crate) fn terminate(&mut self) {
+        self.signal("TERM");
+        assert!(self.child.wait().expect("it was started here").success());
+    }
+
     pub(crate) fn kill(&mut self) {
         self.child.kill().expect("it can be killed");
         self.child.wait().expect("it was started here");
@@ -156,6 +162,11 @@ impl Group {
     pub(crate) fn has_snapshot(&self, id: usize) -> bool {
         let mut files = fs::read_dir(&self.folders[id]).expect("it has data");
         files.any(|file| file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("snapshot-")))
+    }
+
+    /// Waits until all servers take part and have caught up.
+    pub(crate) fn wait_until_healthy(&self) {
+        while !kvctl(&["--servers", &self.addresses(), "status"]).status.success() {}
     }
 
     /// Which server leads.

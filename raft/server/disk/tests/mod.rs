@@ -261,10 +261,10 @@ fn a_folder_has_one_owner_and_one_process() {
     open(folder.path());
 }
 
-/// The bytes of version 2; but for the first line, version 1 had the same. If this fails, folders of older programs can no longer be read: give the format a new version,
-/// and go on reading the others.
+/// The bytes of version 3. Versions 1 and 2 differ only in the first line. If this fails, give the
+/// format a new version, and keep reading the older ones.
 #[test]
-fn the_format_is_that_of_version_2() {
+fn the_format_is_that_of_version_3() {
     let salt = u64::from_le_bytes(*b"SALTSALT");
     let snapshot = Some(SnapshotFile { number: 3, bytes: 5, crc: 7 });
     let mut log = Vec::new();
@@ -272,7 +272,7 @@ fn the_format_is_that_of_version_2() {
     frame::put_changes(&mut log, salt, &[]);
     frame::put_changes(&mut log, salt, &[change("head", 1..2, &["a", "bc"]), change("", 0..0, &[])]);
     let expected = concat!(
-        r"raft log v2\nSALTSALT",
+        r"raft log v3\nSALTSALT",
         r"SALTSALT\x1a\x00\x00\x00\xf6xjN\x02\x00\x00\x00me",
         r"\x03\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x07\x00\x00\x00",
         r"SALTSALT\x00\x00\x00\x00\x00\x00\x00\x00",

@@ -5,11 +5,11 @@ mod machines;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use rand::{RngExt, SeedableRng, rngs::SmallRng};
+use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 
 use super::super::{
-    member::{Member, Memory, Question},
-    standing::{Answer, Standing},
+    record::{GroupId, Record, Standing},
+    recovery::{Answer, Question, Recovery},
 };
 use crate::{
     Index, ServerId, Term, Time,
@@ -24,13 +24,13 @@ use crate::{
 /// A server, up or down.
 struct Machine {
     /// `None` while it is down.
-    up: Option<(Core, Member)>,
+    up: Option<(Core, Recovery)>,
     /// How often it has come up. What is answered to an earlier incarnation is lost.
     incarnation: u32,
     disk: Saved,
-    note: Memory,
-    /// What was on its disk when it was stopped, some time ago.
-    copy: Option<(Saved, Memory)>,
+    record: Record,
+    /// What was on its disk at some earlier instants.
+    copies: Vec<(Saved, Record)>,
 }
 
 /// What can happen.
@@ -52,14 +52,15 @@ enum Event {
     Question {
         to: ServerId,
         incarnation: u32,
+        round: u64,
         question: Question,
     },
     Answer {
         to: ServerId,
         incarnation: u32,
         from: ServerId,
-        /// `None`: the call has failed.
-        answer: Option<Answer>,
+        /// The round and the answer, or `None` if the call has failed.
+        answer: Option<(u64, Answer)>,
     },
     /// A server asks the others.
     Ask {
@@ -79,7 +80,17 @@ enum Reply {
     Install(InstallSnapshotReply),
 }
 
-pub(super) struct Simulation {
+/// How many faults of each kind were injected, and how many entries were committed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Counts {
+    pub(super) emptied: u64,
+    pub(super) restored: u64,
+    pub(super) undeclared: u64,
+    pub(super) cut: u64,
+    pub(super) committed: u64,
+}
+
+pub(super) struct Simulation<'a> {
     now: Time,
     rng: SmallRng,
     machines: Vec<Machine>,
@@ -89,24 +100,25 @@ pub(super) struct Simulation {
     events: BTreeMap<(Time, u64), Event>,
     event_count: u64,
     is_fault_free: bool,
-    /// A server with an old copy, which has not heard from all others yet: they run.
+    /// A server with an undeclared old copy that has not caught up yet.
     restored: Option<ServerId>,
     leaders: BTreeMap<Term, (ServerId, u32)>,
     /// Every entry that was ever committed, from index 1 on, with the term in which it was.
-    pub(super) committed: Vec<(Entry, Term)>,
-    pub(super) replaced: usize,
-    /// How often an old copy was put back.
-    pub(super) put_back: usize,
+    committed: Vec<(Entry, Term)>,
+    group: Option<GroupId>,
+    /// The longest pause between two commands of the client. Some groups are idle most of the time.
+    pause_millis_max: u64,
+    counts: &'a mut Counts,
 }
 
-impl Simulation {
-    pub(super) fn new(servers: usize, seed: u64) -> Self {
+impl<'a> Simulation<'a> {
+    pub(super) fn new(servers: usize, seed: u64, counts: &'a mut Counts) -> Self {
         let machine = |_| Machine {
             up: None,
             incarnation: 0,
             disk: Saved::default(),
-            note: Memory::of_old(true, servers),
-            copy: None,
+            record: Record::new(Standing::Empty, servers),
+            copies: Vec::new(),
         };
         let mut simulation = Simulation {
             now: Time::ZERO,
@@ -119,8 +131,9 @@ impl Simulation {
             restored: None,
             leaders: BTreeMap::new(),
             committed: Vec::new(),
-            replaced: 0,
-            put_back: 0,
+            group: None,
+            pause_millis_max: if seed.is_multiple_of(3) { 5000 } else { 200 },
+            counts,
         };
         (0..servers).for_each(|me| simulation.come_up(me));
         simulation.schedule(Time::ZERO, Event::Client);
@@ -135,20 +148,25 @@ impl Simulation {
         }
     }
 
-    /// Nothing goes wrong any more: then every server must soon have everything, old and new.
+    /// Ends all faults. The group must recover while it is idle, and then commit a new entry.
     pub(super) fn run_without_faults(&mut self) {
         self.is_fault_free = true;
         self.all_run();
-        let before = self.committed.len();
-        self.run(Time::from_secs(10));
-        assert!(self.committed.len() > before, "nothing is committed any more");
         self.events.retain(|_, event| !matches!(event, Event::Client));
-        self.run(Time::from_secs(5));
+        self.run(Time::from_secs(10));
         for (me, machine) in self.machines.iter().enumerate() {
-            let (core, member) = machine.up.as_ref().expect("all are up");
-            assert_eq!(core.commit_index as usize, self.committed.len(), "server {me} lacks something");
-            assert!(member.rights().votes, "server {me} never takes part again");
+            let (_, recovery) = machine.up.as_ref().expect("all are up");
+            assert!(recovery.may_stand(), "server {me} never takes part again: {recovery:?}");
         }
+        let before = self.committed.len();
+        self.submit();
+        self.run(Time::from_secs(3));
+        assert!(self.committed.len() > before, "nothing is committed any more");
+        for (me, machine) in self.machines.iter().enumerate() {
+            let (core, _) = machine.up.as_ref().expect("all are up");
+            assert_eq!(core.commit_index as usize, self.committed.len(), "server {me} lacks something");
+        }
+        self.counts.committed += self.committed.len() as u64;
     }
 
     fn schedule(&mut self, after: Time, event: Event) {
@@ -168,8 +186,8 @@ impl Simulation {
         match timer {
             Some((at, me)) if self.events.keys().next().is_none_or(|&(event_at, _)| at <= event_at) => {
                 self.now = self.now.max(at);
-                self.step(me, |core, member, now| {
-                    if member.rights().votes { core.tick(now) } else { core.reset_election_timer(now) }
+                self.step(me, |core, recovery, now| {
+                    if recovery.may_stand() { core.tick(now) } else { core.reset_election_timer(now) }
                 });
             }
             _ => {
@@ -184,19 +202,12 @@ impl Simulation {
         match event {
             Event::Request { from, incarnation, message } => self.request(from, incarnation, message),
             Event::Reply { to, incarnation, message, reply } => self.reply(to, incarnation, &message, reply),
-            Event::Question { to, incarnation, question } => {
+            Event::Question { to, incarnation, round, question } => {
                 let from = question.server;
                 if self.side[from] != self.side[to] || self.happens(20) {
                     return self.hears(from, incarnation, to, None);
                 }
-                let answer = self.step(to, |core, member, _| {
-                    let (answer, _) = member.is_asked(&question);
-                    let (term, log_end) = (core.state().0, core.log_end());
-                    Answer { term, log_end, acknowledged: core.acknowledged(&question), ..answer }
-                });
-                if !self.save_note(to) {
-                    return self.hears(from, incarnation, to, None);
-                }
+                let answer = self.step(to, |core, recovery, _| (round, recovery.answer(&question, core)));
                 self.travel(Event::Answer { to: from, incarnation, from: to, answer });
             }
             Event::Answer { to, incarnation, from, answer } => {
@@ -206,11 +217,8 @@ impl Simulation {
             }
             Event::Ask { server, incarnation } => self.ask(server, incarnation),
             Event::Client => {
-                for me in 0..self.machines.len() {
-                    let command = Bytes::copy_from_slice(&self.rng.random::<u64>().to_be_bytes());
-                    self.step(me, |core, _, _| core.start(command));
-                }
-                let pause = Time::from_millis(self.rng.random_range(0..200));
+                self.submit();
+                let pause = Time::from_millis(self.rng.random_range(0..self.pause_millis_max));
                 self.schedule(pause, Event::Client);
             }
             Event::Change => {
@@ -223,10 +231,22 @@ impl Simulation {
         }
     }
 
+    /// Offers a command to every server that believes it leads.
+    fn submit(&mut self) {
+        for me in 0..self.machines.len() {
+            let command = Bytes::copy_from_slice(&self.rng.random::<u64>().to_be_bytes());
+            self.step(me, |core, _, _| core.start(command));
+        }
+    }
+
     /// One event on one server, then its work in the order of the contract: save, send, apply.
-    fn step<T>(&mut self, me: ServerId, event: impl FnOnce(&mut Core, &mut Member, Time) -> T) -> Option<T> {
-        let (core, member) = self.machines[me].up.as_mut()?;
-        let outcome = event(core, member, self.now);
+    fn step<T>(
+        &mut self,
+        me: ServerId,
+        event: impl FnOnce(&mut Core, &mut Recovery, Time) -> T,
+    ) -> Option<T> {
+        let (core, recovery) = self.machines[me].up.as_mut()?;
+        let outcome = event(core, recovery, self.now);
         let ready = core.take_ready(self.now);
         if self.crashes(me) {
             return None;
@@ -270,18 +290,17 @@ impl Simulation {
             return;
         }
         let request = message.request.clone();
-        let reply = self.step(me, |core, member, now| {
-            let rights = member.rights();
-            match request {
-                Request::RequestVote(args) if rights.votes => Some(Reply::Vote(core.request_vote(args, now))),
-                Request::AppendEntries(args) if rights.listens => {
-                    Some(Reply::Append(core.append_entries(args, now)))
-                }
-                Request::InstallSnapshot(args) if rights.listens => {
-                    Some(Reply::Install(core.install_snapshot(args, now)))
-                }
-                _ => None,
+        let reply = self.step(me, |core, recovery, now| match request {
+            Request::RequestVote(args) if recovery.may_vote_for(&args) => {
+                Some(Reply::Vote(core.request_vote(args, now)))
             }
+            Request::AppendEntries(args) if recovery.follows() => {
+                Some(Reply::Append(core.append_entries(args, now)))
+            }
+            Request::InstallSnapshot(args) if recovery.follows() => {
+                Some(Reply::Install(core.install_snapshot(args, now)))
+            }
+            _ => None,
         });
         if let Some(reply) = reply.flatten() {
             self.travel(Event::Reply { to: from, incarnation, message, reply });

@@ -80,13 +80,17 @@ impl Nemesis {
 
     /// Starts a server on a disk that forgets what was not synced, and with a clock that can be set.
     pub(crate) fn start(&mut self, server: usize) -> anyhow::Result<()> {
+        self.start_with(server, &[])
+    }
+
+    fn start_with(&mut self, server: usize, flags: &[&str]) -> anyhow::Result<()> {
         let chance = self.seed.wrapping_add(self.servers.starts as u64);
         let mut variables = vec![("FORGETFUL_DISK", chance.to_string())];
         if let Some(library) = &self.clocks {
             self.set_clock(server, "+0")?;
             variables.extend(clock::variables(library, &self.clock_file(server)));
         }
-        self.servers.start(server, &variables)?;
+        self.servers.start_with(server, flags, &variables)?;
         self.pids.extend(self.servers.pid(server));
         Ok(())
     }
@@ -211,7 +215,7 @@ impl Nemesis {
         fs::rename(&data, &new)?;
         fs::rename(&old, &data)?;
         fs::rename(&new, &old)?;
-        self.start(server)?;
+        self.start_with(server, &["--restored"])?;
         self.servers.must_be_whole().await
     }
 

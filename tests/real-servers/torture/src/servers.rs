@@ -116,6 +116,16 @@ impl Servers {
 
     /// Starts a server on the folder that it had before. `variables` are for its environment.
     pub fn start(&mut self, server: usize, variables: &[(&str, String)]) -> anyhow::Result<()> {
+        self.start_with(server, &[], variables)
+    }
+
+    /// Like [`Servers::start`], with additional flags for this start only.
+    pub fn start_with(
+        &mut self,
+        server: usize,
+        flags: &[&str],
+        variables: &[(&str, String)],
+    ) -> anyhow::Result<()> {
         assert!(self.running[server].is_none(), "server {server} runs already");
         let log = fs::OpenOptions::new().append(true).create(true).open(self.log(server))?;
         let child = Command::new(&self.program)
@@ -124,6 +134,7 @@ impl Servers {
             .arg(self.data(server))
             .args(self.redis.get(server).map(|address| format!("--redis={address}")))
             .args(&self.arguments)
+            .args(flags)
             .envs(variables.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)

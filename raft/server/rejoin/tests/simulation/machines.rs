@@ -1,21 +1,32 @@
-//! What becomes of the servers and their disks, and what they ask each other when they come up.
+//! The faults of servers and their disks, and the questions that servers ask when they start.
 
 use super::*;
 
 const ASK_INTERVAL: Time = Time::from_millis(100);
 
-impl Simulation {
+/// How many earlier states of a disk are kept as copies.
+const COPIES_MAX: usize = 8;
+
+impl Simulation<'_> {
     pub(super) fn come_up(&mut self, me: ServerId) {
         let (servers, seed) = (self.machines.len(), self.rng.random());
         let machine = &mut self.machines[me];
         machine.incarnation += 1;
         let core = Core::new(me, servers, machine.disk.clone(), seed, self.now);
-        machine.up = Some((core, Member::new(me, machine.note.clone(), false)));
+        machine.up = Some((core, Recovery::new(me, machine.record, self.rng.random(), false)));
         let incarnation = machine.incarnation;
         self.schedule(Time::ZERO, Event::Ask { server: me, incarnation });
     }
 
+    /// Called between any two saves, where the server may crash and its disk may be copied.
     pub(super) fn crashes(&mut self, me: ServerId) -> bool {
+        if self.happens(10) {
+            let machine = &mut self.machines[me];
+            if machine.copies.len() == COPIES_MAX {
+                machine.copies.swap_remove(self.rng.random_range(0..COPIES_MAX));
+            }
+            machine.copies.push((machine.disk.clone(), machine.record));
+        }
         let crashes = self.happens(1);
         if crashes {
             self.machines[me].up = None;
@@ -23,50 +34,78 @@ impl Simulation {
         crashes
     }
 
-    /// One thing becomes different.
+    /// Injects one fault, or repairs some.
     pub(super) fn change(&mut self) {
         let servers = self.machines.len();
         let me = self.rng.random_range(0..servers);
-        match self.rng.random_range(0..11) {
+        match self.rng.random_range(0..15) {
             0 => self.machines[me].up = None,
-            1 => self.replace(me),
-            2..=3 => self.put_back(me),
-            4..=6 => (0..servers).for_each(|me| {
+            1 => self.empty(me),
+            2 => self.restore(me),
+            3 => self.restore_undeclared(me),
+            4 => self.cut_log(me),
+            5..=9 => (0..servers).for_each(|me| {
                 if self.machines[me].up.is_none() && self.rng.random() {
                     self.come_up(me);
                 }
             }),
-            7 => self.side = (0..servers).map(|_| self.rng.random_range(0..2)).collect(),
+            10..=11 => self.side = (0..servers).map(|_| self.rng.random_range(0..2)).collect(),
             _ => self.side.fill(0),
         }
     }
 
-    /// A disk is replaced by an empty one, if a majority of the others has forgotten nothing.
-    fn replace(&mut self, me: ServerId) {
-        let servers = self.machines.len();
-        let whole = self.others(me).filter(|other| other.note.standing == Standing::Whole).count();
-        if whole > (servers - 1) / 2 {
-            self.replaced += 1;
-            let machine = &mut self.machines[me];
-            (machine.up, machine.disk, machine.note) =
-                (None, Saved::default(), Memory::of_old(true, servers));
+    /// Whether fewer than a majority will have forgotten something if `me` does.
+    fn may_forget(&self, me: ServerId) -> bool {
+        let forgetful = self.others(me).filter(|other| other.record.standing.may_have_forgotten()).count();
+        forgetful < self.machines.len() / 2
+    }
+
+    fn replace_disk(&mut self, me: ServerId, disk: Saved, record: Record) {
+        let machine = &mut self.machines[me];
+        (machine.up, machine.disk, machine.record) = (None, disk, record);
+        if self.rng.random() {
+            self.come_up(me);
         }
     }
 
-    /// A disk gets what it had when it was copied last, if all others have forgotten nothing, and while they run.
-    /// Then it is copied for the next time.
-    fn put_back(&mut self, me: ServerId) {
-        if self.others(me).any(|other| other.note.standing != Standing::Whole) {
-            return;
+    fn empty(&mut self, me: ServerId) {
+        if self.may_forget(me) {
+            self.counts.emptied += 1;
+            self.replace_disk(me, Saved::default(), Record::new(Standing::Empty, self.machines.len()));
         }
-        let machine = &mut self.machines[me];
-        machine.up = None;
-        let copy = machine.copy.replace((machine.disk.clone(), machine.note.clone()));
-        if let Some(copy) = copy {
-            (machine.disk, machine.note) = copy;
-            self.put_back += 1;
+    }
+
+    /// Returns a copy from any earlier instant, once the group has been founded.
+    fn copy(&mut self, me: ServerId) -> Option<(Saved, Record)> {
+        let copy = self.machines[me].copies.choose(&mut self.rng)?;
+        self.group.is_some_and(|id| copy.1.saved_group().is_none_or(|own| own == id)).then(|| copy.clone())
+    }
+
+    fn restore(&mut self, me: ServerId) {
+        if let Some((disk, record)) = self.copy(me).filter(|_| self.may_forget(me)) {
+            self.counts.restored += 1;
+            self.replace_disk(me, disk, record.recovering());
+        }
+    }
+
+    /// Restores a copy without telling the server. No other fault happens until it has caught up.
+    fn restore_undeclared(&mut self, me: ServerId) {
+        let are_intact = self.others(me).all(|other| other.record.standing == Standing::Member);
+        if let Some((disk, record)) = self.copy(me).filter(|_| are_intact && self.may_forget(me)) {
+            self.counts.undeclared += 1;
+            self.replace_disk(me, disk, record);
             self.restored = Some(me);
             self.all_run();
+        }
+    }
+
+    /// A log that is cut at some byte gives an earlier state, which `directory.rs` shows is noticed.
+    fn cut_log(&mut self, me: ServerId) {
+        let record = self.machines[me].record;
+        if let Some((mut disk, _)) = self.copy(me).filter(|_| self.may_forget(me)) {
+            self.counts.cut += 1;
+            disk.entries.truncate(self.rng.random_range(0..=disk.entries.len()));
+            self.replace_disk(me, disk, record.recovering());
         }
     }
 
@@ -83,51 +122,56 @@ impl Simulation {
         self.machines.iter().enumerate().filter(move |(server, _)| *server != me).map(|(_, machine)| machine)
     }
 
-    // --- What they ask each other ---
+    // --- Questions and answers ---
 
     pub(super) fn ask(&mut self, me: ServerId, incarnation: u32) {
         if self.machines[me].incarnation != incarnation {
             return;
         }
-        if self.happens(50) {
-            self.step(me, |core, member, _| member.time_passes(core.commit_index));
-            self.save_note(me);
+        self.advance(me);
+        let Some((_, recovery)) = &self.machines[me].up else { return };
+        let (round, question, may_stand) = (recovery.round(), recovery.question(), recovery.may_stand());
+        for to in recovery.unanswered() {
+            self.travel(Event::Question { to, incarnation, round, question });
         }
-        let Some((core, member)) = &self.machines[me].up else { return };
-        let (question, asked) = (member.question(core), member.asks());
-        for to in asked {
-            self.travel(Event::Question { to, incarnation, question });
-        }
-        self.schedule(ASK_INTERVAL, Event::Ask { server: me, incarnation });
+        let interval = if may_stand { 10 * ASK_INTERVAL } else { ASK_INTERVAL };
+        self.schedule(interval, Event::Ask { server: me, incarnation });
     }
 
-    /// The answer of another server, or none. It has its consequences.
-    pub(super) fn hears(&mut self, me: ServerId, incarnation: u32, from: ServerId, answer: Option<Answer>) {
+    /// Delivers the answer of server `from`, or the failure of the call.
+    pub(super) fn hears(
+        &mut self,
+        me: ServerId,
+        incarnation: u32,
+        from: ServerId,
+        answer: Option<(u64, Answer)>,
+    ) {
         if self.machines[me].incarnation != incarnation {
             return;
         }
-        self.step(me, |_, member, _| member.hears(from, answer));
-        while self.step(me, |core, member, now| member.conclude(core, now)) == Some(true)
-            && self.save_note(me)
-        {}
-        let has_heard = |(_, member): &(Core, Member)| member.rights().listens;
-        let machine = &self.machines[me];
-        if self.restored == Some(me)
-            && (machine.note.standing != Standing::Whole || machine.up.as_ref().is_some_and(has_heard))
+        self.step(me, |core, recovery, now| match answer {
+            Some((round, answer)) => recovery.receive(round, from, answer, core, now),
+            None => recovery.no_answer(from),
+        });
+        self.advance(me);
+    }
+
+    /// Applies the rule, and saves the record. The server may crash before that.
+    fn advance(&mut self, me: ServerId) {
+        self.step(me, |core, recovery, now| recovery.advance(core, now));
+        let machine = &mut self.machines[me];
+        let Some((_, recovery)) = &mut machine.up else { return };
+        if let Some(record) = recovery.unsaved() {
+            machine.record = record;
+            recovery.saved(record);
+        }
+        if machine.record.standing == Standing::Member {
+            let id = machine.record.identity.group.expect("a member knows its group");
+            assert_eq!(*self.group.get_or_insert(id), id, "the group has two ids");
+        }
+        if self.restored == Some(me) && (recovery.may_stand() || machine.record.standing.may_have_forgotten())
         {
             self.restored = None;
         }
-    }
-
-    /// What counts is what is saved. A crash may come before.
-    pub(super) fn save_note(&mut self, me: ServerId) -> bool {
-        if self.crashes(me) {
-            return false;
-        }
-        let machine = &mut self.machines[me];
-        let Some((_, member)) = &mut machine.up else { return false };
-        machine.note = member.memory().clone();
-        member.is_saved();
-        true
     }
 }

@@ -1,0 +1,15 @@
+//! The RPC by which a group of Lab 4 tells the controller its id. It is declared here because
+//! `ctrlerd` and `shardserver` both need it, and it is not part of either lab.
+
+use labrpc::ClientEnd;
+
+/// Lets the controller notice a group that has lost all its directories and was founded again.
+#[tarpc::service]
+pub trait RegistrationService {
+    /// Records `id` as the [id](raft::Raft::group_id) of group `gid`. Returns `Some(false)` if the
+    /// group has joined under another id, and `None` if this server is not the leader.
+    async fn register(gid: u64, id: u64) -> Option<bool>;
+}
+
+/// A connection to one server of the controller.
+pub type RegistrationEnd = ClientEnd<RegistrationServiceRequest, RegistrationServiceResponse>;

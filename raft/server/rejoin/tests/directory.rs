@@ -1,0 +1,50 @@
+//! What a server concludes from its directory alone. The simulation assumes both results.
+
+use std::{fs, path::Path};
+
+use bytes::Bytes;
+use labgob::Tag;
+
+use super::super::record::{Record, Standing};
+use crate::{Persister, persister::Change};
+
+fn open(directory: &Path) -> Result<Persister, crate::persister::OpenError> {
+    Persister::open(directory, "server").map(Persister::replaceable)
+}
+
+#[tokio::test]
+async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
+    let original = tempfile::tempdir().expect("a directory");
+    let persister = open(original.path()).expect("it is empty");
+    for index in 0..2 {
+        let append = vec![Bytes::from("entry")];
+        persister.save(Change { head: "head".into(), keep: 0..index, append, snapshot: None });
+    }
+    persister.close().await;
+    drop(persister);
+    let [log, note] =
+        ["log-00000001", "note"].map(|name| fs::read(original.path().join(name)).expect("a file"));
+    let mut opened = 0;
+    for length in 0..=log.len() {
+        let copy = tempfile::tempdir().expect("a directory");
+        fs::write(copy.path().join("log-00000001"), &log[..length]).expect("room");
+        fs::write(copy.path().join("note"), &note).expect("room");
+        // The second start stands for a crash right after the first has begun a new log.
+        for start in 0..2 {
+            let Ok(persister) = open(copy.path()) else { break };
+            assert_eq!(persister.may_have_forgotten(), length < log.len(), "{length} bytes, start {start}");
+            opened += 1;
+        }
+    }
+    assert!(opened > 100, "a cut after the head of the log is not a reason to refuse it");
+}
+
+#[test]
+fn a_note_of_format_2_gives_the_standing_and_the_size_of_the_group() {
+    for (stored, standing) in
+        [(0_u32, Standing::Empty), (1, Standing::Empty), (2, Standing::Recovering), (3, Standing::Member)]
+    {
+        let note = Tag::new("raft::Memory").encode(&(stored, vec![u64::MAX; 5])).expect("numbers");
+        assert_eq!(Record::decode(&note).expect("a note"), Record::new(standing, 5));
+    }
+}
