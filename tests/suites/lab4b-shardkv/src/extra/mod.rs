@@ -2,6 +2,8 @@
 
 mod bounds;
 mod faults;
+#[cfg(feature = "servers")]
+mod large_shard;
 mod late_messages;
 mod ownership;
 mod preempted;
@@ -19,6 +21,8 @@ pub(super) fn cases() -> Vec<Case> {
         preempted::CASES,
         random_faults::CASES,
         late_messages::CASES,
+        #[cfg(feature = "servers")]
+        large_shard::CASES,
     ]
     .concat()
 }

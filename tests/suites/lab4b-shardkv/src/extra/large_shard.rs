@@ -1,0 +1,49 @@
+//! An extra test for `DISK=1`, where groups send a large shard in pieces, as real servers do.
+
+use std::time::Duration;
+
+use simulator::{Case, Sim, cases};
+use tokio::time::sleep;
+
+use crate::{client::ten_keys, config::Config, ms};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4B" Extra "TestLargeShard4B" large_shard "Test: groups crash while a shard moves in pieces";
+};
+
+/// A piece has about 1 MiB, so these values make three pieces.
+const VALUES: usize = 5;
+const VALUE_BYTES: usize = 600 << 10;
+
+/// Goal: a shard that moves in pieces arrives complete, whenever either group crashes. Method: the
+/// network is unreliable, so a transfer takes long enough for a random crash to fall into it. The
+/// small log limit puts partly received shards into snapshots.
+async fn large_shard(sim: Sim) {
+    let cfg = Config::make_fast(&sim, true, Some(1000)).begun();
+    let (mut ck, mut values) = ten_keys(&cfg).await;
+    // Keys with the same first character are in the same shard.
+    let pair = |number: usize| (format!("0-large-{number}"), number.to_string().repeat(VALUE_BYTES));
+    let large: Vec<_> = (0..VALUES).map(pair).collect();
+    for (key, value) in &large {
+        ck.put(key, value).await;
+    }
+    for (to, from) in [(1, 0), (0, 1), (1, 0)] {
+        cfg.join(&[to]).await;
+        cfg.leave(&[from]).await;
+        sleep(ms(cfg.random_fault(300))).await;
+        let crashed = if cfg.random_fault(1) == 0 { to } else { from };
+        cfg.shutdown_group(crashed);
+        cfg.start_group(crashed);
+        values.verify_and_append(&cfg, &mut ck, 5).await;
+    }
+    for (key, value) in &large {
+        let found = ck.get(key).await;
+        sim.check(
+            found == *value,
+            format!("{key} has changed, and has {} of {VALUE_BYTES} bytes", found.len()),
+        );
+    }
+    cfg.net().reliable(true);
+    cfg.settle(&[0, 1, 2], Duration::from_secs(4)).await;
+    cfg.end();
+}
