@@ -48,3 +48,10 @@ fn a_note_of_format_2_gives_the_standing_and_the_size_of_the_group() {
         assert_eq!(Record::decode(&note).expect("a note"), Record::new(standing, 5));
     }
 }
+
+/// If this fails, the data format and the protocol need new numbers.
+#[test]
+fn a_record_is_stored_as_in_format_3() {
+    let stored = Tag::new("raft::Record").encode(&(3_u32, Some(7_u64), 5_u64)).expect("numbers");
+    assert_eq!(Record::new(Standing::Member, 5).in_group(7).encode(), stored);
+}
