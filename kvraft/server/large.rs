@@ -53,7 +53,8 @@ impl<E: Clone> Group<E> {
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
         let longest = ANSWER_TIMEOUT + MEGABYTE_TIMEOUT * (request.command.new_bytes() >> 20) as u32;
-        let answer = ask(self.servers[self.leader].clone());
+        // Boxed, or every future of a clerk would have room for several copies of this one.
+        let answer = Box::pin(ask(self.servers[self.leader].clone()));
         while_heard(longest, off_the_runtime(answer)).await?.ok()?
     }
 }
