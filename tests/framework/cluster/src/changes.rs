@@ -1,4 +1,5 @@
-//! Events for a solution that writes none: what has changed between two answers of its `status()`.
+//! Generates events for a solution that emits none, from the changes between two results of its
+//! `status()`.
 
 use raft::Status;
 
@@ -11,7 +12,8 @@ struct Change {
     index: Option<u64>,
 }
 
-/// Writes an event for each change of this server. `before` is `None` after its start.
+/// Emits an event for each change in this server's status. `before` is `None` right after it
+/// starts.
 pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
     if before == Some(now) {
         return;
@@ -19,7 +21,8 @@ pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
     let Status { role, term, commit_index: commit, last_index, last_term, .. } = *now;
     let voted_for = now.voted_for.map(|server| server as u64);
     let log = if last_index == 0 { String::new() } else { format!("{last_index}:{last_term}") };
-    // No server has this incarnation, so the invariants ignore these events: much may have happened between two looks.
+    // No server has this incarnation, so the invariants ignore these events. Much may have happened
+    // between two samples.
     let life = u64::MAX;
     for Change { topic, name, from, index } in changes(before, now) {
         let entry_term = (topic == "LOG").then_some(last_term);
@@ -75,7 +78,8 @@ mod tests {
         last_term: 1,
     };
 
-    /// Goal: `lab logs --topic` and `--index` find what a student's server has done. Method: each field of a status changes.
+    /// `lab logs --topic` and `--index` find what a student's server did. The test changes each
+    /// field of a status.
     #[test]
     fn each_change_has_its_topic_and_its_entries() {
         for (now, events) in [

@@ -1,4 +1,4 @@
-//! What a cluster can do with a server, whatever lab it is of.
+//! The operations that a cluster needs from a server of any lab.
 
 use labrpc::Server;
 use raft::{Raft, Status, Term};
@@ -6,24 +6,25 @@ use tokio::sync::watch;
 
 use crate::views;
 
-/// How a server is handled from outside. Each suite makes them for the servers of its lab.
+/// The functions that control a server from outside. Each suite creates them for its lab's servers.
 pub struct Controls {
-    /// Notifies the server that it has been given up.
+    /// Tells the server that it has been killed.
     pub kill: Box<dyn Fn() + Send + Sync>,
-    /// What it offers on the network.
+    /// The server's RPC services.
     pub services: Server,
-    /// What it is doing, in one line. Must not block: `None` if it is busy.
+    /// Describes the server's state in one line. Must not block, and returns `None` if the server
+    /// is busy.
     pub status: Box<dyn Fn() -> Option<String> + Send + Sync>,
-    /// The same, field by field.
+    /// Like `status`, but returns the individual fields.
     pub look: Box<dyn Fn() -> Option<Status> + Send + Sync>,
-    /// Its term, and whether it believes that it leads.
+    /// Returns the server's term, and whether it believes that it is the leader.
     pub state: Box<dyn Fn() -> (Term, bool) + Send + Sync>,
-    /// The same with every change, if it reports them.
+    /// Receives every change of that state, if the server reports its changes.
     pub changes: Option<watch::Receiver<(Term, bool)>>,
 }
 
 impl Controls {
-    /// Those of a server on this Raft server.
+    /// Creates the controls for a server that runs on this Raft instance.
     pub fn new(raft: &Raft, services: Server, kill: impl Fn() + Send + Sync + 'static) -> Controls {
         let (asked, looked_at, elected) = (raft.clone(), raft.clone(), raft.clone());
         #[cfg(feature = "disk")]

@@ -1,4 +1,4 @@
-//! What a schedule does to servers, and how they recover.
+//! Applies a schedule's faults to servers, and recovers them afterwards.
 
 use std::{sync::Arc, time::Duration};
 
@@ -6,19 +6,21 @@ use simulator::{Act, Fault};
 
 use super::Cluster;
 
-/// A message takes one millisecond in a fault-free run, and its answer another.
+/// In a fault-free run, a message takes one millisecond and its reply takes another.
 const SOON: Duration = Duration::from_millis(2);
 
-/// Starts the server at this place from its storage, and connects it.
+/// Restarts the server with this number from its storage, and connects it.
 pub(super) type Reviver = Arc<dyn Fn(usize) + Send + Sync>;
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// Sets the function that starts a server again that a schedule has crashed. Without one it stays dead until the test starts it.
+    /// Sets the function that restarts a server that a schedule has crashed. Without it, the server
+    /// stays down until the test starts it.
     pub fn revive_by(&self, restart: impl Fn(usize) + Send + Sync + 'static) {
         self.places.lock().reviver = Some(Arc::new(restart));
     }
 
-    /// A moment at which a schedule may do something to any server that is alive and connected. `moment` ends the name, e.g. `at step 2`.
+    /// Marks a point at which a schedule may inject a fault into any live, connected server.
+    /// `moment` is the end of the point's name, e.g. `at step 2`.
     pub fn moment(&self, moment: &str) {
         for i in (0..self.len()).filter(|&i| self.is_alive(i) && self.is_connected(i)) {
             let fault = self.sim.fault_at(&format!("{} {moment}", self.name(i)));
@@ -26,7 +28,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// This group, as long as it is there: for tasks that must not keep it.
+    /// Returns a weak handle to this group, for tasks that must not keep it alive.
     pub(super) fn weak(&self) -> impl Fn() -> Option<Cluster<R>> + Send + use<R> {
         let (places, net) = (Arc::downgrade(&self.places), self.net.clone());
         let (prefix, sim, referee) = (self.prefix.clone(), self.sim.clone(), self.referee.clone());
@@ -36,7 +38,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Two milliseconds after a save: the others have heard of it, and no answer has come back.
+    /// Allows a fault two milliseconds after a save, when the other servers have heard of it but no
+    /// reply has come back.
     pub(super) fn fault_soon(&self, i: usize, moment: String) {
         let (group, incarnation) = (self.weak(), self.places.lock().list[i].incarnation);
         tokio::spawn(async move {
@@ -49,7 +52,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         });
     }
 
-    /// After this time the server at place `i` is as it was, unless somebody else has done something to it meanwhile.
+    /// Restarts or reconnects server `i` after this time, unless something else has been done to it
+    /// in the meantime.
     pub(super) fn recover_later(&self, i: usize, time: Option<Duration>) {
         let Some(time) = time else { return };
         let (group, changes) = (self.weak(), self.changes(i));
@@ -63,12 +67,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         });
     }
 
-    /// How often place `i` has been connected or cut off.
+    /// Returns how often server `i` has been connected or disconnected.
     fn changes(&self, i: usize) -> u64 {
         self.places.lock().list[i].changes
     }
 
-    /// Starts the server at place `i` again, if the test has said how.
+    /// Restarts server `i`, if the test has provided a function for that.
     pub(super) fn revive(&self, i: usize) {
         let reviver = self.places.lock().reviver.clone();
         if let Some(revive) = reviver {
@@ -76,7 +80,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Does to servers and links of this group what a schedule says of moments of the clock.
+    /// Applies the schedule's timed faults to this group's servers and links.
     pub(super) fn follow_timetable(&self) {
         for due in self.sim.timetable() {
             let (Act::Fault(fault), Some(place)) = (&due.act, self.place(&due.subject)) else { continue };
@@ -101,7 +105,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// What a schedule means by `0`, or by `0 to 2`.
+    /// Resolves a schedule's subject, such as `0` or `0 to 2`.
     fn place(&self, subject: &str) -> Option<Place> {
         let server = |name: &str| (0..self.len()).find(|&i| self.name(i) == name);
         match subject.split_once(" to ") {
@@ -110,7 +114,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// A link is cut, or there again. A server that starts or is connected again has all its links.
+    /// Cuts or restores a link. A server that restarts or is reconnected gets all its links back.
     fn inject_into_link(&self, (i, j): (usize, usize), fault: Fault) {
         let is_cut = matches!(fault, Fault::Crash(_) | Fault::Cut(_));
         let (from, to) = (self.name(i), self.name(j));
@@ -130,7 +134,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 }
 
-/// What a line of a schedule is about.
+/// The subject of a schedule's line.
 #[derive(Clone, Copy)]
 enum Place {
     Server(usize),

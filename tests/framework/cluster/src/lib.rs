@@ -1,10 +1,13 @@
-//! One group of servers on one network, for Labs 2 to 4: ends, persisters, and the order in which a crash happens.
+//! A group of servers on one network, for Labs 2 to 4. It manages the client ends, the persisters
+//! and the order of the steps in a crash.
 //!
-//! A [`Cluster`] knows of its servers only what [`Controls`] offers: how one is killed, what it says of itself. Whatever a lab's server
-//! is, its suite makes the controls for it, and installs both.
+//! A [`Cluster`] accesses its servers only through [`Controls`], which can kill a server and query
+//! its state. Each lab's suite creates the controls for its server and installs both.
 //!
-//! This crate must not know any service on Raft, nor what a test checks. Start reading at [`Cluster::crash`]; the links between servers are in
-//! `links`, a crash between two saves is in `power_failure`, what servers save to in `storage`, what a schedule does to a server is in `faults`, and what a solution may show of itself beyond the course's interface is in [`views`].
+//! This crate must not depend on any service built on Raft, or on what a test checks. Start reading
+//! at [`Cluster::crash`]. `links` handles the links between servers, `power_failure` crashes
+//! between two saves, `storage` the persisters, and `faults` a schedule's faults. [`views`] has the
+//! optional methods that a solution may offer beyond the course's interface.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -34,38 +37,39 @@ pub use controls::Controls;
 /// The reason for skipping a test that needs to see the state of a server.
 pub const NEEDS_STATUS: &str = "this test needs the optional method Raft::status()";
 
-/// So often a server that has just been started is asked what it is doing.
+/// How many times a newly started server is asked for its status.
 const TRIES: usize = 100;
 
-/// A group of servers numbered from 0. Clones are the same group.
+/// A group of servers numbered from 0. Clones refer to the same group.
 #[derive(Clone)]
 pub struct Cluster<R> {
     /// The network between them.
     pub net: Network,
-    /// What the servers' names begin with: several groups can share a network.
+    /// The prefix of the servers' names, which lets several groups share a network.
     prefix: String,
     places: Arc<Lock<Places<R>>>,
     sim: Sim,
-    /// Says which rule of the paper a server breaks.
+    /// Detects which of the paper's rules a server violates.
     referee: watched::Referee,
 }
 
 struct Places<R> {
     list: Vec<Place<R>>,
     rng: SmallRng,
-    /// Starts a server again that a schedule has crashed.
+    /// Restarts a server that a schedule has crashed.
     reviver: Option<faults::Reviver>,
 }
 
 struct Place<R> {
     living: Option<Living<R>>,
     persister: Option<Persister>,
-    /// Names of the ends to every server. Those of earlier incarnations are abandoned.
+    /// The names of the client ends to every server. The ends of earlier incarnations are
+    /// abandoned.
     ends: Vec<String>,
     connected: bool,
-    /// How often it has been connected or cut off.
+    /// How often the server has been connected or disconnected.
     changes: u64,
-    /// The number of the present incarnation.
+    /// The number of the current incarnation.
     incarnation: u64,
 }
 
@@ -73,22 +77,24 @@ struct Place<R> {
 struct Living<R> {
     replica: R,
     controls: Arc<Controls>,
-    /// Whether it says what it is doing: known from its start on, when nothing can have kept it from that.
+    /// Whether the server reports its status. This is determined at its start, when nothing can
+    /// block it yet.
     has_status: bool,
 }
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// `servers` empty places on a network of their own.
+    /// Creates a group with `servers` empty slots on a new network.
     pub fn new(sim: &Sim, servers: usize) -> Self {
         Self::on(sim, sim.network(), servers)
     }
 
-    /// `servers` empty places on this network.
+    /// Creates a group with `servers` empty slots on this network.
     pub fn on(sim: &Sim, net: Network, servers: usize) -> Self {
         Self::named(sim, net, "", servers)
     }
 
-    /// `servers` empty places on a network with other groups. Their names are `prefix` and a number.
+    /// Creates a group with `servers` empty slots on a network that it shares with other groups.
+    /// Each server's name is `prefix` followed by its number.
     pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
         sim.have_disks(cfg!(feature = "disk"));
         let place = |_| Place {
@@ -109,32 +115,32 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         cluster
     }
 
-    /// The name of the server at place `i` in the network.
+    /// Returns the name of server `i` in the network.
     pub fn name(&self, i: usize) -> String {
         format!("{}{i}", self.prefix)
     }
 
-    /// Number of servers.
+    /// Returns the number of servers, including those that are down.
     pub fn len(&self) -> usize {
         self.places.lock().list.len()
     }
 
-    /// Whether there is no place at all.
+    /// Returns whether the group has no slots.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The server at place `i`, if it is alive.
+    /// Returns server `i`, if it is alive.
     pub fn replica(&self, i: usize) -> Option<R> {
         self.places.lock().list[i].living.as_ref().map(|living| living.replica.clone())
     }
 
-    /// Whether the harness has connected place `i`.
+    /// Returns whether the harness has connected server `i`.
     pub fn is_connected(&self, i: usize) -> bool {
         self.places.lock().list[i].connected
     }
 
-    /// The servers that are alive, in the order of their places.
+    /// Returns the live servers, ordered by number.
     pub fn replicas(&self) -> Vec<R> {
         let places = self.places.lock();
         places
@@ -145,19 +151,20 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             .collect()
     }
 
-    /// The persisters that exist now, of dead servers too.
+    /// Returns the current persisters, including those of dead servers.
     pub fn persisters(&self) -> Vec<Persister> {
         self.places.lock().list.iter().filter_map(|place| place.persister.clone()).collect()
     }
 
-    /// The persister of place `i` that exists now, if somebody has lived there.
+    /// Returns the current persister of server `i`, if that server has ever been started.
     pub fn persister(&self, i: usize) -> Option<Persister> {
         self.places.lock().list[i].persister.clone()
     }
 
-    /// Crashes the server at place `i`, dead or alive. The order matters: first the network, so that no reply of the
-    /// old instance can get out any more; then the storage, so that what it saves from now on is lost; only then is it
-    /// killed. Its tasks may go on running.
+    /// Crashes server `i`, whether or not it is alive. The order of the steps matters. First the
+    /// network is cut, so that no reply from the old instance gets out. Then the storage is
+    /// detached, so that its further saves are lost. Only then is the server killed. Its tasks may
+    /// keep running.
     pub fn crash(&self, i: usize) {
         if let Some(living) = self.power_off(i) {
             (living.controls.kill)();
@@ -165,17 +172,19 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.renew_persister(i);
     }
 
-    /// A crash as the other servers see it. Returns the server that is to be killed.
+    /// Performs the part of a crash that other servers can observe. Returns the server, which the
+    /// caller must kill.
     fn power_off(&self, i: usize) -> Option<Living<R>> {
         let living = {
             let place = &mut self.places.lock().list[i];
             place.incarnation += 1;
             place.living.take()
         };
-        // The checks ignore a crashed server. On threads it still runs, so first nobody must hear it any more.
+        // The checks ignore a crashed server. On threads it keeps running, so cut it off before
+        // reporting the crash.
         self.cut_links(i);
         self.net.delete_server(self.name(i));
-        // The harness also clears places without a server.
+        // The harness also crashes slots that have no server.
         if living.is_some() {
             self.report_crash(i);
         }
@@ -192,12 +201,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.referee.crashed(i, is_stored);
     }
 
-    /// Whether a server is alive at place `i`.
+    /// Returns whether server `i` is alive.
     pub fn is_alive(&self, i: usize) -> bool {
         self.places.lock().list[i].living.is_some()
     }
 
-    /// Replaces the persister of place `i` by a copy, if there is one, and cuts its old user off from it.
+    /// Replaces the persister of server `i`, if it has one, with a copy that the old instance
+    /// cannot reach.
     fn renew_persister(&self, i: usize) {
         let place = &mut self.places.lock().list[i];
         place.persister = place.persister.as_ref().map(Persister::copy);
@@ -206,7 +216,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// The persister for the next incarnation of place `i`: a copy of the last one's, or an empty one.
+    /// Returns the persister for the next incarnation of server `i`. It is a copy of the previous
+    /// one, or empty.
     pub fn next_persister(&self, i: usize) -> Persister {
         self.places.lock().list[i].persister.get_or_insert_with(storage::empty);
         self.renew_persister(i);
@@ -216,8 +227,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.places.lock().list[i].persister.clone().expect("it was put there")
     }
 
-    /// Fresh ends from place `i` to every place, disabled, in server order. An old instance keeps the old ones, which
-    /// nobody enables any more.
+    /// Creates new, disabled ends from server `i` to every server, in server order. An old instance
+    /// keeps its old ends, which are never enabled again.
     pub fn fresh_ends(&self, i: usize) -> Vec<End> {
         let mut places = self.places.lock();
         let count = places.list.len();
@@ -232,12 +243,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         ends
     }
 
-    /// Does something on behalf of the server at place `i`: what it starts is known as this server's.
+    /// Runs `act` on behalf of server `i`, so that tasks that it starts are attributed to that
+    /// server.
     pub fn on_behalf_of<T>(&self, i: usize, act: impl FnOnce() -> T) -> T {
         labrpc::tasks::on_behalf_of(self.name(i), act)
     }
 
-    /// Puts a new instance into place `i` and on the network. It is not connected by this.
+    /// Installs a new instance as server `i` and adds it to the network. This does not connect it.
     pub fn install(&self, i: usize, replica: R, mut controls: Controls) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "start");
         let look = std::mem::replace(&mut controls.look, Box::new(|| None));
@@ -246,7 +258,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let changes = controls.changes.take();
         let controls = Arc::new(controls);
         self.watch(i, changes.unwrap_or_else(|| self.sample(&controls)), &controls);
-        // In real time its tasks may be at work already, each for a moment.
+        // In real time, the server's tasks may already be running and briefly hold its lock.
         let has_status = (0..TRIES).any(|_| {
             let has_answered = (controls.status)().is_some();
             if !has_answered {
@@ -262,32 +274,32 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.places.lock().list[i].living.as_ref().map(|living| living.controls.clone())
     }
 
-    /// The first living server, by number, that believes it leads.
+    /// Returns the lowest-numbered live server that believes it is the leader.
     pub fn leader(&self) -> Option<usize> {
         (0..self.len()).find(|&i| self.controls(i).is_some_and(|controls| (controls.state)().1))
     }
 
-    /// The server at place `i` has handed this entry to its service, which says so.
+    /// Records that the service on server `i` has received this entry from Raft.
     pub fn applies(&self, i: usize, index: Index, command: &[u8]) {
-        // A service that has crashed in this moment may not have heard of it yet.
+        // A service that has just crashed may not have noticed yet.
         if self.is_alive(i) {
             self.referee.applies(i, index, command);
         }
     }
 
-    /// The service at place `i` begins with its own snapshot up to this entry.
+    /// Records that the service on server `i` starts from its own snapshot up to this entry.
     pub fn restores(&self, i: usize, index: Index) {
         self.referee.restores(i, index);
     }
 
-    /// The server at place `i` has given its service a leader's snapshot up to this entry.
+    /// Records that server `i` has given its service a leader's snapshot up to this entry.
     pub fn resets(&self, i: usize, index: Index) {
         if self.is_alive(i) {
             self.referee.resets(i, index);
         }
     }
 
-    /// Reports to the checks what the server at place `i` says about itself, until it crashes.
+    /// Passes the term and role that server `i` reports to the checks, until the server crashes.
     fn watch(&self, i: usize, mut state: watch::Receiver<(Term, bool)>, controls: &Arc<Controls>) {
         let (places, checks, name) = (Arc::downgrade(&self.places), self.sim.checks().clone(), self.name(i));
         let (referee, controls) = (self.referee.clone(), Arc::downgrade(controls));
@@ -299,7 +311,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 let is_confirmed = is_leader
                     && controls.upgrade().is_some_and(|controls| (controls.state)() == (term, true));
                 {
-                    // Under this lock it cannot crash in between.
+                    // The server cannot crash while this lock is held.
                     let places = places.lock();
                     if places.list[i].incarnation != incarnation {
                         return;
@@ -326,7 +338,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.referee.has_entries_without_commands()
     }
 
-    /// Kills every live server and ends the network.
+    /// Kills every live server and shuts down the network.
     pub fn cleanup(&self) {
         for i in 0..self.len() {
             if let Some(controls) = self.controls(i) {
@@ -336,19 +348,21 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.net.cleanup();
     }
 
-    /// Whether the server at place `i`, which must be alive, says what it is doing. If not, a test that needs it cannot be done.
+    /// Returns whether server `i`, which must be alive, reports its status. If it does not, tests
+    /// that need the status cannot run.
     pub fn has_status(&self, i: usize) -> bool {
         self.places.lock().list[i].living.as_ref().is_some_and(|living| living.has_status)
     }
 
-    /// Skips the test unless every living server says what it is doing: a solution need not, and this test needs it.
+    /// Skips the test unless every live server reports its status, which is optional for a
+    /// solution.
     pub fn needs_status(&self, sim: &Sim) {
         if (0..self.len()).any(|i| self.is_alive(i) && !self.has_status(i)) {
             sim.skip(NEEDS_STATUS);
         }
     }
 
-    /// One line per server for the report of a failure. Does not block.
+    /// Returns one line per server for a failure report. Does not block.
     pub fn status(&self) -> Vec<String> {
         let Some(places) = self.places.try_lock() else {
             return vec!["the harness is busy: no server can be asked".into()];
@@ -372,7 +386,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 }
 
-/// A name that nobody else has.
+/// Returns a unique random name.
 fn random_name(rng: &mut SmallRng) -> String {
     (0..20).map(|_| char::from(rng.sample(Alphanumeric))).collect::<String>()
 }

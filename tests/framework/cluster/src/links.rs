@@ -1,4 +1,4 @@
-//! What is connected: links between servers, partitions, and the ends of clerks.
+//! Manages connectivity: links between servers, partitions, and the clerks' ends.
 
 use labrpc::End;
 use rand::{rngs::SmallRng, seq::SliceRandom};
@@ -6,7 +6,7 @@ use rand::{rngs::SmallRng, seq::SliceRandom};
 use super::Cluster;
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// Connects place `i` with every connected place.
+    /// Connects server `i` to every connected server.
     pub fn connect(&self, i: usize) {
         self.set_connected(i, true);
         for j in (0..self.len()).filter(|&j| self.is_connected(j)) {
@@ -15,7 +15,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Cuts place `i` off from every place.
+    /// Disconnects server `i` from every server.
     pub fn disconnect(&self, i: usize) {
         self.set_connected(i, false);
         self.cut_links(i);
@@ -35,19 +35,19 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         (place.connected, place.changes) = (connected, place.changes + 1);
     }
 
-    /// Enables or disables the end from `i` to `j`, if `i` has ever lived.
+    /// Enables or disables the end from `i` to `j`, if server `i` has ever been started.
     pub fn link(&self, i: usize, j: usize, enabled: bool) {
         if let Some(name) = self.end(i, j) {
             self.net.enable(name, enabled);
         }
     }
 
-    /// The name of the end from `i` to `j`, if `i` has ever lived.
+    /// Returns the name of the end from `i` to `j`, if server `i` has ever been started.
     pub fn end(&self, i: usize, j: usize) -> Option<String> {
         self.places.lock().list[i].ends.get(j).cloned()
     }
 
-    /// Connects all places with each other.
+    /// Connects all servers to each other.
     pub fn connect_all(&self) {
         for i in 0..self.len() {
             self.set_connected(i, true);
@@ -55,7 +55,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Splits the servers; takes effect link by link. Clerks are not concerned.
+    /// Partitions the servers, one link at a time. Clerks are not affected.
     pub fn partition(&self, one: &[usize], other: &[usize]) {
         tracing::trace!(target: "tests", topic = "NET", ?one, ?other, "partition");
         for (side, opposite) in [(one, other), (other, one)] {
@@ -71,8 +71,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.link(j, i, enabled);
     }
 
-    /// The ends of a new clerk, one to every server, in random order; disabled. They lead to the name of a server, so they outlive
-    /// its crashes.
+    /// Creates a new clerk's disabled ends, one to every server, in random order. They refer to
+    /// servers by name, so they survive a server's crash.
     pub fn clerk_ends(&self, clerk: u64, rng: &mut SmallRng) -> Vec<End> {
         let mut order: Vec<usize> = (0..self.len()).collect();
         order.shuffle(rng);
@@ -84,7 +84,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         ends
     }
 
-    /// What a clerk is called from now on, wherever its calls are reported.
+    /// Sets the name under which a clerk's calls are reported from now on.
     pub fn name_clerk(&self, clerk: u64, name: &str) {
         (0..self.len()).for_each(|i| self.net.set_owner(self.clerk_end(clerk, i), name));
     }
@@ -94,12 +94,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         to.iter().for_each(|&i| self.net.enable(self.clerk_end(clerk, i), true));
     }
 
-    /// Cuts a clerk off from these servers. Calls that are under way fail.
+    /// Disconnects a clerk from these servers. Calls in progress fail.
     pub fn disconnect_clerk(&self, clerk: u64, from: &[usize]) {
         from.iter().for_each(|&i| self.net.enable(self.clerk_end(clerk, i), false));
     }
 
-    /// The name of a clerk's end to place `i`.
+    /// Returns the name of a clerk's end to server `i`.
     pub fn clerk_end(&self, clerk: u64, i: usize) -> String {
         format!("{}clerk-{clerk}-{i}", self.prefix)
     }

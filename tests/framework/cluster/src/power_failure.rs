@@ -1,4 +1,4 @@
-//! A crash at a moment that no test could hit from outside: between two saves.
+//! Crashes a server between two saves, a point that no test could hit from outside.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -7,13 +7,14 @@ use simulator::Fault;
 use super::{Cluster, storage};
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// The server at place `i` crashes as soon as it has saved so many times more (at least 1), in the middle of whatever it is doing: what it sends
-    /// or saves after that is lost. Nothing happens if it crashes before, or the place is empty.
+    /// Crashes server `i` as soon as it has saved `saves` more times (at least 1), in the middle of
+    /// whatever it is doing. Anything that it sends or saves after that is lost. Has no effect if
+    /// the server crashes earlier or its slot is empty.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
         self.watch_saves(i, saves);
     }
 
-    /// What [`Cluster::crash_after_saves`] has planned for place `i` will not come.
+    /// Cancels the crash that [`Cluster::crash_after_saves`] has planned for server `i`.
     pub fn crash_no_more(&self, i: usize) {
         if self.sim.is_steered() {
             self.watch_saves(i, 0);
@@ -22,13 +23,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Looks at each save of the present incarnation: whether a crash was planned for it (0: none is), and what a schedule says.
+    /// Checks each save of the current incarnation for a planned crash and for a schedule's faults.
+    /// If `planned` is 0, no crash is planned.
     fn watch_saves(&self, i: usize, planned: u64) {
         let Some(persister) = self.places.lock().list[i].persister.clone() else { return };
         let (group, sim) = (self.weak(), self.sim.clone());
         let (incarnation, left) = (self.places.lock().list[i].incarnation, AtomicU64::new(planned));
         persister.watch(move |storage| {
-            // Below zero it goes on counting down, and comes to nothing more.
+            // Past zero the counter wraps around, so it does not fire again.
             let is_due = left.fetch_sub(1, Ordering::Relaxed) == 1;
             if !is_due && !sim.has_faults_left() {
                 return;
@@ -51,14 +53,15 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         });
     }
 
-    /// Called from within the server, which may hold any lock of its own: so it is killed by a task.
+    /// Crashes the server from inside its own code. It may hold any of its locks, so a separate
+    /// task kills it.
     pub(super) fn fail_power(&self, i: usize) {
         if let Some(living) = self.power_off(i) {
             tokio::spawn(async move { (living.controls.kill)() });
         }
     }
 
-    /// Nothing is left of what the server at place `i`, which is dead, has saved.
+    /// Discards everything that server `i`, which must be down, has saved.
     fn replace_disk(&self, i: usize) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "new disk");
         self.referee.crashed(i, false);

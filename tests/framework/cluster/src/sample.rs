@@ -1,4 +1,4 @@
-//! For a solution that does not report when its term or its role changes: it is asked, again and again.
+//! Polls the term and role of a solution that does not report their changes.
 
 use std::{
     sync::{Arc, Weak},
@@ -11,14 +11,15 @@ use tokio::sync::watch;
 
 use super::{Cluster, controls::Controls};
 
-/// Between two questions, as long as anybody sends something.
+/// The polling interval while messages are being sent.
 const INTERVAL: Duration = Duration::from_millis(20);
 
-/// Between two questions when all is quiet. So long that a run in which nothing is alive can still be distinguished from one that goes on.
+/// The polling interval while the network is quiet. It is long enough that a deadlocked run can
+/// still be distinguished from an active one.
 const QUIET_INTERVAL: Duration = Duration::from_secs(2);
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// The state of a server, as far as questions show it, until the server is dropped.
+    /// Polls a server's state until the server is dropped, and returns a receiver for it.
     pub(super) fn sample(&self, controls: &Arc<Controls>) -> watch::Receiver<(Term, bool)> {
         let (sender, receiver) = watch::channel((controls.state)());
         tokio::spawn(ask_again(self.net.clone(), Arc::downgrade(controls), sender));

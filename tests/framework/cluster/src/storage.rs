@@ -1,9 +1,10 @@
-//! What servers save to: memory that outlives them, as in the course; or a simulated disk, for the code that real servers use.
+//! The servers' storage. It is either memory that outlives them, as in the course, or a simulated
+//! disk for the code that real servers use.
 
 use raft::Persister;
 use simulator::Seen;
 
-/// Storage in which nothing is yet.
+/// Creates empty storage.
 pub(super) fn empty() -> Persister {
     #[cfg(feature = "disk")]
     return Persister::simulated().replaceable();
@@ -11,7 +12,7 @@ pub(super) fn empty() -> Persister {
     Persister::new()
 }
 
-/// What it has seen so far.
+/// Returns the saves that the storage has observed so far.
 pub(super) fn seen(persister: &Persister) -> Seen {
     #[cfg(feature = "disk")]
     return Seen { saves: persister.saves(), durable: Some(persister.durable_saves()) };

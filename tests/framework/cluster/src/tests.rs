@@ -1,4 +1,5 @@
-//! Crashes, restarts and links. The servers do nothing but answer with their numbers, and save when a test has them do it.
+//! Tests of crashes, restarts and links. The servers only reply with their numbers, and save when a
+//! test tells them to.
 
 use std::{
     collections::BTreeSet,
@@ -22,17 +23,18 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 use super::{Cluster, Controls};
 
-/// Of a server nothing is known but its storage.
+/// A server consists of nothing but its storage.
 type Group = Cluster<Persister>;
 
 const MS: Duration = Duration::from_millis(1);
 
-/// Starts a server, which is not connected by this.
+/// Starts a server without connecting it.
 fn start(group: &Group, i: usize) -> Vec<End> {
     start_with(group, i, watch::channel((0, false)).1)
 }
 
-/// The same; `state` is what it reports of itself. When it hears that it has been given up, it saves its last words.
+/// Like `start`, where `state` is what the server reports about itself. When it is killed, it saves
+/// "last words".
 fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
     let (storage, ends) = (group.next_persister(i), group.fresh_ends(i));
     let last = storage.clone();
@@ -48,7 +50,7 @@ fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> 
     ends
 }
 
-/// The servers that answer through these ends.
+/// Returns the servers that answer through these ends.
 async fn reached(ends: &[End]) -> Vec<u8> {
     let mut reached = Vec::new();
     for end in ends {
@@ -57,8 +59,8 @@ async fn reached(ends: &[End]) -> Vec<u8> {
     reached
 }
 
-/// Goal: a crash takes away the network, then the storage, and only then is the server killed (§5.1). Method: what it saves after that is lost, and a client that reached
-/// it reaches nobody.
+/// A crash cuts the network, then detaches the storage, and only then kills the server (§5.1). Its
+/// later saves are lost, and a client can no longer reach it.
 #[tokio::test(start_paused = true)]
 async fn what_a_server_does_after_its_crash_is_lost() {
     let sim = Sim::unwatched(1);
@@ -75,7 +77,7 @@ async fn what_a_server_does_after_its_crash_is_lost() {
     old.save_raft_state(b"after");
     assert_eq!((reached(&clerk).await, group.is_alive(0)), (vec![], false));
     assert_eq!(group.persisters().len(), 1, "a disk outlives its server");
-    // Of the dead nobody wants to know what they are doing.
+    // Dead servers need no status.
     group.needs_status(&sim);
     start(&group, 0);
     assert_eq!(group.replica(0).expect("it is alive").read_raft_state(), b"before");
@@ -86,7 +88,7 @@ async fn what_a_server_does_after_its_crash_is_lost() {
     assert_eq!(reached(&clerk).await, [0; 0]);
 }
 
-/// At each event about a crash, asks from another thread which servers answer.
+/// Checks from another thread which servers answer, whenever a crash is reported.
 struct Bystander {
     ends: Vec<End>,
     answers: Arc<Mutex<Vec<Vec<u8>>>>,
@@ -103,7 +105,8 @@ impl<S: Subscriber> Layer<S> for Bystander {
     }
 }
 
-/// Goal: the checks ignore a server from its crash on, so no other server may hear it then, though it still runs. Method: calls to it and from it, in that moment.
+/// The checks ignore a server after its crash, so no other server may hear from it then, although
+/// it still runs. The test makes calls to and from it at that instant.
 #[tokio::test(start_paused = true)]
 async fn a_crash_is_reported_when_nobody_hears_the_server_any_more() {
     let group = Group::new(&Sim::unwatched(1), 2);
@@ -117,8 +120,9 @@ async fn a_crash_is_reported_when_nobody_hears_the_server_any_more() {
     assert_eq!(*answers.lock().expect("nobody has panicked"), [[0; 0]]);
 }
 
-/// Goal: the power fails between two saves, and at no other time. Method: a crash is planned for the second save; another one, which comes by another crash
-/// first, is not the next incarnation's. A server that is given up hears of it, and saves its last words.
+/// The power fails between two saves, and at no other time. One crash is planned for the second
+/// save. Another planned crash is preceded by an ordinary crash, and must not hit the next
+/// incarnation. A killed server saves "last words".
 #[tokio::test(start_paused = true)]
 async fn a_planned_crash_comes_after_its_save() {
     let sim = Sim::unwatched(1);
@@ -140,7 +144,7 @@ async fn a_planned_crash_comes_after_its_save() {
     group.crash_after_saves(0, 2);
     group.crash(0);
     start(&group, 0);
-    // One save were its last words.
+    // Its "last words" were the first save.
     second.save_raft_state(b"4");
     assert!(group.is_alive(0), "what the old one saves is nothing to the new one");
     group.crash_after_saves(0, 1);
@@ -152,7 +156,7 @@ async fn a_planned_crash_comes_after_its_save() {
     assert_eq!(third.read_raft_state(), b"last words");
 }
 
-/// Connected servers, which a schedule can start again, and their ends.
+/// Returns connected servers that a schedule can restart, and their ends.
 fn revivable(sim: &Sim, servers: usize) -> (Group, Vec<Vec<End>>) {
     let group = Group::new(sim, servers);
     let again = group.clone();
@@ -165,12 +169,13 @@ fn revivable(sim: &Sim, servers: usize) -> (Group, Vec<Vec<End>>) {
     (group, ends)
 }
 
-/// Which servers are alive, and which are connected.
+/// Returns whether each server is alive and whether it is connected.
 fn state<const N: usize>(group: &Group) -> [(bool, bool); N] {
     std::array::from_fn(|i| (group.is_alive(i), group.is_connected(i)))
 }
 
-/// Goal: each act of a schedule does what it says, to a server or to one way of a link. Method: one after the other; then a message is lost, by its name.
+/// Each of a schedule's actions has its stated effect on a server or on one direction of a link.
+/// The test tries them in turn, and then loses a message by its name.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_crashes_cuts_and_recovers() {
     let servers = "0 at 10 ms: crash\n0 at 20 ms: restart\n1 at 10 ms: cut\n1 at 20 ms: reconnect\n";
@@ -190,7 +195,8 @@ async fn a_schedule_crashes_cuts_and_recovers() {
     assert_eq!(reached(&ends[2]).await, [0, 1, 2]);
 }
 
-/// Goal: where several groups share a network, a schedule means one server by its name. Method: two groups, of which one is cut.
+/// If several groups share a network, a name in a schedule refers to just one server. Here one of
+/// two groups is cut off.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_names_servers_of_one_group() {
     let sim = Sim::playing("b0 at 10 ms: cut\n");
@@ -205,8 +211,9 @@ async fn a_schedule_names_servers_of_one_group() {
     assert_eq!(groups.map(|group| group.is_connected(0)), [true, false]);
 }
 
-/// Goal: a schedule can hit a server when it has saved, or when the others have heard of that, and hits neither its next incarnation nor a server that is cut off anyway. Method: all
-/// save once, one of them in its last moment; then one saves again.
+/// A schedule can hit a server right after a save, or once the others have heard of it. It hits
+/// neither the next incarnation nor a server that is already cut off. All servers save once, one of
+/// them just before it crashes, and then one saves again.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_strikes_at_saves() {
     let strikes =
@@ -229,8 +236,9 @@ async fn a_schedule_strikes_at_saves() {
     assert_eq!(state(&group), [(true, true), (true, true), (true, true), (true, false)]);
 }
 
-/// Goal: a server recovers once, and not if somebody has done something to it meanwhile. Method: two are cut off for a while, and another one crashes; then the test
-/// starts some again, and the schedule cuts one for good.
+/// A server recovers only once, and not if something else was done to it in the meantime. Two
+/// servers are cut off for a while and a third crashes. Then the test restarts some, and the
+/// schedule cuts one off permanently.
 #[tokio::test(start_paused = true)]
 async fn what_a_schedule_breaks_recovers() {
     for is_restarted in [false, true] {
@@ -257,7 +265,7 @@ async fn what_a_schedule_breaks_recovers() {
     }
 }
 
-/// Goal: a server that is cut off neither reaches anybody nor is reached. Method: everybody calls everybody.
+/// A server that is cut off can neither send nor receive. Every server calls every server.
 #[tokio::test(start_paused = true)]
 async fn links_are_there_or_cut_both_ways() {
     let sim = Sim::unwatched(1);
@@ -285,8 +293,8 @@ async fn links_are_there_or_cut_both_ways() {
     assert_eq!(firsts, BTreeSet::from([0, 1, 2]), "clerks do not all begin with the same server");
 }
 
-/// Goal: two leaders of one term are noticed, whatever the solution, but what a crashed one still says counts for nothing. Method: servers that say so, of which one has
-/// crashed, or not.
+/// Two leaders of one term are detected for any solution, but a crashed server's claims are
+/// ignored. Two servers claim to lead, and one of them has either crashed or not.
 #[tokio::test(start_paused = true)]
 async fn what_living_servers_say_is_checked() {
     for has_crashed in [false, true] {
@@ -311,8 +319,9 @@ async fn what_living_servers_say_is_checked() {
     }
 }
 
-/// Goal: a server that does not report that something has changed is asked, and so seldom in a quiet run that it is seen to stand still. Method: a later term, and then another role in
-/// the same one, while nobody sends anything; then eleven seconds of that, and two in which somebody does.
+/// A server that does not report its changes is polled, and so rarely in a quiet run that a
+/// deadlock can be detected. The test changes the term and then the role on a quiet network. It
+/// then counts the polls in eleven quiet seconds and in two seconds with traffic.
 #[tokio::test(start_paused = true)]
 async fn a_silent_server_is_asked() {
     let group = Group::new(&Sim::unwatched(1), 1);

@@ -1,15 +1,16 @@
-//! Looks into a Raft server that the course's interface does not know. A solution may offer them, as methods of its `Raft` under these names;
-//! where it has none, what needs them is skipped, and says so.
+//! Optional views into a Raft server that go beyond the course's interface. A solution may offer
+//! them as methods of its `Raft` with these names. If it does not, whatever needs them is skipped
+//! with a note.
 //!
-//! This compiles either way, because a type's own method comes before one that a trait brings along: `raft.status()` below is the solution's,
-//! and the trait's only where the solution has none.
+//! This compiles either way, because an inherent method takes precedence over a trait's method.
+//! `raft.status()` below calls the solution's method if there is one, and otherwise the trait's.
 
 #![allow(clippy::useless_conversion, reason = "what the solution returns need not be an option")]
 
 use raft::{Index, Raft, Status, Term};
 use tokio::sync::watch;
 
-/// What is true of a solution without views.
+/// The defaults for a solution without these methods.
 #[allow(dead_code, reason = "the solution's own methods come first")]
 trait Absent {
     fn status(&self) -> Option<Status> {
@@ -27,18 +28,21 @@ trait Absent {
 
 impl Absent for Raft {}
 
-/// What a server is doing: `Raft::status`. Does not block. `None` if it is busy, or does not say.
+/// Returns a server's state from `Raft::status`, without blocking. Returns `None` if the server is
+/// busy or lacks the method.
 pub fn status(raft: &Raft) -> Option<Status> {
     raft.status()
 }
 
-/// Whether the service may take a snapshot that has come from the leader: `Raft::cond_install_snapshot`. A leftover of the course; a solution without it says
-/// yes.
+/// Returns whether the service may install a leader's snapshot, according to
+/// `Raft::cond_install_snapshot`. The method is a leftover from the course. Without it, the answer
+/// is always true.
 pub fn may_install(raft: &Raft, term: Term, index: Index, snapshot: &[u8]) -> bool {
     raft.cond_install_snapshot(term, index, snapshot)
 }
 
-/// A server's term, whether it believes that it leads, and every change of that: `Raft::watch_state`.
+/// Returns a receiver for a server's term and whether it believes it is the leader, from
+/// `Raft::watch_state`.
 pub fn watch_state(raft: &Raft) -> Option<watch::Receiver<(Term, bool)>> {
     raft.watch_state().into()
 }

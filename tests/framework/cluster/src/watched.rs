@@ -1,4 +1,4 @@
-//! Lets the referee hear what the servers of a group say to each other.
+//! Passes the messages between a group's servers to the referee.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use simulator::{Lock, Sim};
 
 use crate::changes;
 
-/// The referee of one group. Clones are the same.
+/// The referee of one group. Clones share the same state.
 #[derive(Clone)]
 pub(crate) struct Referee {
     pure: Arc<Lock<referee::Referee>>,
@@ -21,7 +21,7 @@ pub(crate) struct Referee {
 
 type Look = Box<dyn Fn() -> Option<Status> + Send + Sync>;
 
-/// How a server is looked at, and what was seen last.
+/// The function that reads a server's status, and its last result.
 struct State {
     name: String,
     look: Look,
@@ -37,7 +37,7 @@ impl Referee {
             |name: &String| State { name: name.clone(), look: Box::new(|| None), last: None, inferred: None };
         let states = Arc::new(Lock::new(names.iter().map(state).collect()));
         let pure = Arc::new(Lock::new(referee::Referee::new(names)));
-        // On the real clock, times say how busy the machine is.
+        // On the real clock, timing reflects only how busy the machine is.
         if sim.clock() == Clock::Virtual {
             let asked = pure.clone();
             sim.checks().explain_by(move |now| Some(asked.try_lock()?.explain(now)?.to_string()));
@@ -49,7 +49,8 @@ impl Referee {
         Referee { pure, sim: sim.clone(), states }
     }
 
-    /// What the present incarnation of server `from` says to server `to`, and is answered.
+    /// Returns a listener for the requests that the current incarnation of server `from` sends to
+    /// server `to`, and for their replies.
     pub(crate) fn ear(&self, from: usize, to: usize) -> Arc<dyn Listener> {
         let incarnation = self.pure.lock().incarnation(from);
         Arc::new(Ear { referee: self.clone(), from, to, incarnation })
@@ -65,7 +66,7 @@ impl Referee {
             (state.look, state.last, state.inferred) = (look, None, None);
         }
         self.see(Seen::Starts { server });
-        // What it has read from storage belongs to this moment, and not to its first message.
+        // Record the state that it read from storage now, and not at its first message.
         if self.pure.lock().incarnation(server) > 0 {
             self.look(server);
         }
@@ -87,7 +88,7 @@ impl Referee {
         self.see(Seen::Resets { server, index });
     }
 
-    /// Writes down in which state a server is, if that has changed, and the solution does not do it.
+    /// Records a server's state if it has changed and the solution does not record it.
     fn look(&self, server: usize) {
         if !self.sim.lacks_states() {
             return;
@@ -124,7 +125,7 @@ impl Referee {
     }
 }
 
-/// What a group has shown of each sentence.
+/// Returns what a group has shown about each of the paper's rules.
 fn sentences(referee: &referee::Referee) -> Vec<Sentence> {
     let sentence = |&rule: &Rule| Sentence {
         place: rule.to_string(),
@@ -135,7 +136,7 @@ fn sentences(referee: &referee::Referee) -> Vec<Sentence> {
     Rule::ALL.iter().map(sentence).collect()
 }
 
-/// One way between two servers.
+/// Listens to one direction between two servers.
 struct Ear {
     referee: Referee,
     from: usize,
