@@ -1,11 +1,12 @@
-//! One job, with as many runs as it takes: one, two to compare, or one and a repetition with tracing.
+//! Executes one job. This takes one run, two runs to compare, or one run and a repetition with
+//! tracing.
 
 use protocol::{Clock, TraceMode};
 use runner::child::Live;
 
 use super::{determinism, plan::Job, replay, report::Outcome, session::Session};
 
-/// Does `job`, and whatever must be repeated.
+/// Executes `job`, including any repetitions.
 pub(crate) async fn attempt(session: &Session, job: &Job, live: Option<&Live>) -> Outcome {
     // On the real clock no two runs are alike.
     let comparable = job.case.clock(session.plan.clock) == Clock::Virtual;

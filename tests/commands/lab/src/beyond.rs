@@ -1,5 +1,6 @@
-//! What comes after a part without being asked: the extra tests of that part that take next to no time. The official result stands
-//! whatever they find. Who is green should know; and who is not learns from them which rule is broken.
+//! The quick extra tests that run automatically after a part. They never change the official
+//! result. If the part passed, they reveal remaining bugs. If it failed, they show which rule is
+//! broken.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,7 +17,7 @@ use super::{
     report::Outcome,
 };
 
-/// The tests that go with those of `plan`, if any do.
+/// Returns the extra tests that accompany `plan`, if any.
 pub(super) fn tests(plan: &Plan) -> Vec<TestCase> {
     let asked_plainly = plan.format == Format::Text
         && plan.runs == NonZeroU64::MIN
@@ -30,14 +31,14 @@ pub(super) fn tests(plan: &Plan) -> Vec<TestCase> {
     others(plan).filter(|case| case.early).collect()
 }
 
-/// The tests of its whole parts that `plan` does not ask for.
+/// Returns the tests that `plan` omits from the parts that it runs in full.
 fn others(plan: &Plan) -> impl Iterator<Item = TestCase> {
     let parts = whole_parts(plan);
     let all = plan.suites().into_iter().flat_map(|suite| &suite.listing.tests);
     all.filter(move |case| parts.contains(case.part) && !plan.cases.contains(case)).copied()
 }
 
-/// The parts whose official tests are all in `plan`.
+/// Returns the parts whose official tests are all in `plan`.
 fn whole_parts(plan: &Plan) -> BTreeSet<&'static str> {
     let all = suites::cases();
     let whole = |part: &&str| {
@@ -48,19 +49,21 @@ fn whole_parts(plan: &Plan) -> BTreeSet<&'static str> {
     plan.cases.iter().map(|case| case.part).filter(whole).collect()
 }
 
-/// So many seeds each test is tried with, if there is time.
+/// How many seeds each test is tried with, if there is time.
 pub(super) const SEEDS: u64 = 20;
-/// Time for them, once all that was asked for is over. The first seed of each is waited for. Who is green wants to go on; who is not wants to know why.
+/// Returns the time allowed for these tests after all requested runs have finished. The first seed
+/// of each test is always awaited. A user whose tests passed wants to move on, while a user whose
+/// tests failed wants to know why.
 pub(super) fn time_max(is_green: bool) -> Duration {
     Duration::from_millis(if is_green { 200 } else { 2000 })
 }
 
-/// Takes in the results, and says them in a few lines.
+/// Collects the results and summarizes them in a few lines.
 #[derive(Default)]
 pub(super) struct Beyond {
     /// Tests that have been tried.
     tried: BTreeSet<&'static str>,
-    /// Those that have been played to a result, with at least one seed.
+    /// The tests that ran to a result with at least one seed.
     played: BTreeSet<&'static str>,
     failed: Vec<Found>,
     /// Tests that were skipped with some seed, and why.
@@ -71,7 +74,7 @@ struct Found {
     case: TestCase,
     seed: u64,
     message: String,
-    /// It names a rule of the paper.
+    /// Whether the failure names a rule of the paper.
     is_rule: bool,
 }
 
@@ -90,7 +93,7 @@ impl Beyond {
         let Some(failure) = outcome.record.failure else { return };
         let explanation = failure.explanation().map(|line| format!("\n    {line}")).unwrap_or_default();
         let Failure { kind, message, file, line, .. } = failure;
-        // What breaks a rule of the paper does so in no line of a test.
+        // A violation of one of the paper's rules has no location in a test.
         let is_rule = kind == FailureKind::Check && file.is_empty();
         let place =
             if kind == FailureKind::Panic { format!("panic at {file}:{line}: ") } else { String::new() };
@@ -98,12 +101,13 @@ impl Beyond {
         self.failed.push(Found { case: job.case, seed: job.seed, message, is_rule });
     }
 
-    /// Whether each of so many tests has been tried.
+    /// Returns whether all `planned` tests have been tried.
     pub(super) fn has_all(&self, planned: usize) -> bool {
         self.tried.len() >= planned
     }
 
-    /// The lines, which end before the closing ones of the report. After a green part, none unless all its extra tests are over: somebody was in a hurry.
+    /// Returns the lines that precede the report's closing lines. After a part that passed, there
+    /// are none unless all its extra tests finished, because the user may have interrupted them.
     pub(super) fn report(mut self, plan: &Plan, is_green: bool) -> String {
         let (all, planned) = (self.tried.len(), plan.beyond.len());
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
@@ -117,7 +121,7 @@ impl Beyond {
             let rest = self.skips() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
-        // What names a rule explains the others.
+        // List failures that name a rule first, because they explain the others.
         self.failed.sort_by_key(|found| (!found.is_rule, found.case.part, found.case.name));
         let points = if is_green { " (no official point is lost, but a rule is broken)" } else { "" };
         let count = self.failed.len();
@@ -131,7 +135,7 @@ impl Beyond {
         text + &self.skips()
     }
 
-    /// A line for each reason, with the tests that no seed has played.
+    /// Returns a line for each reason for skipping, with the tests that no seed ran.
     fn skips(&self) -> String {
         let mut reasons = BTreeMap::<&str, Vec<&str>>::new();
         for (name, why) in self.skipped.iter().filter(|(name, _)| !self.played.contains(*name)) {

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::{cli, plan::Refusal};
 
-/// Lists the tests. A reader that has seen enough (`lab list | head`) is no error.
+/// Lists the tests. A closed pipe, as in `lab list | head`, is not an error.
 pub(super) fn list(question: &cli::List) -> io::Result<u8> {
     let cases = match select(&suites::cases(), &question.choice.patterns, question.choice.extra) {
         Ok(cases) => cases,
@@ -44,7 +44,7 @@ struct Line {
     function: &'static str,
     title: &'static str,
     kind: &'static str,
-    /// Runs after a green part without being asked for.
+    /// Whether the test runs automatically after its part has passed.
     early: bool,
 }
 

@@ -116,12 +116,12 @@ pub(super) enum Level {
 }
 
 impl Level {
-    /// Whether this much includes level number `level`.
+    /// Returns whether this setting includes level number `level`.
     pub(super) fn includes(self, level: usize) -> bool {
         self == Self::All || self.number() == level
     }
 
-    /// The level after this one.
+    /// Returns the number of the next level, if there is one.
     pub(super) fn next(self) -> Option<usize> {
         (self.number() < 3).then(|| self.number() + 1)
     }
@@ -305,7 +305,7 @@ pub(super) struct Scenario {
     pub(super) out: Option<PathBuf>,
 }
 
-/// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
+/// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
 pub(super) fn parse() -> Command {
     usage::parse::<Cli>(Cli::command().mut_subcommand("test", usage::without_empty_variables)).command
 }

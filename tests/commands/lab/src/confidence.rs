@@ -1,14 +1,14 @@
-//! What a number of runs proves: the failure rate that is excluded by them.
+//! Computes the upper bound on the failure rate that a number of runs supports.
 
 use runner::output::grouped;
 
-/// How sure the bound is: it is too low for one soak in twenty at most.
+/// The confidence level. The bound is too low for at most one soak in twenty.
 const CONFIDENCE: f64 = 0.95;
-/// Each step halves the interval; after so many, a `f64` has no more to halve.
+/// The number of bisection steps, which exhausts the precision of an `f64`.
 const STEPS: usize = 60;
 
-/// The greatest failure rate (0 to 1) that `failed` of `runs` leave possible with 95 % confidence: the exact one-sided bound of
-/// Clopper and Pearson. 1 if there were no runs.
+/// Returns the highest failure rate (0 to 1) that is consistent with `failed` of `runs` at 95 %
+/// confidence. This is the exact one-sided Clopper-Pearson bound. Returns 1 if there were no runs.
 pub(super) fn rate_below(failed: u64, runs: u64) -> f64 {
     if failed >= runs {
         return 1.0;
@@ -16,15 +16,16 @@ pub(super) fn rate_below(failed: u64, runs: u64) -> f64 {
     let (mut low, mut high) = (0.0_f64, 1.0_f64);
     for _ in 0..STEPS {
         let middle = low.midpoint(high);
-        // The higher the rate, the less likely so few failures.
+        // The higher the rate, the less likely it is to see so few failures.
         if at_most(failed, runs, middle) > 1.0 - CONFIDENCE { low = middle } else { high = middle }
     }
     high
 }
 
-/// The probability of at most `failed` failures in `runs`, if each fails with probability `rate`.
+/// Returns the probability of at most `failed` failures in `runs`, if each fails with probability
+/// `rate`.
 fn at_most(failed: u64, runs: u64, rate: f64) -> f64 {
-    // In logarithms: a term may be far too small for a number, and the next one not.
+    // Work with logarithms, because one term may underflow although the next does not.
     let odds = rate.ln() - (-rate).ln_1p();
     let mut term = runs as f64 * (-rate).ln_1p();
     let (mut largest, mut sum) = (term, 1.0);
@@ -40,7 +41,7 @@ fn at_most(failed: u64, runs: u64, rate: f64) -> f64 {
     largest.exp() * sum
 }
 
-/// The sentence at the end of a soak, without a line break.
+/// Returns the sentence at the end of a soak, without a line break.
 pub(super) fn sentence(failed: u64, runs: u64) -> String {
     let found = format!("{} of {} failed", grouped(failed), grouped(runs));
     if failed >= runs {
@@ -49,12 +50,12 @@ pub(super) fn sentence(failed: u64, runs: u64) -> String {
     format!("{found}: failure rate below {} with 95 % confidence", percent(rate_below(failed, runs)))
 }
 
-/// A rate in per cent, rounded up to two digits that count, so that "below" stays true.
+/// Formats a rate as a percentage, rounded up to two significant digits so that "below" stays true.
 pub(super) fn percent(rate: f64) -> String {
     let percent = 100.0 * rate;
     let exponent = percent.log10().floor();
     let unit = 10_f64.powf(exponent - 1.0);
-    // What is two digits already must not be rounded up for an error in the sixteenth.
+    // Do not round up a value that has two digits except for a floating-point error.
     let rounded = (percent / unit - 1e-9).ceil() * unit;
     let places = if exponent >= 1.0 { 0 } else { (1.0 - exponent) as usize };
     let text = format!("{rounded:.places$}");
@@ -66,8 +67,8 @@ pub(super) fn percent(rate: f64) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: the bound is the exact one. Method: without failures it is 1 - 0.05^(1/n); with them, figures that were computed
-    /// with sixty decimal digits.
+    /// The bound is exact. Without failures it is 1 - 0.05^(1/n). With failures it is compared with
+    /// values that were computed to sixty decimal digits.
     #[test]
     fn the_bound_is_the_exact_one() {
         for runs in [1_u64, 2, 10, 59, 1000, 3000, 1_000_000] {

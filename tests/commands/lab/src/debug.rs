@@ -1,8 +1,9 @@
 //! `lab debug`: one run of one test, in a debugger.
 //!
-//! The run happens in the suite's own process (`raft-suite debug TEST SEED`), not in a child of it, and nobody ends it for being slow: on the
-//! virtual clock time stands still at a breakpoint, and the run is the same, event for event. The suite is built a second time, next to the
-//! usual one, with all that a debugger wants to know and without optimisation.
+//! The run happens in the suite's own process (`raft-suite debug TEST SEED`) rather than in a
+//! child, and is never ended for being slow. The virtual clock stops at a breakpoint, so the run
+//! has exactly the same events. The suite is built a second time, next to the usual build, with
+//! full debug information and without optimisation.
 
 use std::{
     env, io,
@@ -23,12 +24,14 @@ use tokio::runtime::Builder;
 
 use super::{cli, hints, plan::Refusal};
 
-/// Below the usual target folder, which serves as build directory: third-party crates are not compiled again.
+/// A folder inside the usual target folder. The usual folder remains the build directory, so
+/// third-party crates are not compiled again.
 const TARGET: &str = "debugger";
-/// A run that fails passes here; and so does whatever panics.
+/// The functions that get breakpoints. A failing run calls the first, and every panic calls the
+/// second.
 const STOPS: [&str; 2] = ["simulator::context::Sim::note_failure", "rust_panic"];
 
-/// Opens the debugger; returns only if that was not possible.
+/// Replaces this process with the debugger. Returns only if no debugger is started.
 pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
     let Some(root) = workspace::find() else {
         note("error: there is no workspace here or above: nothing to build");
@@ -63,7 +66,7 @@ pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
     open(&program, &case, question.seed, &root)
 }
 
-/// Where the programs are, or `None` if they do not build.
+/// Builds the programs and returns their folder, or `None` if the build fails.
 fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
     let directories = build::directories(root)?;
     let own = directories.target_dir.join(TARGET);
@@ -97,7 +100,7 @@ fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u
     Err(command.exec())
 }
 
-/// The debugger to use, and whether it understands lldb's options.
+/// Returns the debugger to use, and whether it takes lldb's options.
 fn debugger() -> Option<(String, bool)> {
     let is_lldb = |name: &str| name.contains("lldb");
     if let Some(named) = env::var("DEBUGGER").ok().filter(|name| !name.is_empty()) {

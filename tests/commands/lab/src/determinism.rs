@@ -1,4 +1,4 @@
-//! Same seed twice: every event must be the same.
+//! Runs the same seed twice and checks that all events are the same.
 
 use std::{
     fs::{self, File},
@@ -11,14 +11,14 @@ use runner::child::Live;
 
 use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
 
-/// Longer events are cut off in messages.
+/// Events longer than this are truncated in messages.
 const EVENT_CHARS_MAX: usize = 400;
 
 /// What the seed does not control, for the report of a run that does not repeat.
 pub(super) const USUAL_CAUSES: &str = "the seed does not control threads, std::time, or random bytes that are read \
     from /dev/urandom or the CPU: see docs/src/determinism.md";
 
-/// Does `job` twice and compares.
+/// Runs `job` twice and compares the runs.
 pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Option<&Live>) -> Outcome {
     let files = ["-1st", "-2nd"].map(|which| scratch.join(format!("{}{which}.jsonl", job.index)));
     let first = session.run(job, TraceMode::File(files[0].clone()), live).await;
@@ -36,13 +36,13 @@ pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Op
         outcome.record.failure = Some(fault(&difference, &place, &outcome.record));
     }
     for file in &files {
-        // It may never have been written; and all go with the folder in the end.
+        // Ignore errors. The file may not exist, and the whole folder is removed at the end.
         fs::remove_file(file).ok();
     }
     outcome
 }
 
-/// Keeps the events of a run, or says why that was not possible.
+/// Saves a run's trace, or adds a note that says why it could not.
 fn keep(session: &Session, job: &Job, file: &Path, suffix: &str, notes: &mut Vec<String>) -> Option<PathBuf> {
     let kept = session.traces.reserve(job, suffix).unwrap_or_else(|lost| {
         notes.push(lost);
@@ -52,11 +52,11 @@ fn keep(session: &Session, job: &Job, file: &Path, suffix: &str, notes: &mut Vec
     copied.map_err(|error| notes.push(format!("its events could not be kept: {error}"))).ok().map(|_| kept)
 }
 
-/// How two runs of one seed differ, if they do.
+/// Describes how two runs of one seed differ, if they do.
 fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     let hung = |record: &RunRecord| record.failure.as_ref().is_some_and(is_hang);
     if hung(first) || hung(second) {
-        // How far a run came before the guard ended it is a matter of the machine.
+        // How far a run gets before the guard ends it depends on the machine.
         return (hung(first) != hung(second))
             .then(|| "the guard ended one of them, but not the other".to_owned());
     }
@@ -98,7 +98,7 @@ fn first_difference(first: &Path, second: &Path) -> String {
     }
 }
 
-/// The number (from 1) and the text of the first line in which two streams differ.
+/// Returns the number (from 1) and both versions of the first line in which two streams differ.
 fn differing_line(first: impl BufRead, second: impl BufRead) -> io::Result<Option<(u64, String, String)>> {
     let (mut first, mut second) = (first.split(b'\n'), second.split(b'\n'));
     for number in 1.. {

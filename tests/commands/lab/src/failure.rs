@@ -1,4 +1,5 @@
-//! A failed run as people read it: the failure, what else the test framework knows, and how to go on.
+//! Formats a failed run for people: the failure, what else the framework knows, and what to do
+//! next.
 
 use protocol::FailureKind;
 use runner::{
@@ -8,7 +9,8 @@ use runner::{
 
 use super::{last_events, plan::Job, replay, report::Outcome};
 
-/// The whole report, beginning with Go's `--- FAIL` line. Empty for a run that passed.
+/// Returns the whole report, beginning with Go's `--- FAIL` line. It is empty for a run that
+/// passed.
 pub(super) fn report(job: &Job, outcome: &Outcome) -> String {
     let mut text = String::new();
     match &outcome.record.failure {
@@ -40,7 +42,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> String {
     text + &replay::hint(&job.case).map_or_else(String::new, |line| format!("    hint: {line}\n"))
 }
 
-/// The same in one line, for those that come too often.
+/// Returns a one-line report, for use when there are too many failures.
 pub(super) fn line(job: &Job, outcome: &Outcome) -> String {
     let failure = outcome.record.failure.as_ref();
     let first_line = failure.and_then(|failure| failure.message.lines().next()).unwrap_or_default();
@@ -49,7 +51,7 @@ pub(super) fn line(job: &Job, outcome: &Outcome) -> String {
     format!("--- FAIL: {} ({seconds:.2}s) SEED={} {kind}: {first_line}\n", job.case.name, job.seed)
 }
 
-/// How to do this run again.
+/// Returns the command that replays this run.
 pub(super) fn replay_line(job: &Job, outcome: &Outcome) -> String {
     let harness = outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
     replay::command(job, outcome.record.clock, harness)

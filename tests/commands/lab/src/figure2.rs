@@ -1,4 +1,4 @@
-//! Figure 2 as a map of what is done: each sentence, and what the runs have shown of it.
+//! Shows progress through Figure 2 by listing each rule and what the runs showed about it.
 
 mod page;
 
@@ -17,16 +17,16 @@ use super::{
     report::{Outcome, Reporter, Totals},
 };
 
-/// Adds up what all runs have shown.
+/// Accumulates the results of all runs for each rule.
 pub(super) struct Figure2<W> {
     out: W,
     bar: Bar,
     rows: Vec<Row>,
-    /// The command for the first run that has failed, though no sentence is known to be broken in it.
+    /// The replay command of the first run that failed without a known violation of any rule.
     unexplained: Option<String>,
 }
 
-/// A sentence of the figure.
+/// One rule of the figure.
 struct Row {
     sentence: Sentence,
     /// The first run that broke it.
@@ -40,13 +40,13 @@ struct Run {
     is_guess: bool,
     /// The command that repeats it.
     replay: String,
-    /// The command that shows it in the browser, if it can be repeated there.
+    /// The command that shows the run in the browser, if it can be replayed there.
     stage: Option<String>,
 }
 
-/// What all runs together have shown of a sentence.
+/// What all runs together showed about a rule.
 enum State<'a> {
-    /// So many times.
+    /// The rule was obeyed this many times.
     Kept(u32),
     Broken(&'a Run),
     Suspected(&'a Run),
@@ -148,7 +148,8 @@ fn count(rows: &[Row]) -> String {
     format!("{kept} of {} sentences kept, {broken} broken{suspected}, {untested} untested", rows.len())
 }
 
-/// Writes the page next to the traces. Returns a line that says where it is, or why it is not.
+/// Writes the page next to the traces. Returns a line with its path, or with the reason why it
+/// could not be written.
 fn save_page(rows: &[Row]) -> String {
     let file = trace::folder().join("figure2.html");
     match fs::create_dir_all(trace::folder()).and_then(|()| fs::write(&file, page::page(rows, &count(rows))))
@@ -185,7 +186,7 @@ mod tests {
         ]
     }
 
-    /// Goal: a glance says what is done, what is wrong, and what no run has asked for.
+    /// The table shows at a glance which rules were obeyed, violated or never exercised.
     #[test]
     fn each_sentence_has_its_state() {
         let expected = "    kept  sentence\n      12  one vote (Figure 2, RequestVote 2)\n  BROKEN  no gap (Figure 2, Leaders)\n          server 1 has <one>\n          \
@@ -201,7 +202,8 @@ mod tests {
         assert!(table.contains(" SUSPECT  no gap") && table.contains("0 broken, 1 suspected"), "{table}");
     }
 
-    /// Goal: the page says the same box by box, leads to the stage, and shows a student's text as text.
+    /// The page shows the same results box by box, includes the `make play` command, and escapes a
+    /// student's text.
     #[test]
     fn the_page_has_a_colour_for_each_state() {
         let page = page::page(&rows(), "");

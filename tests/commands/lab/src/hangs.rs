@@ -1,4 +1,5 @@
-//! Tests that hang again and again. Each of these runs takes until its time limit, and all say the same.
+//! Skips tests that hang repeatedly. Each such run lasts until its time limit, and all report the
+//! same.
 
 use std::{
     collections::BTreeMap,
@@ -9,7 +10,7 @@ use protocol::{Clock, FailureKind, RunRecord};
 
 use super::plan::Job;
 
-/// After so many runs of a test that have hung, its other runs are left out.
+/// After a test has hung this many times, its remaining runs are left out.
 const HANGS_MAX: u32 = 2;
 
 /// How often each test has hung.
@@ -17,7 +18,8 @@ const HANGS_MAX: u32 = 2;
 pub(crate) struct Hangs(Mutex<BTreeMap<(&'static str, &'static str), u32>>);
 
 impl Hangs {
-    /// Notes a run that is over, and returns how often its test has hung if this run has: 0 if not.
+    /// Records a finished run. If it hung, returns how often its test has hung. Otherwise
+    /// returns 0.
     pub(crate) fn note(&self, job: &Job, record: &RunRecord) -> u32 {
         if !is_hang(record) {
             return 0;
@@ -28,7 +30,7 @@ impl Hangs {
         *count
     }
 
-    /// Whether this run is not worth its time any more.
+    /// Returns whether this run should be left out because its test has hung too often.
     pub(crate) fn give_up(&self, job: &Job) -> bool {
         self.lock().get(&(job.case.part, job.case.name)).is_some_and(|count| *count >= HANGS_MAX)
     }
@@ -38,7 +40,7 @@ impl Hangs {
     }
 }
 
-/// Whether a run has waited or worked for nothing, in real time.
+/// Returns whether a run wasted real time by waiting or working until its limit.
 fn is_hang(record: &RunRecord) -> bool {
     record.failure.as_ref().is_some_and(|failure| match failure.kind {
         FailureKind::Hang | FailureKind::Slow => true,
@@ -47,7 +49,7 @@ fn is_hang(record: &RunRecord) -> bool {
     })
 }
 
-/// What is said at the end of a test whose runs are left out.
+/// Returns the closing line for a test whose runs were left out.
 pub(super) fn left_out(part: &str, name: &str, runs: u64) -> String {
     format!("left out: {runs} runs of {part}/{name}, which has hung or was too slow {HANGS_MAX} times\n")
 }

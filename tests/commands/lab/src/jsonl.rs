@@ -1,5 +1,5 @@
-//! Results for programs: one JSON object per line, each written at once, so that whatever happens to us
-//! later, what is in the file is valid.
+//! Writes results for programs, as one JSON object per line. Each line is written immediately, so
+//! the output stays valid whatever happens to this process later.
 
 use std::io::{self, Write};
 
@@ -26,11 +26,12 @@ pub(super) struct Jsonl<W> {
 struct Run<'a> {
     /// `passed` or `failed`.
     status: &'static str,
-    /// Why a run that has not failed has shown nothing.
+    /// Why the run was skipped, if it was.
     #[serde(skip_serializing_if = "Option::is_none")]
     skipped: Option<&'a str>,
     title: &'static str,
-    /// Where the test stands: `official`, `extra`, `fixture`. The kind of a failure is inside `failure`.
+    /// The test's kind, such as `official`, `extra` or `fixture`. The kind of a failure is inside
+    /// `failure`.
     kind: &'static str,
     replay: String,
     #[serde(flatten)]
@@ -50,13 +51,13 @@ struct Summary {
     /// `passed`, `failed`, `fault` or `interrupted`.
     summary: &'static str,
     passed: u64,
-    /// So many of those were skipped.
+    /// How many of the passed runs were skipped.
     skipped: u64,
     failed: u64,
     planned: u64,
-    /// Runs that were not done, because their tests had hung twice.
+    /// Runs that were left out because their tests had hung twice.
     left_out: u64,
-    /// With 95 % confidence; from 0 to 1.
+    /// The upper bound on the failure rate at 95 % confidence, from 0 to 1.
     failure_rate_below: f64,
     wall_seconds: f64,
     seed: u64,
@@ -71,7 +72,7 @@ impl<W: Write> Jsonl<W> {
         let mut bytes = serde_json::to_vec(line)?;
         bytes.push(b'\n');
         let out = &mut self.out;
-        // In one piece: a reader, or a kill, never sees half a line of an earlier write.
+        // Write the line in one piece, so that neither a reader nor a kill leaves half a line.
         self.bar.suspend(|| out.write_all(&bytes).and_then(|()| out.flush()))
     }
 }
@@ -84,7 +85,7 @@ impl<W: Write> Reporter for Jsonl<W> {
     fn finished(&mut self, job: &Job, mut outcome: Outcome, totals: &Totals) -> io::Result<()> {
         let passed = outcome.passed();
         let output = std::mem::take(&mut outcome.output).text();
-        // `--figure2` shows them.
+        // Only `--figure2` shows the rules.
         outcome.record.sentences.clear();
         let line = Run {
             status: if passed { "passed" } else { "failed" },

@@ -1,4 +1,4 @@
-//! What a recorded failure adds to its report: the first wrong event, and the last events of every server.
+//! What a trace adds to a failure report: the first bad event, and the last events of every server.
 
 use std::{ops::RangeInclusive, path::Path};
 
@@ -6,31 +6,33 @@ use protocol::shell;
 use runner::output::indented;
 use trace::{Event, Trace, What, history::Line, invariants::suspect};
 
-/// How the tests of Lab 2 say that nobody leads.
+/// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER: &str = "expected one leader, got none";
 
-/// A report that does not fit on a screen is not read.
+/// A report should fit on one screen, or it will not be read.
 const REPORT_LINES_MAX: usize = 40;
 
-/// The seed and the title; the commands at the end, and how the run and all runs ended.
+/// The lines around the report: the seed and the title, the commands at the end, and the results of
+/// the run and of all runs.
 const LINES_AROUND: usize = 13;
 
-/// As many events as one remembers.
+/// The maximum number of events per server, which is about as many as a reader can keep in mind.
 const PER_SERVER_MAX: usize = 10;
 
-/// A restart at most so long before a server's last events is shown with them.
+/// A restart at most this long before a server's last events is shown with them.
 const RECENT_MICROS: u64 = 500_000;
 
-/// Lines of the history of a key: as many as there is room for.
+/// The number of lines of a key's history, depending on the room that is left.
 const HISTORY: RangeInclusive<usize> = 4..=14;
 
-/// The lines above them: where to look, and the heading.
+/// The lines above the history: the command that shows more, and the heading.
 const LINES_OF_HISTORY: usize = 2;
 
-/// Characters of a line.
+/// The maximum number of characters in a line.
 const WIDTH: usize = 120;
 
-/// The text to add to a report. Empty if the trace cannot be read: then its own line is still true.
+/// Returns the text to add to a report. It is empty if the trace cannot be read, and the report's
+/// line about the trace is then still true.
 pub(super) fn of(file: &Path, report: &str) -> String {
     let Ok(trace) = Trace::read(file) else { return String::new() };
     let servers = trace.servers();
@@ -47,10 +49,11 @@ pub(super) fn of(file: &Path, report: &str) -> String {
     wrong + &cause + &servers.iter().map(|server| last(&trace, server, each)).collect::<String>()
 }
 
-/// Nobody leads: the command that says why one of the servers does not, if their messages can be read.
+/// If there is no leader, returns the command that explains why one of the servers is not the
+/// leader. This requires that their messages can be decoded.
 fn why(trace: &Trace, file: &Path, report: &str) -> String {
     let servers = trace.servers();
-    // One that is cut off has reason enough.
+    // Prefer a connected server, because being cut off is already an explanation.
     let is_connected = |server: &&String| {
         let mut own = trace.events.iter().rev().filter(|event| event.server() == **server).map(Event::what);
         own.find(|what| matches!(what, What::Connects | What::Disconnects)) != Some(What::Disconnects)
@@ -65,7 +68,8 @@ fn why(trace: &Trace, file: &Path, report: &str) -> String {
     })
 }
 
-/// Where shards move, the last events of nine or more servers say less than what has happened to the one key that the failure is about.
+/// Returns the history of the failure's key. In a run with shards, this says more than the last
+/// events of nine or more servers.
 fn of_key(trace: &Trace, room: usize) -> Option<String> {
     let way = trace::history::way(trace, room.clamp(*HISTORY.start(), *HISTORY.end()))?;
     let cut = |line: &Line| {
@@ -75,13 +79,13 @@ fn of_key(trace: &Trace, room: usize) -> Option<String> {
     Some(format!("    {}, all groups together:\n{lines}", way.heading))
 }
 
-/// The first event that breaks an invariant; the test may have failed much later.
+/// Describes the first event that violates an invariant. The test may have failed much later.
 fn wrong(trace: &Trace, file: &Path, report: &str) -> String {
     let found = suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
     found.map_or_else(String::new, |found| {
         let look = format!("    look: make logs FILE={} ARGS=--first-bad\n", shell::path(file));
-        // An invariant that was checked during the run is the failure message already.
-        // Of a long value, it may quote another piece.
+        // An invariant that was checked during the run is already the failure message, although it
+        // may quote a different part of a long value.
         if report.contains(found.why.split(" without \"").next().unwrap_or_default()) {
             return look;
         }
@@ -93,11 +97,11 @@ fn wrong(trace: &Trace, file: &Path, report: &str) -> String {
 fn last(trace: &Trace, server: &str, count: usize) -> String {
     let of_server = |event: &&Event| event.server() == server && !event.is_of_message();
     let mut events: Vec<&Event> = trace.events.iter().rev().filter(of_server).take(count).collect();
-    // That it was started, and no more, is said by its state.
+    // If the server has only started, its status line already says so.
     if events.first().is_none_or(|last| last.micros() == 0) {
         return String::new();
     }
-    // A restart a moment ago explains them.
+    // A recent restart explains the last events.
     let is_start = |event: &&Event| of_server(event) && event.what() == What::Starts;
     let oldest = events.last_mut().expect("there is one");
     if let Some(start) = trace.events.iter().rfind(is_start)
@@ -110,7 +114,7 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
     }
     events.reverse();
     let lines = events.into_iter().map(line).collect::<String>();
-    // Such an event is a change of `status()`, which is looked at only then.
+    // Such an event is a change in `status()`, which is sampled only when there is a message.
     let is_late = |event: &Event| of_server(&event) && matches!(event.what(), What::LogEnds { .. });
     let when = if trace.events.iter().any(is_late) { ", each dated at its next message" } else { "" };
     format!("    last events of {server}{when}:\n{lines}")
@@ -130,7 +134,7 @@ mod tests {
     const HEADER: &str =
         "{\"trace\":1,\"part\":\"2A\",\"test\":\"TestMine2A\",\"seed\":7,\"clock\":\"virtual\"}\n";
 
-    /// Goal: what a server has read from storage is not taken for news.
+    /// A recent restart is shown, so that state read from storage is not mistaken for a change.
     #[test]
     fn a_recent_restart_is_among_the_last_events() {
         let after = |micros: u64| {
@@ -151,7 +155,7 @@ mod tests {
         assert!(!after(10_000_000).contains("CRASH start"));
     }
 
-    /// Goal: the question that a student has then is one command away.
+    /// A report of a missing leader includes the command that explains it.
     #[test]
     fn a_report_without_a_leader_says_how_to_ask_why() {
         let folder = tempfile::tempdir().expect("a folder can be made");

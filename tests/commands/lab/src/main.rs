@@ -1,6 +1,7 @@
-//! The `lab` command: choose tests, run each in a process of its own, report; and what helps when one fails.
+//! The `lab` command. It selects tests, runs each in its own process, reports the results, and
+//! helps to debug failures.
 //!
-//! What happens to `lab test 2A`, in the order of the files:
+//! `lab test 2A` passes through these files in order:
 //!
 //! | file | its question |
 //! | --- | --- |
@@ -14,12 +15,14 @@
 //! | `writers` | in which format: `official`, `soak` (with `table` and `confidence`), `figure2` or `jsonl`? |
 //! | `failure` | how does a failure read? |
 //!
-//! Also, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the machine. `scenario` plays
-//! a question of the lectures. `logs` and `view` show a trace, in the words of the crate `trace`.
-//! `why` says why a server does not lead.
+//! In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
+//! machine. `scenario` acts out a question from the lectures. `logs` and `view` show a trace, using
+//! the wording of the `trace` crate. `why` explains why a server is not the leader.
 //!
-//! No lab's code is in this program, nor any test's: tests are programs of their own, the suites, which the crate `runner` finds and starts. So
-//! it compiles whatever a student's code is like, and is not compiled again when that changes. Some commands are programs of their own (`subcommands`): they need what takes long to compile. Start reading at `plan`.
+//! This program contains no lab or test code. The tests are separate programs, the suites, which
+//! the `runner` crate finds and starts. `lab` therefore compiles whatever state a student's code is
+//! in, and is not rebuilt when that code changes. Some commands are separate programs
+//! (`subcommands`), because their dependencies take long to compile. Start reading at `plan`.
 
 mod attempt;
 mod beyond;

@@ -1,5 +1,5 @@
-//! A single pass, written as `go test` writes the course's tests, so that scripts made for those understand
-//! it.
+//! Writes a single pass in the format of `go test`, so that scripts made for the course's tests can
+//! read it.
 
 use std::io::{self, Write};
 
@@ -15,19 +15,19 @@ use super::{
 };
 use crate::failure::report;
 
-/// Writes runs in the order of the plan, whatever the order they end in: the first one that is not over is
-/// written as it goes, those behind it wait.
+/// Writes runs in the order of the plan, whatever order they finish in. The first unfinished run is
+/// written as it progresses, and later runs are buffered.
 pub(super) struct Official<W> {
     out: W,
     slots: Vec<Slot>,
-    /// The first run that is not over.
+    /// The index of the first unfinished run.
     current: usize,
     package: Package,
     /// Packages whose official tests are all run.
     whole: Vec<&'static str>,
 }
 
-/// A run and what waits to be written of it.
+/// A run and its buffered output.
 struct Slot {
     case: TestCase,
     text: String,
@@ -46,7 +46,7 @@ struct End {
 struct Package {
     seconds: f64,
     failed: bool,
-    /// Not all of them were skipped.
+    /// Whether at least one of them was not skipped.
     is_played: bool,
 }
 
@@ -62,7 +62,7 @@ impl<W: Write> Official<W> {
         &mut self.slots[index]
     }
 
-    /// Writes all that may be written by now.
+    /// Writes all output that is not waiting for an earlier run.
     fn catch_up(&mut self) -> io::Result<()> {
         while let Some(slot) = self.slots.get_mut(self.current) {
             self.out.write_all(std::mem::take(&mut slot.text).as_bytes())?;
@@ -89,7 +89,7 @@ impl<W: Write> Official<W> {
         self.out.write_all(package_end(package, seconds, failed, self.whole.contains(&package)).as_bytes())
     }
 
-    /// Writes what waits behind a run that will not end any more.
+    /// Flushes the output that is buffered behind a run that will never finish.
     fn give_up(&mut self) -> io::Result<()> {
         for slot in self.slots.iter_mut().skip(self.current) {
             self.out.write_all(std::mem::take(&mut slot.text).as_bytes())?;
@@ -123,7 +123,7 @@ impl<W: Write> Reporter for Official<W> {
     fn finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
         let skipped = outcome.why_skipped().is_some();
-        // A skipped run has said so as its last step, and its report is empty.
+        // A skipped run has already reported that as its last step, and its report is empty.
         let mut text = if passed && !skipped {
             pass_line(job.case.title, job.case.name, seconds)
         } else {
@@ -146,7 +146,7 @@ impl<W: Write> Reporter for Official<W> {
     }
 }
 
-/// What was printed, but for the panic that the report describes.
+/// Returns the run's output without the panic message that the report repeats.
 fn without_echo(printed: String, failure: Option<&Failure>) -> String {
     let Some(Failure { file, line, message, .. }) = failure else { return printed };
     printed.replacen(&format!("panic at {file}:{line}: {message}\n"), "", 1)

@@ -1,5 +1,4 @@
-//! Which runs are to be done, and whether they can be done at all: everything that can be wrong with the
-//! question is found here, before the first run.
+//! Plans the runs. Every problem with the request is detected here, before the first run.
 
 use std::{
     fmt,
@@ -36,7 +35,7 @@ pub(super) enum Refusal {
 }
 
 impl Refusal {
-    /// The exit code for it.
+    /// Returns the exit status for this refusal.
     fn code(&self) -> u8 {
         match self {
             Self::Unmatched(Unmatched::Nothing { .. }) => NOTHING_MATCHED,
@@ -46,7 +45,7 @@ impl Refusal {
 }
 
 impl Refusal {
-    /// Says why nothing was run, and with which code to end.
+    /// Prints why nothing was run, and returns the exit status.
     pub(super) fn print(&self) -> u8 {
         note(&format!("error: {self}"));
         self.code()
@@ -62,49 +61,50 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// All runs of one call of `lab test`.
+/// All runs of one invocation of `lab test`.
 pub(super) struct Plan {
-    /// The tests, those of one package side by side.
+    /// The tests, grouped by package.
     pub(super) cases: Vec<TestCase>,
-    /// Packages whose official tests are all among them.
+    /// The packages whose official tests are all included.
     pub(super) whole: Vec<&'static str>,
     /// Runs per test.
     pub(super) runs: NonZeroU64,
     /// Seed of the first run of every test.
     pub(super) seed: u64,
     pub(super) clock: Clock,
-    /// Runs at the same time.
+    /// The number of parallel runs.
     pub(super) jobs: NonZeroUsize,
-    /// Wall limit per run, if not the usual one of its clock.
+    /// Overrides the clock's default time limit per run.
     pub(super) timeout: Option<Duration>,
     pub(super) trace: Option<PathBuf>,
     pub(super) check_determinism: bool,
-    /// What decides instead of chance. Until the process ends, like its tests.
+    /// The schedule that replaces random faults. Like the tests, it lives until the process exits.
     pub(super) schedule: Option<&'static Path>,
     pub(super) format: Format,
     /// If true, warnings fail official tests too.
     strict: bool,
-    /// Tests that nobody has asked for: a run of each, and then further seeds while there is time.
+    /// Extra tests that were not requested. Each is run once, and then with further seeds while
+    /// there is time.
     pub(super) beyond: Vec<TestCase>,
 }
 
-/// One (test, seed).
+/// One combination of test and seed.
 #[derive(Clone, Copy)]
 pub(super) struct Job {
-    /// Its place in the plan.
+    /// The job's index in the plan.
     pub(super) index: u64,
     pub(super) case: TestCase,
     pub(super) seed: u64,
-    /// That of the plan.
+    /// The plan's schedule.
     pub(super) schedule: Option<&'static Path>,
     /// If true, a warning fails the run.
     pub(super) strict: bool,
 }
 
 impl Plan {
-    /// Turns the question into runs.
+    /// Builds the plan from the command line.
     pub(super) fn new(question: cli::Test) -> Result<Self, Refusal> {
-        // Asking for nothing in particular means everything, so `--extra` is implied.
+        // No pattern means all tests, so `--extra` is implied.
         let extra = question.choice.extra || question.choice.patterns.is_empty();
         let all = suites::cases();
         let cases = select(&all, &question.choice.patterns, extra).map_err(Refusal::Unmatched)?;
@@ -130,13 +130,14 @@ impl Plan {
         Ok(plan)
     }
 
-    /// How many runs there are. Saturates: nobody will see the end of that many.
+    /// Returns the number of runs. It saturates, since that many runs would never finish anyway.
     pub(super) fn len(&self) -> u64 {
         self.runs.get().saturating_mul(self.cases.len() as u64)
     }
 
-    /// The run at `index`: first every test once, then every test with the next seed, so that a test that
-    /// always fails shows up in the first minute of a long soak and not at its end. Last what nobody has asked for.
+    /// Returns the run at `index`. Every test runs once before any test runs with the next seed, so
+    /// that a test that always fails shows up in the first minute of a long soak. The unrequested
+    /// extra tests come last.
     pub(super) fn job(&self, index: u64) -> Option<Job> {
         let (tests, asked) = (self.cases.len() as u64, self.len());
         let (cases, place, round) = match index.checked_sub(asked) {
@@ -152,38 +153,41 @@ impl Plan {
         Some(Job { index, case, seed: self.seed.wrapping_add(round), schedule: self.schedule, strict })
     }
 
-    /// Whether somebody has asked for this run.
+    /// Returns whether the user requested this run.
     pub(super) fn is_asked(&self, job: &Job) -> bool {
         job.index < self.len()
     }
 
-    /// Whether this run runs in addition to the others: it mostly waits, and they need not wait for it.
+    /// Returns whether this run is exempt from the limit on parallel runs. It mostly waits, so the
+    /// others need not wait for it.
     pub(super) fn is_additional(&self, job: &Job) -> bool {
         self.jobs > NonZeroUsize::MIN && self.runs == NonZeroU64::MIN && job.case.kind == Kind::Threaded
     }
 
-    /// Many runs, which somebody will read about later.
+    /// Returns whether this is a soak: many runs whose results are read later.
     pub(super) fn is_soak(&self) -> bool {
         self.runs.get() > 1 && self.format == Format::Text && !self.check_determinism
     }
 
-    /// The clock that the tests live by: real if none of them knows another.
+    /// Returns the clock that the tests use, which is the real one if none of them supports
+    /// another.
     pub(super) fn clock_of_all(&self) -> Clock {
         if self.cases.iter().all(|case| case.real_clock) { Clock::Real } else { self.clock }
     }
 
-    /// Whether all that the code under test may ask of the system follows the seed.
+    /// Returns whether the seed determines all randomness that the code under test gets from the
+    /// system.
     pub(super) fn is_seedable(&self) -> bool {
         self.suites().iter().all(|suite| suite.listing.seedable)
     }
 
-    /// The programs that have the tests.
+    /// Returns the suites that contain the tests.
     pub(super) fn suites(&self) -> Vec<&'static Suite> {
         let has_one = |suite: &&Suite| self.cases.iter().any(|case| suite.listing.tests.contains(case));
         suites::all().iter().filter(has_one).collect()
     }
 
-    /// The order for one run of `job`.
+    /// Returns the specification for one run of `job`.
     pub(super) fn spec(&self, job: &Job, trace: TraceMode) -> RunSpec {
         let play = self.schedule.map_or(Play::Chance, |file| Play::Schedule(file.to_owned()));
         RunSpec { play, strict: job.strict, ..order(&job.case, job.seed, self.clock, trace, self.timeout) }
@@ -215,26 +219,28 @@ impl Plan {
     }
 }
 
-/// Reads it, as the run will later do.
+/// Checks that the schedule can be read, as the run will later read it.
 fn check_schedule(file: &Path) -> Result<(), String> {
     let opened = Schedule::open(file).map(drop);
     opened.map_err(|error| format!("the schedule {} cannot be read: {error}", file.display()))
 }
 
-/// Opens `file` for writing, as the run will later do, but leaves what is in it alone.
+/// Checks that `file` can be opened for writing, as the run will later open it, without changing
+/// its contents.
 fn check_writable(file: &Path) -> Result<(), String> {
     may_replace(file, TRACE)?;
     let existed = file.exists();
     let opened = OpenOptions::new().append(true).create(true).open(file);
     opened.map_err(|error| format!("cannot write the trace to {}: {error}", file.display()))?;
     if !existed {
-        // Nothing has happened yet, so nothing should be left if the run never comes to writing.
+        // Remove the new file, so that nothing is left if the run never writes it.
         fs::remove_file(file).ok();
     }
     Ok(())
 }
 
-/// Leaves out what takes a second of real time each run, where a thousand other runs take one together.
+/// Removes the threaded tests, which take a second of real time per run, as long as a thousand
+/// other runs together.
 fn without_threaded(mut cases: Vec<TestCase>) -> Vec<TestCase> {
     if cases.iter().any(|case| !case.real_clock) {
         cases.retain(|case| case.kind != Kind::Threaded);
@@ -242,7 +248,7 @@ fn without_threaded(mut cases: Vec<TestCase>) -> Vec<TestCase> {
     cases
 }
 
-/// Brings the tests of a package together, packages in order of their first test.
+/// Groups the tests by package, with the packages in the order of their first test.
 fn by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
     let mut packages: Vec<&str> = Vec::new();
     for case in &cases {
@@ -255,7 +261,7 @@ fn by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
     cases
 }
 
-/// The packages of which all official tests are among `cases`.
+/// Returns the packages whose official tests are all among `cases`.
 fn whole(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static str> {
     let is_missing = |package: &str| {
         let mut official = all.iter().filter(|case| case.package() == package && case.kind == Kind::Official);

@@ -1,4 +1,5 @@
-//! Doing a failed run again: how a person does it, and how `lab` does it to get the events.
+//! Replays a failed run. This file builds the commands that a user types, and repeats the run to
+//! record its trace.
 
 use protocol::{
     Clock, Failure, FailureKind, Kind, TestCase, TraceMode,
@@ -8,7 +9,7 @@ use runner::{child::Ended, failure::is_to_be_written};
 
 use super::{determinism, hints, plan::Job, report::Outcome, session::Session, view};
 
-/// The line that does the run again.
+/// Returns the command that replays the run.
 pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
@@ -21,7 +22,8 @@ pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
     format!("make test-{part} TEST={pattern} SEED={}{clock}{check}{arguments}{raft}", job.seed)
 }
 
-/// The line that opens the run in a debugger, if that helps to see where it stands, and if it is the same run there.
+/// Returns the command that opens the run in a debugger, if that helps to find where it is stuck
+/// and the run would be the same there.
 pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     let stands = matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
     let same = clock == Clock::Virtual && job.schedule.is_none() && other_solutions().is_empty();
@@ -30,28 +32,29 @@ pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<Str
         .then(|| format!("make debug TEST={part}/{name} SEED={}", job.seed))
 }
 
-/// The line that opens the run on a stage in the browser, if there are servers to be seen.
+/// Returns the command that opens the run in the browser, if it has servers to show.
 pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     shrinks(job, clock, failure).then(|| {
         format!("make play TEST={} SEED={}{}", hints::pattern(&job.case), job.seed, other_solutions())
     })
 }
 
-/// The line that tries all faults where a shard moves. In Lab 4B it finds most causes in seconds, and names fewer steps than what is left of
-/// a whole test.
+/// Returns the command that tries all faults during a shard move. In Lab 4B it finds most causes in
+/// seconds, and with fewer steps than a shrunk run of a whole test.
 pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
     let is_meant = job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
     (is_meant && job.case.kind != Kind::World).then(|| format!("make explore-4B{}", other_solutions()))
 }
 
-/// The line that looks for the smallest cause, if there is one to be found.
+/// Returns the command that shrinks the run, if it can be shrunk.
 pub(super) fn shrink(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     shrinks(job, clock, failure).then(|| {
         format!("make shrink TEST={} SEED={}{}", hints::pattern(&job.case), job.seed, other_solutions())
     })
 }
 
-/// Whether chance has decided what happened, to messages and servers, and a run takes no minutes.
+/// Returns whether the run can be shrunk, which requires that its message and server faults were
+/// random and that it does not take minutes.
 pub(super) fn shrinks(job: &Job, clock: Clock, failure: &Failure) -> bool {
     let has_network = !["1", "labgob", "labrpc"].contains(&job.case.part);
     let by_chance = clock == Clock::Virtual && job.schedule.is_none();
@@ -59,57 +62,57 @@ pub(super) fn shrinks(job: &Job, clock: Clock, failure: &Failure) -> bool {
     has_network && by_chance && is_quick
 }
 
-/// The line that explains the test, if it is one of the course's.
+/// Returns the command that explains the test, if it is one of the course's.
 pub(super) fn hint(case: &TestCase) -> Option<String> {
     hints::is_hinted(case).then(|| format!("make hint TEST={}", hints::pattern(case)))
 }
 
-/// If the run failed, does it once more with tracing, which costs too much to be on always.
+/// Repeats a failed run with tracing, which is too expensive to be always on.
 pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Outcome) {
     let Some(failure) = &outcome.record.failure else { return };
-    // On the real clock the second run would be another one.
+    // On the real clock, a second run would be different.
     if job.case.clock(session.plan.clock) == Clock::Real || failure.kind.is_fault() {
         return;
     }
-    // It would take as long again, and no event is to blame.
+    // A repetition would take as long again, and no single event is to blame.
     if failure.kind == FailureKind::Slow {
         return;
     }
     let file = match session.traces.reserve(job, "") {
         Ok(Some(file)) => file,
         Ok(None) => return,
-        // The verdict stands all the same.
+        // The verdict is valid without a trace.
         Err(lost) => return outcome.notes.push(lost),
     };
     let Ended { record, output } = session.run(job, TraceMode::File(file.clone()), None).await;
     let again = record.failure;
-    // The run itself has said so, where nobody listens: its words are those of the first run.
+    // The second run printed this note, but only the first run's output is shown.
     let lost = output.text().lines().find_map(|line| line.strip_prefix(trace::NOT_WHOLE).map(str::to_owned));
     outcome
         .notes
         .extend(lost.map(|why| format!("its events are not all kept, the last ones are missing: {why}")));
     if let Some(difference) = difference(failure, again.as_ref()) {
-        // Whether the guard fires depends on the machine; everything else must not.
+        // Whether the guard fires depends on the machine. Nothing else may differ.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
         outcome.notes.push(format!("NOT DETERMINISTIC: done again with the same seed, {difference}"));
         outcome.notes.extend(outcome.fault.then(|| determinism::USUAL_CAUSES.to_owned()));
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
-        // A run that keeps its events knows more places.
+        // A traced run knows more source locations.
         failure.places = again.places;
     }
-    // The page about the history has links to the view, which must lead somewhere.
+    // The history page links to the view, so the view must exist.
     if let Some(Err(lost)) = view::with_history(&file) {
         outcome.notes.push(lost);
     }
     outcome.trace = file.exists().then_some(file);
 }
 
-/// Whether the guard ended the run.
+/// Returns whether the guard ended the run.
 pub(super) fn is_hang(failure: &Failure) -> bool {
     failure.kind.is_by_the_guard()
 }
 
-/// How the second failure differs from the first.
+/// Describes how the second failure differs from the first.
 fn difference(first: &Failure, second: Option<&Failure>) -> Option<String> {
     let Some(second) = second else { return Some("it passed".to_owned()) };
     let place = |failure: &Failure| (failure.file.clone(), failure.line, failure.seconds.to_bits());

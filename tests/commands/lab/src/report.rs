@@ -1,4 +1,4 @@
-//! Reporting: the one type all results come in, and what a writer of results must offer.
+//! The types that carry results, and the trait for writing them.
 
 use std::{
     collections::BTreeMap,
@@ -26,22 +26,22 @@ use super::{
 
 /// What the workers report.
 pub(super) enum Event {
-    /// A run got on; only if the writer wants to know.
+    /// A run made progress. This is sent only if the writer wants steps.
     Step(u64, Box<Step>),
-    /// A run is not done, because its test has hung too often.
+    /// A run was left out because its test has hung too often.
     LeftOut(Job),
-    /// A run is over.
+    /// A run finished.
     Finished(Job, Box<Outcome>),
 }
 
-/// A run that is over, repetitions included.
+/// A finished run, including its repetitions.
 pub(super) struct Outcome {
     pub(super) record: RunRecord,
     /// What it printed since its last [`Step`].
     pub(super) output: Output,
-    /// Where its events are kept.
+    /// The path of its trace.
     pub(super) trace: Option<PathBuf>,
-    /// What a person should also know.
+    /// Additional notes for the user.
     pub(super) notes: Vec<String>,
     /// The test framework is at fault, whatever the record says.
     pub(super) fault: bool,
@@ -58,7 +58,8 @@ impl Outcome {
         self.record.failure.is_none() && !self.fault
     }
 
-    /// Why it was skipped, if it was. Such a run has not failed, and has shown nothing.
+    /// Returns why the run was skipped, if it was. A skipped run has not failed, but proves
+    /// nothing.
     pub(super) fn why_skipped(&self) -> Option<&str> {
         self.record.sections.iter().find_map(Section::why_skipped).filter(|_| self.passed())
     }
@@ -71,29 +72,29 @@ impl Outcome {
 /// All results together.
 pub(super) struct Totals {
     started: Instant,
-    /// Runs that should be done.
+    /// The number of planned runs.
     pub(super) planned: u64,
     /// Runs that have not failed.
     pub(super) passed: u64,
-    /// Those of them that were skipped.
+    /// How many of the passed runs were skipped.
     pub(super) skipped: u64,
     pub(super) failed: u64,
     pub(super) faults: u64,
-    /// Runs that are not worth their time, by part and test.
+    /// The number of runs that were left out, by part and test.
     left_out: BTreeMap<(&'static str, &'static str), u64>,
-    /// Every run was done twice.
+    /// Whether every run was executed twice.
     compared: bool,
     pub(super) table: Table,
-    /// The first run of the plan whose failure can be made smaller.
+    /// The first run in the plan whose failure can be shrunk.
     pub(super) first: Option<Job>,
-    /// A function that a handout leaves to be written was called.
+    /// Whether a run called a function that a handout leaves unimplemented.
     pub(super) is_unwritten: bool,
     warnings: Warnings,
-    /// What else was found.
+    /// The report of the unrequested extra tests.
     pub(super) beyond: String,
-    /// How long it took, once it is over.
+    /// The total duration, once all runs are over.
     took: Option<Duration>,
-    /// The exit code of the signal that ended it all.
+    /// The exit status for the signal that interrupted the runs.
     pub(super) interrupted: Option<u8>,
 }
 
@@ -121,7 +122,8 @@ impl Totals {
 
     pub(super) fn add(&mut self, job: &Job, outcome: &Outcome) {
         let passed = outcome.passed();
-        // By its place in the plan: which run is over first depends on the machine.
+        // Compare positions in the plan, because the order in which runs finish depends on the
+        // machine.
         let is_earlier = self.first.is_none_or(|first| job.index < first.index);
         let failure = outcome.record.failure.as_ref().filter(|_| is_earlier);
         if failure.is_some_and(|failure| shrinks(job, outcome.record.clock, failure)) {
@@ -136,13 +138,13 @@ impl Totals {
         self.note_end();
     }
 
-    /// This run will not be done.
+    /// Records that this run is left out.
     pub(super) fn leave_out(&mut self, job: &Job) {
         *self.left_out.entry((job.case.part, job.case.name)).or_default() += 1;
         self.note_end();
     }
 
-    /// Runs that are not done, because their tests have hung too often.
+    /// Returns the number of runs that were left out because their tests hung too often.
     pub(super) fn left_out(&self) -> u64 {
         self.left_out.values().sum()
     }
@@ -151,7 +153,7 @@ impl Totals {
         self.done() + self.left_out()
     }
 
-    /// Whether all runs are over.
+    /// Returns whether all runs are over.
     pub(super) fn are_complete(&self) -> bool {
         self.settled() == self.planned
     }
@@ -160,12 +162,12 @@ impl Totals {
         self.passed + self.failed
     }
 
-    /// Runs that are over, and were not skipped.
+    /// Returns the number of finished runs that were not skipped.
     pub(super) fn played(&self) -> u64 {
         self.done() - self.skipped
     }
 
-    /// How the runs have ended so far, in words.
+    /// Describes the results so far.
     pub(super) fn counts(&self) -> String {
         let skipped = if self.skipped > 0 { format!(", {} skipped", self.skipped) } else { String::new() };
         format!("{} passed, {} failed{skipped}", self.passed - self.skipped, self.failed)
@@ -175,23 +177,24 @@ impl Totals {
         self.took.unwrap_or_else(|| self.started.elapsed())
     }
 
-    /// What comes after the last run is not counted.
+    /// Stops the timer after the last run, so that later work is not counted.
     fn note_end(&mut self) {
         self.took = self.are_complete().then(|| self.started.elapsed());
     }
 
-    /// How the process should end. A fault of the test framework goes before failures: it makes them doubtful.
+    /// Returns the exit status. An error of the test framework takes precedence over failures,
+    /// because it makes them doubtful.
     pub(super) fn code(&self) -> u8 {
         match self.interrupted {
             Some(code) => code,
-            // A run that is missing without an interruption was lost by a bug of ours.
+            // If a run is missing without an interruption, a bug of ours has lost it.
             None if self.faults > 0 || self.settled() < self.planned => HARNESS_FAULT,
             None if self.failed > 0 => FAILED,
             None => PASSED,
         }
     }
 
-    /// The last lines of a report for people. The very last one is meant for scripts.
+    /// Returns the last lines of a report for people. The very last line is meant for scripts.
     pub(super) fn closing(&self) -> String {
         let mut text = self.warnings.text() + &self.beyond;
         if self.settled() < self.planned {
@@ -213,27 +216,27 @@ impl Totals {
     }
 }
 
-/// A way to write results. An error ends everything: results that nobody gets are not worth the time.
+/// A writer of results. An error stops all runs, because their results could not be delivered.
 pub(super) trait Reporter {
-    /// Before the first run.
+    /// Called before the first run.
     fn start(&mut self, plan: &Plan) -> io::Result<()>;
-    /// Whether [`Reporter::step`] should be called.
+    /// Returns whether [`Reporter::step`] should be called.
     fn wants_steps(&self) -> bool {
         false
     }
-    /// Run number `index` got on.
+    /// Called when run number `index` makes progress.
     fn step(&mut self, _index: u64, _step: Step) -> io::Result<()> {
         Ok(())
     }
-    /// A run is left out. `totals` has it already.
+    /// Called when a run is left out. `totals` already includes it.
     fn left_out(&mut self, _totals: &Totals) {}
-    /// A run is over. `totals` has it already.
+    /// Called when a run has finished. `totals` already includes it.
     fn finished(&mut self, job: &Job, outcome: Outcome, totals: &Totals) -> io::Result<()>;
-    /// After the last run.
+    /// Called after the last run.
     fn close(&mut self, totals: &Totals) -> io::Result<()>;
 }
 
-/// Says on standard error how it ended, where standard output is for programs.
+/// Prints the closing lines to standard error, for formats whose standard output is for programs.
 pub(crate) fn note_end(totals: &Totals) {
     totals.closing().lines().for_each(note);
 }

@@ -1,4 +1,4 @@
-//! All that is needed to do a run of a plan.
+//! The state that the runs of a plan share.
 
 use std::{
     env, fs, io,
@@ -18,13 +18,14 @@ use super::{
     traces::Traces,
 };
 
-/// A folder that goes when this goes. The crate `tempfile` does it better, and takes a tenth of what a first build takes.
+/// A folder that is removed on drop. The `tempfile` crate does this better, but would take a tenth
+/// of the time of a first build.
 pub(crate) struct Scratch(PathBuf);
 
 impl Scratch {
     fn new() -> io::Result<Self> {
         let folder = env::temp_dir().join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
-        // Fails if it is there: then it is not ours.
+        // This fails if the folder exists, in which case it is not ours.
         fs::create_dir(&folder)?;
         Ok(Self(folder))
     }
@@ -36,12 +37,12 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // What cannot be removed is left to the system, as all that lies there.
+        // Whatever cannot be removed is left to the system's cleanup of temporary files.
         fs::remove_dir_all(&self.0).ok();
     }
 }
 
-/// All that is needed to do a job.
+/// Everything that is needed to execute a job.
 pub(crate) struct Session {
     pub(crate) plan: Plan,
     pub(crate) traces: Traces,
@@ -56,7 +57,7 @@ impl Session {
         Ok(Self { plan, traces: Traces::new(), scratch, hangs: Hangs::default() })
     }
 
-    /// Does one run.
+    /// Executes one run.
     pub(crate) async fn run(&self, job: &Job, trace: TraceMode, live: Option<&Live>) -> Ended {
         let suite = suites::of(&job.case).expect("a plan is made of tests that suites have");
         child::run(suite.command().into(), &self.plan.spec(job, trace), live).await

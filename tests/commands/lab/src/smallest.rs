@@ -1,5 +1,5 @@
-//! What comes after many runs of which one has failed: the smallest cause of the first failure. A soak is over when nobody looks, and the student who comes
-//! back wants the cause, not a seed.
+//! Shrinks the first failure after a soak. A soak finishes unattended, and the student who comes
+//! back wants the cause rather than a seed.
 
 use std::{io, process::Stdio};
 
@@ -8,10 +8,11 @@ use tokio::process::Command;
 
 use super::{plan::Job, subcommands};
 
-/// A soak may take so much longer.
+/// The time limit for shrinking, which is added to the soak.
 const SECONDS: &str = "30";
 
-/// What `lab shrink` finds, as text; nothing if it finds nothing, if its program is not built, or if somebody is in a hurry.
+/// Returns the output of `lab shrink`. Returns an empty string if it finds nothing, if its program
+/// is not built, or if the user interrupts it.
 pub(super) async fn cause(job: &Job, jobs: usize, signals: &mut Signals) -> io::Result<String> {
     let program = subcommands::place("lab-search")?;
     if !program.is_file() {

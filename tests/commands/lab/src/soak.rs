@@ -1,4 +1,5 @@
-//! Many runs, for people: failures as they happen, a bar meanwhile, a table at the end.
+//! Reports many runs for people, with failures as they happen, a progress bar, and a table at the
+//! end.
 
 use std::io::{self, Write};
 
@@ -14,9 +15,9 @@ use super::{
     report::{Outcome, Reporter, Totals},
 };
 
-/// So many failures are printed in full. The rest are probably the same again.
+/// How many failures are printed in full. The rest are probably the same.
 const REPORTS_MAX: u64 = 10;
-/// So much of what a failed run printed is shown; `make test-… SEED=…` shows all of it.
+/// How many lines of a failed run's output are shown. `make test-… SEED=…` shows all of it.
 const OUTPUT_LINES_MAX: usize = 20;
 
 /// Writes the report of many runs.

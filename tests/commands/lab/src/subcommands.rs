@@ -1,10 +1,11 @@
-//! Commands that are programs of their own, next to this one: watching, and the staff's side.
+//! Subcommands that are separate programs next to this one, such as `watch` and the staff's
+//! commands.
 
 use std::{env, ffi::OsString, fs, io, os::unix::process::CommandExt, path::PathBuf, process::Command};
 
 use runner::{build, exit::USAGE, output::note, suites, workspace};
 
-/// First words, and the program that knows each.
+/// Each subcommand and the program that implements it.
 const PROGRAMS: [(&str, &str); 14] = [
     ("play", "lab-play"),
     ("watch", "lab-watch"),
@@ -22,12 +23,12 @@ const PROGRAMS: [(&str, &str); 14] = [
     ("zoo", "lab-staff"),
 ];
 
-/// Where a program next to this one should be.
+/// Returns the expected path of a program next to this one.
 pub(crate) fn place(program: &str) -> io::Result<PathBuf> {
     Ok(env::current_exe()?.with_file_name(program))
 }
 
-/// What `lab --help` says of those that are there.
+/// Returns the part of `lab --help` that lists the available subcommands.
 pub(crate) fn help() -> String {
     let is_there = |program: &str| place(program).is_ok_and(|program| program.is_file());
     let words: Vec<&str> =
@@ -38,7 +39,8 @@ pub(crate) fn help() -> String {
     format!("Programs of their own, with --help of their own: lab {}\n\n", words.join(", lab "))
 }
 
-/// An installed `lab` has no tests next to it. In a workspace, the one that `make` has built there replaces it.
+/// Replaces an installed `lab`, which has no tests next to it, with the one that `make` has built
+/// in the current workspace.
 pub(crate) fn take_over_if_installed() {
     let Some(built) = built_here() else { return };
     let error = Command::new(&built).args(env::args_os().skip(1)).exec();
@@ -49,10 +51,11 @@ pub(crate) fn take_over_if_installed() {
 fn built_here() -> Option<PathBuf> {
     let program = env::current_exe().ok()?;
     let folder = program.parent()?;
-    // What cargo has built has a dependency list next to it, even before the first suite is built.
+    // A program that cargo has built has a dependency list next to it, even before the first suite
+    // is built.
     let is_ours = |name: OsString| name == "lab.d" || name.to_string_lossy().ends_with("-suite");
     let has_suites = fs::read_dir(folder).ok()?.flatten().any(|entry| is_ours(entry.file_name()));
-    // The suites may be elsewhere, if the caller has said so.
+    // The caller may have specified another folder for the suites.
     if has_suites || suites::folder().ok()? != folder {
         return None;
     }
@@ -67,7 +70,8 @@ fn built_here() -> Option<PathBuf> {
     built.is_file().then_some(built)
 }
 
-/// Replaces this process by another program, if the first word on the command line is for one.
+/// Replaces this process with another program, if the first argument is one of that program's
+/// subcommands.
 pub(crate) fn take_over_if_meant() {
     let word = env::args_os().nth(1).unwrap_or_default();
     let Some((word, program)) = PROGRAMS.into_iter().find(|(known, _)| word == *known) else { return };

@@ -6,7 +6,8 @@ use protocol::{Clock, RunRecord, Section};
 
 use super::confidence::{percent, rate_below};
 
-/// So many failing seeds are listed per test: the smallest, since runs end in no particular order.
+/// How many failing seeds are listed per test. The smallest are kept, since runs finish in no
+/// particular order.
 const SEEDS_MAX: usize = 5;
 
 /// What is known about all runs of one test.
@@ -19,7 +20,7 @@ struct Row {
     wall_seconds_max: f64,
     clock_seconds_max: f64,
     seeds: BTreeSet<u64>,
-    /// Why a run was skipped. Such runs are in no count.
+    /// Why a run was skipped. Skipped runs are not counted.
     skipped: Option<String>,
 }
 
@@ -75,12 +76,12 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// A table of tests that have not run yet.
+    /// Creates a table of tests that have not run yet.
     pub(super) fn new(clock: Clock, tests: impl Iterator<Item = (&'static str, &'static str)>) -> Self {
         Self { clock, rows: tests.map(|(part, name)| Row { part, name, ..Row::default() }).collect() }
     }
 
-    /// Enters a run of the test that its record names.
+    /// Adds a run to the row of its test.
     pub(super) fn add(&mut self, passed: bool, record: &RunRecord) {
         let names_it = |row: &&mut Row| row.part == record.part && row.name == record.test;
         if let Some(row) = self.rows.iter_mut().find(names_it) {
@@ -88,7 +89,8 @@ impl Table {
         }
     }
 
-    /// The rows of all tests that ran, under a heading. `rate below`: what the runs prove, see [`rate_below`].
+    /// Formats the rows of all tests that ran, under a heading. The column `rate below` is the
+    /// bound from [`rate_below`].
     pub(super) fn text(&self) -> String {
         let clock = if self.clock == Clock::Virtual { "virtual max s" } else { "clock max s" };
         let heading = ["test", "passed", "failed", "rate below", "wall max s", clock, "failing seeds"];
@@ -100,7 +102,7 @@ impl Table {
     }
 }
 
-/// Names to the left, numbers to the right, seeds as a list.
+/// Formats a row, with the name aligned left, the numbers aligned right, and the seeds as a list.
 fn aligned(row: &[String; 7], widths: &[usize; 7]) -> String {
     let mut line = format!("{:1$}", row[0], widths[0]);
     for column in 1..6 {
@@ -151,7 +153,7 @@ mod tests {
         let why = "this needs status(), which is not written yet";
         let skipped = Section::skipped("TestNeeds".into(), why, 0.0);
         table.add(true, &RunRecord { sections: vec![skipped], ..record("TestNeeds", 1, 0.001, 0.0) });
-        // One skipped run hides no other.
+        // A skipped run does not hide the test's other runs.
         let skipped = Section::skipped("TestLonger".into(), why, 0.0);
         table.add(true, &RunRecord { sections: vec![skipped], ..record("TestLonger", 18, 0.001, 0.0) });
         let expected = "\

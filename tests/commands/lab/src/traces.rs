@@ -1,4 +1,4 @@
-//! Where the events of failed runs are kept.
+//! Allocates the trace files of failed runs.
 
 use std::{
     fs,
@@ -10,10 +10,10 @@ use runner::replace::{TRACE, may_replace};
 
 use super::plan::Job;
 
-/// So many failures are traced. More would fill the disk, and nobody reads the eleventh.
+/// How many failures are traced. More would fill the disk and go unread.
 const TRACES_MAX: usize = 10;
 
-/// Where the events of failed runs are kept, and for how many there is still room.
+/// The folder for the traces of failed runs, and how many more may be written.
 pub(super) struct Traces {
     folder: PathBuf,
     left: AtomicUsize,
@@ -24,10 +24,11 @@ impl Traces {
         Self { folder: trace::folder(), left: AtomicUsize::new(TRACES_MAX) }
     }
 
-    /// A new, empty file for `job`, or `None` if enough has been traced.
+    /// Creates an empty trace file for `job`. Returns `None` if the limit has been reached.
     ///
     /// # Errors
-    /// If it cannot be made: the folder is somebody else's, or the disk is full.
+    /// Fails if the file cannot be created, for example because the folder belongs to another user
+    /// or the disk is full.
     #[allow(deprecated, reason = "the successor of `fetch_update` needs Rust 1.95")]
     pub(super) fn reserve(&self, job: &Job, suffix: &str) -> Result<Option<PathBuf>, String> {
         let take = |left: usize| left.checked_sub(1);
@@ -36,7 +37,7 @@ impl Traces {
         }
         let file = self.folder.join(trace::file_name(job.case.part, job.case.name, job.seed, suffix));
         may_replace(&file, TRACE).map_err(|why| format!("its events could not be kept: {why}"))?;
-        // What an earlier call left there must not pass for the events of this one.
+        // Truncate the file, so that an earlier trace is not mistaken for this run's.
         let made = fs::create_dir_all(&self.folder).and_then(|()| fs::File::create(&file));
         made.map_err(|error| format!("its events could not be kept in {}: {error}", file.display()))?;
         Ok(Some(file))

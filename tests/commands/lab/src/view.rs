@@ -1,5 +1,5 @@
-//! `lab view`: a trace as a space-time diagram, in one HTML file that opens from disk and asks no network for anything. `trace::diagram`
-//! makes it.
+//! `lab view`: writes a trace as a space-time diagram, in one HTML file that opens from disk and
+//! needs no network. `trace::diagram` generates the page.
 
 use std::{
     fs, io,
@@ -15,7 +15,7 @@ use trace::{Trace, What, history_page, view_page};
 
 use super::cli;
 
-/// How many broken lines are named.
+/// The maximum number of damaged lines that are listed.
 const BROKEN_MAX: usize = 5;
 
 /// `lab view FILE [--out FILE.html]`.
@@ -26,7 +26,8 @@ pub(super) fn view(question: &cli::View) -> io::Result<u8> {
     }))
 }
 
-/// Writes the page of `trace` to `page`, unless something else is there. `history`: where the page about its clients' history is, if there is one.
+/// Writes the diagram of `trace` to `page`, unless that would overwrite an unrelated file.
+/// `history` is the path of its clients' history page, if there is one.
 pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> Result<(), String> {
     let history = history.map(|history| seen_from(page, history));
     may_replace(page, VIEW_PAGE)?;
@@ -34,7 +35,7 @@ pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> Result
     fs::write(page, text).map_err(|error| format!("{} cannot be written: {error}", page.display()))
 }
 
-/// If the clients' history of this trace has a page, draws the view next to it. `None`: there is none.
+/// Writes the view next to this trace's history page. Returns `None` if there is no history page.
 pub(super) fn with_history(file: &Path) -> Option<Result<(), String>> {
     if !history_page(file).exists() {
         return None;
@@ -60,7 +61,7 @@ fn write(question: &cli::View) -> Result<u8, String> {
     Ok(PASSED)
 }
 
-/// The trace to show: that of the smallest cause, if the run has been shrunk since.
+/// Returns the trace to show, which is the shrunk trace if the run has since been shrunk.
 fn smallest(question: &cli::View) -> PathBuf {
     let (whole, small) = (&question.file, trace::shrunk(&question.file));
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
@@ -73,14 +74,14 @@ fn smallest(question: &cli::View) -> PathBuf {
     small
 }
 
-/// The page about the clients' history that belongs to this trace: one that an earlier run has left there is of something else.
+/// Returns this trace's history page, ignoring a page that an earlier run has left there.
 fn history_of(file: &Path, trace: &Trace) -> Option<PathBuf> {
     let page = history_page(file);
     let is_its_own = trace.events.iter().any(|event| matches!(event.what(), What::NotLinearizable { .. }));
     (is_its_own && page.exists()).then_some(page)
 }
 
-/// A path that a link on `page` can have.
+/// Returns the path with which `page` can link to `other`.
 fn seen_from(page: &Path, other: &Path) -> String {
     let folder =
         |path: &Path| path.parent().map(|parent| parent.join(".").canonicalize().unwrap_or_default());
@@ -97,7 +98,8 @@ fn same_file(one: &Path, other: &Path) -> bool {
     real(one) == real(other)
 }
 
-/// Broken lines are no reason to show nothing, but nobody shall believe that the picture is whole.
+/// Reports damaged lines. The rest is still shown, but the user must know that the diagram is
+/// incomplete.
 fn note_broken(file: &Path, trace: &Trace) {
     for (line, why) in trace.broken.iter().take(BROKEN_MAX) {
         output::note(&format!("note: {}, line {line}: {why}", file.display()));

@@ -28,8 +28,8 @@ use super::{
     writers::reporter,
 };
 
-/// Runs may be so far ahead of the report. If nobody reads it (`lab test | less`), new runs wait, but those
-/// that go on are still listened to: a run never sends that many events.
+/// Runs may be so far ahead of the report. If nobody reads it (`lab test | less`), new runs wait,
+/// but those that go on are still listened to: a run never sends that many events.
 const EVENTS_AHEAD_MAX: usize = 1024;
 /// Runs are processes; to watch them takes little.
 const THREADS_MAX: usize = 4;
@@ -67,7 +67,8 @@ fn warning(plan: &Plan) -> Option<&'static str> {
 }
 
 async fn conduct(plan: Plan) -> io::Result<u8> {
-    // Before the first run: from here on Ctrl-C ends in `collect`, where the runs are ended as well.
+    // Before the first run: from here on Ctrl-C ends in `collect`, where the runs are ended as
+    // well.
     let mut signals = Signals::new()?;
     let session = Arc::new(Session::new(plan)?);
     let mut totals = Totals::new(&session.plan);
@@ -89,8 +90,8 @@ async fn conduct(plan: Plan) -> io::Result<u8> {
     Ok(totals.code())
 }
 
-/// One worker per run at the same time; each takes the next job when it is through with one. What runs in addition to the others has a worker of
-/// its own.
+/// One worker per run at the same time; each takes the next job when it is through with one. What
+/// runs in addition to the others has a worker of its own.
 fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bool) -> JoinSet<()> {
     let (plan, next) = (&session.plan, Arc::new(AtomicU64::new(0)));
     let worker = || Worker { session: Arc::clone(session), events: events.clone(), steps };
@@ -148,8 +149,9 @@ fn live(index: u64, events: mpsc::Sender<Event>) -> Box<Live> {
     })
 }
 
-/// Takes in events until all workers are done, or a signal comes, or the report cannot be written. What nobody has asked for goes on for a
-/// little while after the rest, unless something is not written yet, or the machine is at fault.
+/// Takes in events until all workers are done, or a signal comes, or the report cannot be written.
+/// What nobody has asked for goes on for a little while after the rest, unless something is not
+/// written yet, or the machine is at fault.
 async fn collect(
     mut events: mpsc::Receiver<Event>,
     plan: &Plan,

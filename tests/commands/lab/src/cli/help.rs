@@ -1,4 +1,4 @@
-//! What `--help` says after the options.
+//! The text that `--help` prints after the options.
 
 pub(super) const EXIT_CODES: &str = "\
 Exit codes:

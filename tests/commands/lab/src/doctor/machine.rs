@@ -1,4 +1,4 @@
-//! What the machine itself must have.
+//! Checks the machine's resources.
 
 use std::{
     env, fs, io,
@@ -12,7 +12,7 @@ use runner::machine::{Lack, free_bytes};
 use super::Finding;
 
 const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
-/// A build of everything, tests and benchmarks included, takes this much.
+/// The disk space for building everything, including tests and benchmarks.
 const DISK_MIN: f64 = 6.0 * GIB;
 
 pub(super) fn all() -> Vec<Finding> {
@@ -69,8 +69,8 @@ fn limit(what: &'static str, lack: Lack) -> Finding {
     }
 }
 
-/// Two faults that make people doubt their code: a clock that jumps or stands still, and files that are written in the
-/// future, so that cargo does not see that they have changed.
+/// Checks for two problems that make people doubt their code: a clock that jumps or stops, and file
+/// timestamps in the future, which make cargo miss changes.
 fn clock() -> Finding {
     let pause = Duration::from_millis(20);
     let (started, wall) = (Instant::now(), SystemTime::now());
@@ -91,14 +91,15 @@ fn clock() -> Finding {
     }
 }
 
-/// How far the date of a new file is from now.
+/// Returns how far a new file's timestamp is from the current time.
 fn file_offset() -> Option<Duration> {
     let dated = date_of_new_file(&nearest_existing(&target())).ok()?;
     let now = SystemTime::now();
     Some(now.duration_since(dated).unwrap_or_else(|early| early.duration()))
 }
 
-/// Makes a file, and says when that was, by the clock of the file system. It is gone when this returns.
+/// Creates a temporary file, removes it again, and returns the timestamp that the file system gave
+/// it.
 fn date_of_new_file(folder: &Path) -> io::Result<SystemTime> {
     let path = folder.join(format!("lab-doctor-{}-{:016x}", process::id(), rand::random::<u64>()));
     let date = fs::File::create_new(&path)?.metadata()?.modified();

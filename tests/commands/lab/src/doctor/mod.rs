@@ -1,4 +1,5 @@
-//! `lab doctor`: can this machine build and run the labs, and if not, which one command fixes it?
+//! `lab doctor`: checks whether this machine can build and run the labs, and prints a command that
+//! fixes each problem.
 
 mod machine;
 mod platform;
@@ -15,11 +16,11 @@ use runner::{
     workspace,
 };
 
-/// What became of one check.
+/// The result of one check.
 struct Finding {
     state: State,
     what: &'static str,
-    /// What was found, or what it would be good for.
+    /// What was found, or what the missing item is needed for.
     note: String,
     /// The command that fixes it.
     fix: Option<String>,
@@ -28,9 +29,9 @@ struct Finding {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     Ok,
-    /// Nothing works without it.
+    /// The labs cannot be done without it.
     Missing,
-    /// Something is less pleasant without it.
+    /// The labs can be done without it, but less conveniently.
     Optional,
 }
 
@@ -47,7 +48,7 @@ impl Finding {
         Self { state: State::Optional, what, note: note.into(), fix: Some(fix.into()) }
     }
 
-    /// The same without its weight: the labs can be done without it.
+    /// Downgrades a missing item to an optional one.
     fn or_optional(self) -> Self {
         let state = if self.state == State::Missing { State::Optional } else { self.state };
         Self { state, ..self }
@@ -67,7 +68,8 @@ impl Finding {
     }
 }
 
-/// Checks everything, one line each as it is found, and says in the end whether one can begin.
+/// Runs all checks, prints a line for each as it finishes, and finally says whether the machine is
+/// ready.
 pub(super) fn examine() -> io::Result<u8> {
     let checks: [fn() -> Vec<Finding>; 4] = [programs::all, machine::all, platform::all, trial::all];
     let mut missing = 0;
@@ -89,7 +91,8 @@ fn verdict(missing: usize) -> String {
     }
 }
 
-/// The tests to begin with: in a handout those of its lab, as its page has them.
+/// Returns the `make` target to start with. In a handout, this is the first test target on its
+/// page.
 fn first_target() -> String {
     let page = workspace::find().and_then(|root| fs::read_to_string(root.join("HANDOUT.md")).ok());
     let page = page.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The programs that build the labs, or are good to have.
+//! Checks for the programs that build the labs, and for optional ones.
 
 use std::{
     env,
@@ -8,7 +8,7 @@ use std::{
 
 use super::Finding;
 
-/// The oldest Rust that will do: what Cargo.toml says.
+/// The minimum Rust version, from Cargo.toml.
 const RUST_MIN: &str = env!("CARGO_PKG_RUST_VERSION");
 
 pub(super) fn all() -> Vec<Finding> {
@@ -61,7 +61,7 @@ fn make() -> Finding {
     }
 }
 
-/// The browser that the tests of the HTML pages look for, in the same places.
+/// Looks for the browser in the same places as the tests of the HTML pages do.
 fn chromium() -> Finding {
     let named = env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
@@ -78,14 +78,15 @@ fn tool(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding 
     }
 }
 
-/// What the program says to `--version`, first line; `None` if it cannot be started or fails.
+/// Returns the first line that the program prints for `--version`, or `None` if it cannot be
+/// started or fails.
 fn said(program: &Path) -> Option<String> {
     let output = Command::new(program).arg("--version").stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     output.status.success().then(|| text.lines().next().unwrap_or_default().to_owned())
 }
 
-/// The command that installs a package here.
+/// Returns the command that installs a package on this machine.
 pub(super) fn install(package: &str) -> String {
     const MANAGERS: [(&str, &str); 5] = [
         ("apt-get", "sudo apt-get install -y"),
@@ -98,7 +99,7 @@ pub(super) fn install(package: &str) -> String {
     found.map_or_else(|| format!("install {package}"), |(_, command)| format!("{command} {package}"))
 }
 
-/// Whether `said` ("rustc 1.93.0 (…)") names a version at least `min` ("1.93").
+/// Returns whether `said` ("rustc 1.93.0 (…)") names a version of at least `min` ("1.93").
 fn is_at_least(said: &str, min: &str) -> bool {
     let numbers =
         |text: &str| -> Vec<u32> { text.split(['.', '-']).map_while(|part| part.parse().ok()).collect() };

@@ -1,4 +1,4 @@
-//! A short trial: tests that are not about the student's code, run as any other.
+//! A short trial that runs, in the normal way, tests that do not depend on the student's code.
 
 use std::{
     env,
@@ -14,12 +14,12 @@ pub(super) fn all() -> Vec<Finding> {
     vec![ground(), determinism()]
 }
 
-/// The codec and the network, one seed each, if their tests have been built.
+/// Runs tests of the codec and the network with one seed each, if they have been built.
 fn ground() -> Finding {
     let started = Instant::now();
     let is_there = suites::all().iter().any(|suite| suite.name == suites::of_part("labrpc"));
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
-    // Every suite has a test that needs nothing but the simulator: no need to build another one.
+    // Every suite has a test that needs only the simulator, so no other suite has to be built.
     let (trial, what, fix) = if is_there {
         (&trial[..], "labgob and labrpc pass", "make test-labrpc TEST=TestBasic SEED=1")
     } else {
@@ -31,7 +31,7 @@ fn ground() -> Finding {
     }
 }
 
-/// Code that asks the system for randomness, one seed twice.
+/// Runs code that uses the system's randomness twice with one seed.
 fn determinism() -> Finding {
     if suites::all().iter().any(|suite| !suite.listing.seedable) {
         let note = "hash maps and rand::rng() do not follow the seed on this system; replays may differ";
@@ -43,7 +43,7 @@ fn determinism() -> Finding {
     }
 }
 
-/// Runs tests as a person would, in processes of their own.
+/// Runs `lab test` in a separate process, as a user would.
 fn lab_test(arguments: &[&str]) -> Result<(), String> {
     let program = env::current_exe().map_err(|error| format!("lab cannot find itself: {error}"))?;
     let mut command = Command::new(program);

@@ -1,4 +1,5 @@
-//! The map as a page: a box for each box of the figures, and in it each sentence in green, red or grey.
+//! Renders the rules as a page, with a section for each box of the figures and each rule in green,
+//! red or grey.
 
 use html_escape::encode_text;
 
@@ -25,7 +26,7 @@ code { user-select: all; }
 </style>
 "#;
 
-/// The whole page. `count` is the line that sums the rows up.
+/// Returns the whole page. `count` is the line that summarizes the rows.
 pub(super) fn page(rows: &[Row], count: &str) -> String {
     let mut page = format!("{HEAD}<h1>{count}</h1>\n<main>\n");
     for rows in rows.chunk_by(|a, b| heading(a) == heading(b)) {
@@ -35,7 +36,7 @@ pub(super) fn page(rows: &[Row], count: &str) -> String {
     page + "</main>\n"
 }
 
-/// The box of a sentence: `RequestVote` of `Figure 2, RequestVote 2; §5.2`.
+/// Returns a rule's box in the figure, such as `RequestVote` for `Figure 2, RequestVote 2; §5.2`.
 fn heading(row: &Row) -> &str {
     let place = &row.sentence.place;
     let place = place.split_once(", ").map_or(place.as_str(), |(_figure, rest)| rest);

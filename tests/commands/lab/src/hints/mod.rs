@@ -1,7 +1,8 @@
-//! `lab hint`: what a test is about, in three steps that a student can stop at.
+//! `lab hint`: explains a test in three levels, so that a student can stop at any of them.
 //!
-//! Hints are text, in `hints.txt`: for each official test its part, name and function in a line that begins with `#`, then a paragraph for each
-//! level. They stand apart from the tests, so that `lab hint 4B` answers in a build without any
+//! The hints are in `hints.txt`. Each official test has a line that begins with `#` and gives its
+//! part, name and function, followed by a paragraph for each level. The hints are separate from the
+//! tests so that `lab hint 4B` works in a build without any
 //! lab: a student who needs a hint may have code that does not compile.
 
 mod ours;
@@ -24,15 +25,16 @@ use super::cli::{self, Level};
 
 /// The hints for one official test.
 pub(super) struct Hint {
-    /// As in the registry, and so are name and function: a test compares them.
+    /// The part, name and function must match the registry, which a test checks.
     part: &'static str,
     name: &'static str,
     function: &'static str,
-    /// What it checks and how; which rule is usually broken; where it says what must hold.
+    /// What the test checks and how, which rule is usually broken, and where the requirement is
+    /// stated.
     levels: [&'static str; 3],
 }
 
-/// What a level is called on the screen.
+/// The heading of each level.
 const HEADINGS: [&str; 3] = [
     "what it checks",
     "what is usually broken; if the report names a rule, begin with that",
@@ -47,7 +49,7 @@ fn read(text: &'static str) -> Vec<Hint> {
     let one = |hint: &'static str| {
         let mut paragraphs = hint.trim_end().split("\n\n");
         let (part, names) = paragraphs.next()?.split_once(' ')?;
-        // Lab 1's names have blanks.
+        // Lab 1's names contain spaces.
         let (name, function) = names.rsplit_once(' ')?;
         let levels = [paragraphs.next()?, paragraphs.next()?, paragraphs.next()?];
         paragraphs.next().is_none().then_some(Hint { part, name, function, levels })
@@ -55,17 +57,19 @@ fn read(text: &'static str) -> Vec<Hint> {
     hints.map(|hint| one(hint).unwrap_or_else(|| panic!("a heading and three paragraphs: {hint}"))).collect()
 }
 
-/// The official tests of the whole course, whatever is in this build. They cannot be started.
+/// Returns the official tests of the whole course, whether or not they are in this build. These
+/// descriptions cannot be run.
 pub(super) fn cases() -> Vec<TestCase> {
     HINTS.iter().map(Hint::case).collect()
 }
 
-/// What means this test and no other. Those that are not in this build count too: the line is for any build.
+/// Returns a pattern that matches only this test. It also considers tests outside this build, so
+/// that it works in any build.
 pub(super) fn pattern(case: &TestCase) -> String {
     select::pattern(case, cases().iter().chain(&suites::cases()))
 }
 
-/// Whether there is a hint for `case`.
+/// Returns whether there is a hint for `case`.
 pub(super) fn is_hinted(case: &TestCase) -> bool {
     find(case).is_some()
 }
@@ -75,7 +79,7 @@ fn find(case: &TestCase) -> Option<&'static Hint> {
 }
 
 impl Hint {
-    /// The hint as a test that patterns can be matched against.
+    /// Returns the hint's test, so that patterns can be matched against it.
     fn case(&self) -> TestCase {
         TestCase {
             part: self.part,
@@ -89,7 +93,7 @@ impl Hint {
     }
 }
 
-/// Shows the hints that were asked for. A reader that has seen enough is no error.
+/// Prints the requested hints. A closed pipe is not an error.
 pub(super) fn show(question: &cli::Hint) -> io::Result<u8> {
     let found = match select(&cases(), &question.patterns, false) {
         Ok(found) => found,
@@ -106,7 +110,7 @@ pub(super) fn show(question: &cli::Hint) -> io::Result<u8> {
     }
 }
 
-/// The only pattern may mean a test of ours.
+/// Returns the goal of one of our own tests, if there is a single pattern and it names such a test.
 fn goal(patterns: &[String]) -> Option<ours::Goal> {
     let [pattern] = patterns else { return None };
     ours::find(&workspace::find()?, pattern)
@@ -122,7 +126,7 @@ fn text_of(hint: &Hint, level: Level) -> String {
     text + "\n"
 }
 
-/// Says why there is no hint, and with which code to end.
+/// Prints why there is no hint, and returns the exit status.
 fn refuse(unmatched: &Unmatched) -> u8 {
     let Unmatched::Nothing { pattern, nearest, parts } = unmatched else {
         note(&format!("error: {unmatched}"));
@@ -149,7 +153,7 @@ fn refuse(unmatched: &Unmatched) -> u8 {
 mod tests {
     use super::*;
 
-    /// The longest level, in sentences' worth of characters: a hint is read at a glance.
+    /// The maximum length of a level in characters, so that a hint can be read at a glance.
     const CHARS_MAX: usize = 420;
 
     #[test]

@@ -1,6 +1,7 @@
-//! Hints for tests that are ours: there are no levels, but each begins with its goal, which is read from the source.
+//! Hints for our own tests. They have no levels. Instead, each test's doc comment states its goal,
+//! and is read from the source.
 //!
-//! Read when somebody asks, and not built in: a hint must be there whatever is in this build.
+//! The source is read on demand rather than compiled in, so that hints are available in any build.
 
 use std::{
     fs,
@@ -10,19 +11,19 @@ use std::{
 use regex_lite::{Regex, escape};
 use runner::workspace;
 
-/// The hint for a test of ours.
+/// The hint for one of our own tests.
 #[derive(Debug, PartialEq)]
 pub(super) struct Goal {
     part: String,
     name: String,
     function: String,
-    /// Where it stands, below the root of the workspace.
+    /// The test's file, relative to the workspace root.
     file: PathBuf,
     words: String,
 }
 
 impl Goal {
-    /// As `lab hint` shows it.
+    /// Formats the hint for `lab hint`.
     pub(super) fn text(&self) -> String {
         let Goal { part, name, function, file, words } = self;
         let words = super::text::wrapped(&words.replace(" Error: ", " One error that it detects: "));
@@ -33,7 +34,8 @@ impl Goal {
     }
 }
 
-/// The goal of the test that is meant, by its name or its function; `None` if the workspace at `root` has no such test of ours.
+/// Returns the goal of the test with this name or function, or `None` if the workspace at `root`
+/// has no such test of our own.
 pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
     let asked = pattern.rsplit(['/', ':']).next()?;
     let name = escape(asked);
@@ -44,7 +46,7 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
     let sources = sources(&root.join("tests"));
     sources.iter().find_map(|list| {
         let text = fs::read_to_string(list).ok()?;
-        // The expression is slow, and nearly all files have no list.
+        // The regular expression is slow, and almost no file has a list of tests.
         if !text.contains("CASE") || !text.contains(asked) {
             return None;
         }
@@ -52,7 +54,7 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
         let group =
             |one, other| found.get(one).or_else(|| found.get(other)).map(|group| group.as_str().to_owned());
         let (name, function) = (group(2, 4)?, group(3, 5)?);
-        // Most lists are in the file of their tests, some in another file of the crate.
+        // A test is usually in the same file as its list, but may be in another file of the crate.
         let crate_sources = list.ancestors().find(|folder| folder.ends_with("src"));
         let others =
             sources.iter().filter(|file| crate_sources.is_some_and(|folder| file.starts_with(folder)));
@@ -64,17 +66,17 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
     })
 }
 
-/// The comment above a function, as one paragraph.
+/// Returns a function's doc comment as one paragraph.
 fn documentation(text: &str, function: &str) -> Option<String> {
     let above = &text[..text.find(&format!("async fn {function}("))?];
     let lines = above.lines().rev().skip_while(|line| !line.starts_with("///"));
     let mut words: Vec<&str> = lines.map_while(|line| line.strip_prefix("///")).map(str::trim).collect();
     words.reverse();
-    // No hint shows code.
+    // Hints have no code formatting.
     Some(words.join(" ").replace('`', "")).filter(|words| !words.trim().is_empty())
 }
 
-/// All Rust files below a folder, in the order of their names.
+/// Returns all Rust files below a folder, sorted by name.
 fn sources(folder: &Path) -> Vec<PathBuf> {
     let paths = workspace::sources(folder).unwrap_or_default();
     let below = |path: PathBuf| if path.is_dir() { sources(&path) } else { vec![path] };

@@ -1,14 +1,14 @@
-//! How hints are laid out.
+//! Lays out hints.
 
 use protocol::{TestCase, shell};
 
 use crate::cli::Level;
 
-/// Lines are no longer than this: hints are prose, and wide lines are hard to read.
+/// The maximum line width. Hints are prose, and wide lines are hard to read.
 const WIDTH_MAX: usize = 88;
 const INDENT: &str = "     ";
 
-/// `words` in indented lines.
+/// Wraps `words` into indented lines.
 pub(super) fn wrapped(words: &str) -> String {
     let mut lines = String::new();
     let mut line = String::from(INDENT);
@@ -26,7 +26,7 @@ pub(super) fn wrapped(words: &str) -> String {
     lines + &line + "\n"
 }
 
-/// How to see more: the next level, or else what searches by itself.
+/// Returns the command for the next level, or else for an automatic search.
 pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> String {
     let Some(next) = level.next() else { return explored(found) };
     let wanted = match found {
@@ -36,7 +36,7 @@ pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> Str
     format!("next: make hint TEST={} LEVEL={next}\n", shell::word(&wanted))
 }
 
-/// Where everything has been said: a search says what breaks, and how.
+/// Returns the command to suggest after the last level: a search that shows what breaks and how.
 fn explored(found: &[TestCase]) -> String {
     match found {
         [TestCase { part, .. }, ..] if part.starts_with(['2', '3', '4']) => {

@@ -2,7 +2,7 @@
 
 use console::{Color, Style};
 
-/// The colour of a topic.
+/// Returns the colour of a topic.
 pub(super) fn style(topic: &str) -> Style {
     let color = match topic {
         "TIMER" => Color::White,

@@ -1,4 +1,4 @@
-//! The sheet: a column for the time, and one per server.
+//! Lays out events with one column for the time and one per server.
 
 use console::{Style, Term};
 use trace::{Event, Messages, Trace, fold::Row};
@@ -6,13 +6,13 @@ use trace::{Event, Messages, Trace, fold::Row};
 use super::cell;
 use crate::cli;
 
-/// Seconds and microseconds of two minutes, and a gap.
+/// Room for up to two minutes in seconds and microseconds, plus a gap.
 const TIME_WIDTH: usize = 12;
 
 /// Narrower columns cannot be read.
 const COLUMN_MIN: usize = 20;
 
-/// Where nobody looks at a terminal.
+/// The width to use if the output is not a terminal.
 const WIDTH_PIPED: usize = 160;
 
 /// How events are laid out.
@@ -20,20 +20,21 @@ pub(super) struct Sheet<'a> {
     servers: Vec<String>,
     column: usize,
     list: bool,
-    /// Only the first event of a message names its ends, and that need not be shown.
+    /// The index of messages. Only a message's first event names its sender and receiver, and that
+    /// event may be hidden.
     messages: Messages<'a>,
 }
 
 impl<'a> Sheet<'a> {
     /// # Errors
-    /// If the columns do not fit.
+    /// Fails if the columns do not fit.
     pub(super) fn new(trace: &'a Trace, servers: &[String], question: &cli::Logs) -> Result<Self, String> {
         let piped = !Term::stdout().features().is_attended();
         let terminal = if piped { WIDTH_PIPED } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
         let column = width.saturating_sub(TIME_WIDTH) / servers.len().max(1);
         let fits = column >= COLUMN_MIN;
-        // A finding needs no columns; a width that was asked for and is too narrow is an error.
+        // A finding can fall back to a list, but an explicit width that is too narrow is an error.
         let list = question.list || (question.first_bad && question.width.is_none() && !fits);
         if !fits && !list {
             let needed = TIME_WIDTH + servers.len() * COLUMN_MIN;
@@ -46,7 +47,7 @@ impl<'a> Sheet<'a> {
         Ok(Sheet { servers: servers.to_vec(), column, list, messages: Messages::new(&trace.events) })
     }
 
-    /// The names of the servers.
+    /// Returns the heading with the servers' names.
     pub(super) fn heading(&self) -> String {
         if self.list {
             return String::new();
@@ -64,12 +65,12 @@ impl<'a> Sheet<'a> {
         )
     }
 
-    /// A line that stands out.
+    /// Returns a highlighted line.
     pub(super) fn marked(&self, text: &str) -> String {
         Style::new().red().bold().apply_to(text).to_string()
     }
 
-    /// An event, or the count of those that are left out.
+    /// Formats an event, or the count of folded events.
     pub(super) fn row_of(&self, trace: &Trace, row: &Row) -> String {
         match row {
             Row::Event(index) => self.row(&trace.events[*index]),
@@ -81,7 +82,7 @@ impl<'a> Sheet<'a> {
         }
     }
 
-    /// One event, in the column of its server, in as many lines as it takes.
+    /// Formats one event in its server's column, on as many lines as it needs.
     pub(super) fn row(&self, event: &Event) -> String {
         let time = time_of(event);
         let of_message = self.messages.of(event).and_then(|message| event.message_line(message));
@@ -109,7 +110,7 @@ fn time_of(event: &Event) -> String {
     format!("{:>width$.6}", event.micros() as f64 / 1e6, width = TIME_WIDTH - 2)
 }
 
-/// The text in lines no wider than `width`, broken at spaces where that is possible.
+/// Wraps the text into lines no wider than `width`, breaking at spaces where possible.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
@@ -124,7 +125,7 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines.into_iter().flat_map(|line| chopped(&line, width)).collect()
 }
 
-/// A word that is too long is cut wherever it must.
+/// Splits a word that is too long for one line.
 fn chopped(line: &str, width: usize) -> Vec<String> {
     let characters: Vec<char> = line.chars().collect();
     characters.chunks(width).map(|chunk| chunk.iter().collect()).collect()

@@ -1,4 +1,4 @@
-//! Where two traces part.
+//! Shows where two traces diverge.
 
 use std::io::{self, Write};
 
@@ -8,7 +8,7 @@ use trace::{Event, Name, Trace};
 use super::{AFTER, BEFORE, FOUND, cell};
 use crate::cli;
 
-/// Shows the first event that differs, and what stands around it in both.
+/// Shows the first event that differs, with its context in both traces.
 pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Result<u8> {
     let mut out = io::stdout().lock();
     if one.header != other.header {

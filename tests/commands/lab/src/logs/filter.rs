@@ -1,4 +1,4 @@
-//! Which events are shown.
+//! Selects the events to show.
 
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
@@ -9,7 +9,7 @@ use trace::{
 
 use crate::cli;
 
-/// What was asked for. Everything asked for must hold.
+/// The requested conditions. An event must satisfy all of them.
 pub(super) struct Filter {
     topics: Vec<String>,
     servers: Vec<String>,
@@ -22,7 +22,7 @@ pub(super) struct Filter {
 
 impl Filter {
     /// # Errors
-    /// If a server is asked for that the trace does not know.
+    /// Fails if a requested server is not in the trace.
     pub(super) fn new(question: &cli::Logs, trace: &Trace) -> Result<Filter, String> {
         let known = trace.servers();
         if let Some(unknown) = question.server.iter().find(|name| !known.contains(name)) {
@@ -41,12 +41,12 @@ impl Filter {
         })
     }
 
-    /// The servers that get a column.
+    /// Returns the servers that get a column.
     pub(super) fn servers(&self, trace: &Trace) -> Vec<String> {
         if self.servers.is_empty() { trace.servers() } else { self.servers.clone() }
     }
 
-    /// What is shown, from top to bottom; `keys` are not left out for being like others.
+    /// Returns the rows to show, from top to bottom. The events in `keys` are never folded.
     pub(super) fn rows(&self, trace: &Trace, keys: &[usize]) -> Vec<Row> {
         if self.unfolded {
             let shown = trace.events.iter().enumerate().filter(|(_, event)| self.shows(event));
@@ -55,7 +55,7 @@ impl Filter {
         fold::rows(&trace.events.iter().collect::<Vec<_>>(), keys, |event| self.shows(event))
     }
 
-    /// What to say where nothing is shown.
+    /// Returns the note to print when no event is shown.
     pub(super) fn why_empty(&self, trace: &Trace) -> String {
         let there: BTreeSet<&str> = trace.events.iter().map(Event::topic).collect();
         let there = there.into_iter().collect::<Vec<_>>().join(", ");
@@ -75,7 +75,7 @@ impl Filter {
         self.topic(event) && self.server(event) && self.index(event) && self.term(event) && self.time(event)
     }
 
-    /// Messages are nine lines in ten: they are shown when asked for.
+    /// Messages are nine lines in ten, so they are shown only on request.
     fn topic(&self, event: &Event) -> bool {
         if self.topics.is_empty() {
             self.messages || !event.is_of_message()
@@ -88,7 +88,7 @@ impl Filter {
         let concerns = |name: &String| {
             [Name::Server, Name::From, Name::To].iter().any(|field| event.text(*field) == Some(name))
         };
-        // What concerns no server in particular, such as a partition or the failure, concerns all.
+        // An event without a server, such as a partition or the failure, concerns all servers.
         let general = event.server().is_empty() && !event.is_of_message();
         self.servers.is_empty() || general || self.servers.iter().any(concerns)
     }

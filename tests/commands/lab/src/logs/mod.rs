@@ -26,7 +26,7 @@ use super::cli;
 const BEFORE: usize = 20;
 const AFTER: usize = 5;
 
-/// There is something to find: a difference, or an event that is wrong.
+/// The exit status if a difference or a bad event was found.
 const FOUND: u8 = 1;
 
 /// Shows a trace, or says why it cannot.
@@ -70,7 +70,7 @@ pub(super) fn usage(message: &str) -> u8 {
     exit::USAGE
 }
 
-/// Reads a file, and says on standard error what cannot be read.
+/// Reads a trace, and reports anything unreadable on standard error.
 pub(super) fn read(path: &Path) -> Option<Trace> {
     match Trace::read(path) {
         Ok(trace) => {
@@ -86,7 +86,8 @@ pub(super) fn read(path: &Path) -> Option<Trace> {
     }
 }
 
-/// Whether a row may have led to what is wrong. What clients do with other keys has nothing to do with what one of them got for this one.
+/// Returns whether a row may have led to the bad event. Client operations on other keys are
+/// irrelevant to a wrong answer for this key.
 fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
     let Row::Event(index) = row else { return true };
     let event = &trace.events[*index];
@@ -94,7 +95,7 @@ fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
     !are_clients || event.text(Name::Key) == bad.text(Name::Key)
 }
 
-/// The first wrong event with what led to it.
+/// Shows the first bad event and the events that led to it.
 fn first_bad(trace: &Trace, filter: &Filter, sheet: &Sheet<'_>, out: &mut impl Write) -> io::Result<u8> {
     let Some(found) = suspect::first_bad(trace) else {
         writeln!(out, "No event of this trace is wrong by itself, and none says that its test has failed.")?;

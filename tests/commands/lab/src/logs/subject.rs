@@ -1,4 +1,4 @@
-//! `lab logs --key K`, `--shard N` and `--client C`: one history, of all groups together.
+//! `lab logs --key K`, `--shard N` and `--client C`: one history across all groups.
 
 use std::{
     collections::BTreeSet,
@@ -15,10 +15,10 @@ use trace::{
 use super::{BEFORE, FOUND, columns::Sheet, usage};
 use crate::cli;
 
-/// So many names are proposed in the place of one that is not there.
+/// The maximum number of names that are suggested for an unknown name.
 const NAMES_MAX: usize = 12;
 
-/// What was asked for, if it was one key, shard or client.
+/// Returns the requested key, shard or client, if there is one.
 pub(super) fn of(question: &cli::Logs) -> Option<Subject> {
     let client = |name: &String| {
         let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
@@ -28,7 +28,7 @@ pub(super) fn of(question: &cli::Logs) -> Option<Subject> {
     key.or_else(|| question.shard.map(Subject::Shard)).or_else(|| question.client.as_ref().map(client))
 }
 
-/// Shows its history, or says why there is none.
+/// Shows the subject's history, or says why there is none.
 pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io::Result<u8> {
     let history = History::new(trace);
     let lines = history.lines(subject);
@@ -43,7 +43,8 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
     Ok(exit::PASSED)
 }
 
-/// The history of the key or shard that a finding is about, if it is about one and shards are there: what led to it, of all groups.
+/// Shows the history, across all groups, that led to a finding about a key or shard. Returns `None`
+/// for other findings and for runs without shards.
 pub(super) fn first_bad(
     trace: &Trace,
     Finding { event: bad, why }: &Finding,
@@ -74,7 +75,7 @@ pub(super) fn first_bad(
     Ok(Some(FOUND))
 }
 
-/// Why there is nothing to show.
+/// Explains why there is nothing to show.
 fn unknown(trace: &Trace, subject: &Subject) -> String {
     let calls = || {
         trace.events.iter().filter_map(|event| match event.what() {

@@ -1,7 +1,8 @@
-//! `lab scenario`: a question of the lectures, played, printed and kept to look at.
+//! `lab scenario`: acts out a question from the lectures, prints what happens, and saves the run
+//! for viewing.
 //!
-//! The run is a test like any other, of kind [`Kind::Scenario`](protocol::Kind::Scenario). What it says of itself
-//! (`Sim::scene` of the simulator) is in its trace, and is printed from there.
+//! The run is an ordinary test of kind [`Kind::Scenario`](protocol::Kind::Scenario). Its narration
+//! (the simulator's `Sim::scene`) is recorded in its trace and printed from there.
 
 mod questions;
 
@@ -33,7 +34,7 @@ use super::{
     view,
 };
 
-/// Plays the scenario that was asked for, or lists them all.
+/// Plays the requested scenario, or lists them all.
 pub(super) fn show(question: &cli::Scenario) -> io::Result<u8> {
     let Some(name) = &question.name else {
         return io::stdout().write_all(list().as_bytes()).map(|()| PASSED);
@@ -49,7 +50,7 @@ pub(super) fn show(question: &cli::Scenario) -> io::Result<u8> {
     play(found, seed, &files)
 }
 
-/// Those whose run is in this build.
+/// Returns the questions whose test is in this build.
 fn known() -> impl Iterator<Item = &'static Question> {
     let all = suites::cases();
     QUESTIONS.iter().filter(move |question| all.iter().any(|case| case.name == question.test))
@@ -60,7 +61,7 @@ fn list() -> String {
     known().map(|question| format!("{:width$}  {}\n", question.name, question.question)).collect()
 }
 
-/// What to say to a name that nothing has.
+/// Returns the error message for an unknown name.
 fn unknown(name: &str, known: impl Iterator<Item = &'static Question>) -> String {
     let names: Vec<&str> = known.map(|question| question.name).collect();
     let nearest = most_alike(names.iter().copied(), name);
@@ -111,7 +112,7 @@ fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
     })
 }
 
-/// A run that is over.
+/// A finished run.
 struct Played {
     outcome: Outcome,
     /// Its report, if it failed.
@@ -119,7 +120,7 @@ struct Played {
     seed: u64,
 }
 
-/// Does the only run of `plan`. A signal ends it, and gives the exit code.
+/// Executes the plan's only run. If a signal interrupts it, returns the exit status instead.
 async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
     let mut signals = Signals::new()?;
     let session = Session::new(plan)?;
@@ -133,7 +134,7 @@ async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
     }
 }
 
-/// The whole text, and how to end.
+/// Returns the whole output and the exit status.
 fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8) {
     let trace = match Trace::read(&files.trace) {
         Ok(trace) => trace,
@@ -162,7 +163,7 @@ fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8)
     }
 }
 
-/// What the run has said of itself, with the second of its own clock.
+/// Returns the run's narration, with times on its own clock.
 fn scenes(trace: &Trace) -> String {
     let line = |event: &Event| match event.what() {
         What::Scene { text } => Some(format!("{:>10}  {text}\n", seconds(event.micros()))),

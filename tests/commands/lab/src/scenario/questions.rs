@@ -1,23 +1,24 @@
-//! What can be played: the questions of the lectures that the documentation answers, in its order.
+//! The questions from the lectures that can be played, in the order in which the documentation
+//! answers them.
 
 /// A question and the run that answers it.
 #[derive(Debug)]
 pub(super) struct Question {
-    /// What a person types.
+    /// The name that the user types.
     pub(super) name: &'static str,
-    /// The run, as the registry calls it.
+    /// The test's name in the registry.
     pub(super) test: &'static str,
-    /// As it is asked.
+    /// The wording of the question.
     pub(super) question: &'static str,
-    /// In short; the documentation has the argument.
+    /// The short answer. The documentation has the reasoning.
     pub(super) answer: &'static str,
-    /// The topics by which the trace shows it.
+    /// The trace topics that show the answer.
     pub(super) topics: &'static str,
-    /// A run in which it is seen well.
+    /// A seed whose run shows the answer clearly.
     pub(super) seed: u64,
 }
 
-/// All of them.
+/// All questions.
 pub(super) const QUESTIONS: [Question; 6] = [
     Question {
         name: "crash-after-commit",

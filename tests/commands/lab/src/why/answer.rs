@@ -1,4 +1,4 @@
-//! The answer in a few lines, the reason first.
+//! Words the answer in a few lines, with the reason first.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::replay::{Election, Outcome, Reach, Replay};
 
 const NEVER: &str = "it has never stood for election";
 
-/// Why the server in question does not lead at that time, in microseconds; or that it does.
+/// Explains why the server is not the leader at time `at`, in microseconds, or says that it is.
 pub(super) fn answer(replay: &Replay, at: u64) -> String {
     let standing = replay.standing();
     let verb = if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
@@ -22,7 +22,7 @@ pub(super) fn answer(replay: &Replay, at: u64) -> String {
     together(replay, lines)
 }
 
-/// Who has not voted for it, if it still stands, or has stood a moment ago.
+/// Lists the servers that did not vote for it, if it is a candidate or recently was one.
 fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<String>> {
     const RECENT_MICROS: u64 = 1_000_000;
     let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
@@ -35,7 +35,7 @@ fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<Str
     }
 }
 
-/// The votes that it has refused since its election timer should have started last.
+/// Describes the votes that it has refused since its election timer should last have been reset.
 fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     let (Standing::Follows { last: since, .. }
     | Standing::Voted { at: since, .. }
@@ -51,19 +51,19 @@ fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     ))
 }
 
-/// Whether the server in question is cut off now.
+/// Returns a line if the server is currently cut off.
 pub(super) fn cut_off(replay: &Replay) -> Option<String> {
     let Reach { down: None, cut: Some(cut) } = replay.reach(replay.server) else { return None };
     Some(format!("  it is cut off since {}", seconds(cut)))
 }
 
-/// The whole answer.
+/// Joins the lines into the whole answer.
 pub(super) fn together(replay: &Replay, lines: Vec<String>) -> String {
     let lines = lines.into_iter().chain(unknown(replay.unknown.len()));
     lines.map(|line| line + "\n").collect()
 }
 
-/// Whatever is said above, there may be more to it.
+/// Warns that the answer may be incomplete because some requests were not understood.
 fn unknown(requests: usize) -> Option<String> {
     let are = match requests {
         0 => return None,
@@ -73,7 +73,7 @@ fn unknown(requests: usize) -> Option<String> {
     Some(format!("  {requests} {are} not like those of Figure 2, and may say more"))
 }
 
-/// What the server in question is doing instead.
+/// Describes what the server is doing instead.
 pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
     let not_stood = if replay.election.is_some() { "it has not stood for election since" } else { NEVER };
     match standing {
@@ -103,7 +103,7 @@ pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
     }
 }
 
-/// When it has stood for election last, and how that has ended.
+/// Describes the server's last election and its outcome.
 fn stood(replay: &Replay) -> String {
     let Some(election) = &replay.election else { return NEVER.to_owned() };
     let (term, began) = (election.term, seconds(election.began));
@@ -118,7 +118,7 @@ fn is_won(replay: &Replay, election: &Election) -> bool {
     election.votes() > replay.servers() / 2
 }
 
-/// Somebody else leads a newer term than the server in question knows of.
+/// Describes another server that leads a newer term than this server knows of.
 fn elsewhere(replay: &Replay, standing: Standing) -> Option<String> {
     let Standing::Leads { term, .. } = standing else { return None };
     let (leader, newer, since) = replay.newer_leader(term)?;
@@ -126,7 +126,7 @@ fn elsewhere(replay: &Replay, standing: Standing) -> Option<String> {
     Some(format!("  server {name} has led term {newer} since {}, which it has not heard of", time(since)))
 }
 
-/// A line for each server that has not given its vote.
+/// Returns a line for each server whose vote is missing.
 fn voters(replay: &Replay, election: &Election) -> Vec<String> {
     let others = (0..replay.servers()).filter(|&other| other != replay.server);
     let line = |other| {
@@ -136,7 +136,7 @@ fn voters(replay: &Replay, election: &Election) -> Vec<String> {
     others.filter_map(line).collect()
 }
 
-/// What has become of the request to a voter. `None`: it has given its vote.
+/// Describes what happened to the request to a voter. Returns `None` if its vote was counted.
 fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
     Some(match outcome {
         Some(Outcome::Counted) => return None,

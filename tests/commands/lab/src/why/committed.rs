@@ -1,4 +1,4 @@
-//! Why an entry is not committed on a server, in a few lines.
+//! Explains in a few lines why an entry is not committed on a server.
 
 use referee::Standing;
 use trace::seconds;
@@ -8,7 +8,8 @@ use super::{
     replay::{Reach, Replay},
 };
 
-/// Why the server in question does not know at that time, in microseconds, that the entry at `index` is committed; or that it does.
+/// Explains why the server does not know at time `at`, in microseconds, that the entry at `index`
+/// is committed, or says that it does.
 pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     let is_committed = |server| replay.referee.committed(server).is_some_and(|last| last >= index);
     let (server, at) = (replay.name(replay.server), seconds(at));
@@ -43,7 +44,8 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     together(replay, lines)
 }
 
-/// What a follower has refused of the leader: the server in question, or the one that it follows.
+/// Describes a follower's refusals of the leader's requests. The leader is the server in question,
+/// or the server that it follows.
 fn refusals(replay: &Replay, follower: usize) -> Option<String> {
     let leader = match replay.standing() {
         Standing::Follows { leader, .. } => leader,
@@ -53,7 +55,8 @@ fn refusals(replay: &Replay, follower: usize) -> Option<String> {
     Some(format!("  server {} {}", replay.name(follower), replay.refusals.of(follower, term)?))
 }
 
-/// Why the leader has not committed it: who has the entry, and who cannot have it.
+/// Explains why the leader has not committed the entry, by listing who has it and who cannot have
+/// it.
 fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
     let name = replay.name(leader);
     let Standing::Leads { term, .. } = replay.referee.standing(leader) else {

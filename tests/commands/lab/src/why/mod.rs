@@ -1,7 +1,8 @@
-//! `lab why`: why a server does not lead at a moment of a run, or why an entry is not committed there, by the messages that any Raft sends.
+//! `lab why`: explains why a server is not the leader at some point in a run, or why an entry is
+//! not committed there. It uses only the messages that any Raft sends.
 //!
-//! `replay` shows the recorded messages to the referee, and keeps what has become of each election; `refusals` keeps what followers refuse;
-//! `answer` and `committed` put it into words.
+//! `replay` feeds the recorded messages to the referee and tracks the outcome of each election.
+//! `refusals` tracks the requests that followers refuse. `answer` and `committed` word the results.
 
 mod answer;
 mod committed;
@@ -62,7 +63,8 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
     io::stdout().write_all((answer + &look).as_bytes()).map(|()| exit::PASSED)
 }
 
-/// Does the run, whether it fails or not: where its events are, or with which code it could not be done.
+/// Executes the run, whether it passes or fails. Returns the path of its trace, or the exit status
+/// if it could not be run.
 fn record(test: &str, seed: u64) -> io::Result<Result<PathBuf, u8>> {
     let file = trace::folder().join("why.jsonl");
     file.parent().map_or(Ok(()), fs::create_dir_all)?;

@@ -1,11 +1,11 @@
-//! Requests that followers refuse one after the other, because their logs differ from the leader's.
+//! Tracks consecutive requests that followers refuse because their logs differ from the leader's.
 
 use std::collections::BTreeMap;
 
 use referee::Replication;
 use trace::seconds;
 
-/// For each follower, the refusals of its latest term since it has last caught up.
+/// For each follower, the refusals in its latest term since it last caught up.
 #[derive(Default)]
 pub(super) struct Refusals(BTreeMap<usize, Streak>);
 
@@ -24,13 +24,13 @@ struct Refusal {
 }
 
 impl Refusals {
-    /// Takes in a follower's answer.
+    /// Records a follower's reply.
     pub(super) fn see(
         &mut self,
         Replication { follower, term, prev, last, is_accepted }: Replication,
         at: u64,
     ) {
-        // An accepted heartbeat far behind the place where the logs differ repairs nothing.
+        // An accepted heartbeat far before the point where the logs differ repairs nothing.
         let is_over = |streak: &Streak| streak.term < term || (is_accepted && last >= streak.last.prev);
         if self.0.get(&follower).is_some_and(is_over) {
             self.0.remove(&follower);
@@ -43,7 +43,8 @@ impl Refusals {
         }
     }
 
-    /// What a follower has done, to follow its name; `None` if it is not refusing the leader of this term.
+    /// Returns a clause, to follow the follower's name, that describes its refusals. Returns `None`
+    /// if it is not refusing the leader of this term.
     pub(super) fn of(&self, follower: usize, term: u64) -> Option<String> {
         let Streak { count, first, last, .. } =
             *self.0.get(&follower).filter(|streak| streak.term == term)?;

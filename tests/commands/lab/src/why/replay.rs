@@ -73,7 +73,8 @@ pub(super) enum Outcome {
 }
 
 impl Replay {
-    /// Replays what has happened to the group of this server until then. `None`: there is no such server.
+    /// Replays what has happened to the group of this server until then. `None`: there is no such
+    /// server.
     pub(super) fn until(trace: &Trace, server: &str, at: u64) -> Option<Self> {
         let group = |name: &str| name.trim_end_matches(|c: char| c.is_ascii_digit()).to_owned();
         let mut names = trace.servers();
