@@ -12,7 +12,7 @@ fn receive(server: &mut Core, args: AppendEntriesArgs) -> AppendEntriesReply {
     server.append_entries(args, Time::ZERO)
 }
 
-/// What a refusal says about the server's log, as (index, term).
+/// Returns the conflict that the server's refusal reports, as (index, term).
 fn conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
     let Conflict { conflict_index, conflict_term } = receive(server, args).conflict.expect("a refusal");
     (conflict_index, conflict_term)
@@ -20,7 +20,8 @@ fn conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
 
 // --- Arguments and results ---
 
-/// §5.3, arguments: the leader's term and number, the place before the new entries, the entries, its commit index.
+/// §5.3, arguments: a request carries the leader's term and ID, the index and term before the new
+/// entries, the entries, and the leader's commit index.
 #[test]
 fn a_request_says_who_leads_and_where_the_entries_belong() {
     let mut leader = leader_in_peace(3, &[1, 2]);
@@ -30,7 +31,7 @@ fn a_request_says_who_leads_and_where_the_entries_belong() {
     assert_eq!(append_of(&send_to(&mut leader, 4, NOON)), &expected);
 }
 
-/// §5.1, results: the answer bears the receiver's term, for the leader to update itself.
+/// §5.1, results: the reply carries the receiver's term, so that the leader can update itself.
 #[test]
 fn the_answer_bears_the_current_term() {
     let mut server = follower(5, &[]);
@@ -50,7 +51,7 @@ fn success_means_that_the_logs_agree() {
 
 // --- Receiver implementation ---
 
-/// §5.1, step 1: a leader of an older term is refused, and changes nothing.
+/// §5.1, step 1: a request from a leader of an older term is refused and changes nothing.
 #[test]
 fn step_1_an_older_leader_is_refused() {
     let mut server = follower(5, &[1, 1]);
@@ -59,7 +60,7 @@ fn step_1_an_older_leader_is_refused() {
     assert_eq!((log(&server), server.status().commit_index), (vec![1, 1], 0));
 }
 
-/// §5.3, step 2: refused, if the log does not reach to the entry before the new ones.
+/// §5.3, step 2: a request is refused if the log ends before the entry that precedes the new ones.
 #[test]
 fn step_2_a_log_that_is_too_short_refuses() {
     let mut server = follower(5, &[1, 3]);
@@ -67,7 +68,7 @@ fn step_2_a_log_that_is_too_short_refuses() {
     assert_eq!((log(&server), server.status().commit_index), (vec![1, 3], 0));
 }
 
-/// §5.3, step 2: refused, if the entry before the new ones has another term.
+/// §5.3, step 2: a request is refused if the entry before the new ones has a different term.
 #[test]
 fn step_2_a_log_that_differs_refuses() {
     for prev_log_term in [2, 4] {
@@ -93,7 +94,8 @@ fn step_2_the_end_of_the_snapshot_is_part_of_the_log() {
     assert_eq!(log(&server), [5]);
 }
 
-/// §7, step 2: what lies deeper in the snapshot is committed, so every leader has it (§5.4.3).
+/// §7, step 2: earlier entries in the snapshot match, because they are committed and so every
+/// leader has them (§5.4.3).
 #[test]
 fn step_2_what_is_in_the_snapshot_agrees() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
@@ -102,7 +104,7 @@ fn step_2_what_is_in_the_snapshot_agrees() {
     assert_eq!(log(&server), [3, 5]);
 }
 
-/// §7, step 2: also if the request ends before the snapshot does.
+/// §7, step 2: a request that ends inside the snapshot matches too, and changes nothing.
 #[test]
 fn step_2_a_request_inside_the_snapshot_changes_nothing() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
@@ -110,7 +112,7 @@ fn step_2_a_request_inside_the_snapshot_changes_nothing() {
     assert_eq!((log(&server), server.status().commit_index, server.status().last_index), (vec![3], 3, 4));
 }
 
-/// §5.3, step 3: an entry that conflicts with a new one goes, with all that follow it.
+/// §5.3, step 3: an entry that conflicts with a new one is deleted, with all that follow it.
 #[test]
 fn step_3_conflicting_entries_are_deleted() {
     let mut server = follower(5, &[1, 1, 2, 2, 2]);
@@ -118,7 +120,8 @@ fn step_3_conflicting_entries_are_deleted() {
     assert_eq!(log(&server), [1, 1, 3]);
 }
 
-/// §5.3, step 3: without a conflict nothing goes, since the request may be an old one that comes late.
+/// §5.3, step 3: without a conflict nothing is deleted, because the request may be an old one that
+/// arrives late.
 #[test]
 fn step_3_a_late_request_deletes_nothing() {
     let mut server = follower(5, &[1, 1, 5, 5]);
@@ -127,7 +130,7 @@ fn step_3_a_late_request_deletes_nothing() {
     assert_eq!(log(&server), [1, 1, 5, 5]);
 }
 
-/// §5.3, step 4: what the log lacks is appended.
+/// §5.3, step 4: entries that the log lacks are appended.
 #[test]
 fn step_4_new_entries_are_appended() {
     let mut server = follower(5, &[1]);
@@ -136,7 +139,7 @@ fn step_4_new_entries_are_appended() {
     assert_eq!(server.log().entry(3).unwrap().command, command(3, 5));
 }
 
-/// §5.3, step 4: what the log holds already is not appended again.
+/// §5.3, step 4: entries that the log already holds are not appended again.
 #[test]
 fn step_4_known_entries_are_not_appended_again() {
     let mut server = follower(5, &[1, 2]);
@@ -154,7 +157,8 @@ fn step_5_the_leaders_commit_index_is_taken_over() {
     assert_eq!(server.status().commit_index, 3);
 }
 
-/// §5.3, step 5: … but not beyond the last new entry: what follows that may not be the leader's.
+/// §5.3, step 5: the commit index does not pass the last new entry, because later entries may
+/// differ from the leader's.
 #[test]
 fn step_5_nothing_after_the_last_new_entry_is_committed() {
     let mut server = follower(5, &[1, 1, 1, 1]);
@@ -162,7 +166,7 @@ fn step_5_nothing_after_the_last_new_entry_is_committed() {
     assert_eq!(server.status().commit_index, 2);
 }
 
-/// §5.3, step 5: of a heartbeat, the last "new" entry is the one before it.
+/// §5.3, step 5: for a heartbeat, the last "new" entry is the one at `prev_log_index`.
 #[test]
 fn step_5_a_heartbeat_commits_what_it_vouches_for() {
     let mut server = follower(5, &[1, 1, 1, 1]);
@@ -172,7 +176,7 @@ fn step_5_a_heartbeat_commits_what_it_vouches_for() {
 
 // --- The faster back-up (end of §5.3) ---
 
-/// End of §5.3: a log that is too short says where it ends.
+/// End of §5.3: if the log is too short, the refusal reports where it ends.
 #[test]
 fn a_refusal_tells_the_end_of_a_short_log() {
     assert_eq!(conflict(&mut follower(5, &[1, 3]), heartbeat(5, (7, 4), 0)), (2, 3));
@@ -186,13 +190,14 @@ fn a_refusal_skips_terms_above_the_leaders() {
     assert_eq!(conflict(&mut server, heartbeat(7, (9, 4), 0)), (3, 4));
 }
 
-/// End of §5.3: a term below the leader's may match, so the refusal names it.
+/// End of §5.3: a term below the leader's may match, so the refusal reports it.
 #[test]
 fn a_refusal_names_a_term_below_the_leaders() {
     assert_eq!(conflict(&mut follower(7, &[1, 2, 2]), heartbeat(7, (2, 6), 0)), (2, 2));
 }
 
-/// End of §5.3, §5.4.3: committed entries are every leader's, so no refusal goes back behind them.
+/// End of §5.3, §5.4.3: every leader has all committed entries, so a refusal never points before
+/// them.
 #[test]
 fn a_refusal_stays_above_what_is_committed() {
     let mut server = with_all_committed(follower(4, &[1, 4]));

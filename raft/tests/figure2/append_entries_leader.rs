@@ -1,4 +1,5 @@
-//! *AppendEntries RPC*: what its replies mean to the leader, and the faster back-up at the end of §5.3.
+//! *AppendEntries RPC*: what its replies mean to the leader, and the faster back-up at the end of
+//! §5.3.
 
 use bytes::Bytes;
 use raft::{
@@ -10,7 +11,8 @@ use raft::{
 
 use super::cast::*;
 
-/// Where the leader goes on, after follower 1 has refused its heartbeat with `conflict`.
+/// Returns the previous index and term of the leader's next request, after follower 1 has refused
+/// its heartbeat with `conflict`.
 fn goes_on_after(leader: &mut Core, conflict: (Index, Term)) -> (Index, Term) {
     let heartbeat = send_to(leader, 1, NOON);
     refuse(leader, &heartbeat, conflict, NOON);
@@ -22,7 +24,7 @@ fn prev(message: &Message) -> (Index, Term) {
     (args.prev_log_index, args.prev_log_term)
 }
 
-/// §5.3: after a refusal the leader goes back, and tries again at once.
+/// §5.3: after a refusal the leader backs up and retries at once.
 #[test]
 fn after_a_refusal_the_leader_goes_back_and_tries_again() {
     let mut leader = leader(6, &[1, 1, 4]);
@@ -32,7 +34,7 @@ fn after_a_refusal_the_leader_goes_back_and_tries_again() {
     assert_eq!((prev(&again), append_of(&again).entries.clone()), ((2, 1), entries(3, &[4])));
 }
 
-/// End of §5.3: a follower that ends early is sent what follows its end.
+/// End of §5.3: a follower with a short log is sent the entries after its last one.
 #[test]
 fn a_short_follower_is_continued_from_its_end() {
     assert_eq!(goes_on_after(&mut leader(6, &[4, 4, 4, 5, 5]), (2, 4)), (2, 4));
@@ -44,7 +46,8 @@ fn the_leader_skips_its_terms_above_the_followers() {
     assert_eq!(goes_on_after(&mut leader(7, &[1, 1, 4, 5, 5, 6]), (5, 3)), (2, 1));
 }
 
-/// End of §5.3: where the follower's conflicting term is the leader's too, the logs may agree up to its end.
+/// End of §5.3: if the leader also has the follower's conflicting term, the logs may agree up to
+/// the end of that term.
 #[test]
 fn the_leader_meets_the_follower_in_a_term_of_both() {
     assert_eq!(goes_on_after(&mut leader(7, &[1, 2, 2, 5, 5, 6]), (4, 2)), (3, 2));
@@ -56,7 +59,8 @@ fn an_empty_follower_is_sent_everything() {
     assert_eq!(goes_on_after(&mut leader(7, &[2, 2, 5]), (0, 0)), (0, 0));
 }
 
-/// §5.3: what a follower has accepted it holds: no refusal leads back behind that.
+/// §5.3: a follower keeps the entries that it has accepted, so no refusal makes the leader back up
+/// past them.
 #[test]
 fn the_leader_never_goes_back_behind_a_match() {
     let mut leader = leader_in_peace(7, &[1, 2, 3]);
@@ -66,7 +70,7 @@ fn the_leader_never_goes_back_behind_a_match() {
     assert_eq!(prev(&send_to(&mut leader, 1, NOON)), (3, 3));
 }
 
-/// §5.3: a refusal of an earlier attempt, come late, does not send the leader back again.
+/// §5.3: a late refusal of an earlier attempt does not make the leader back up again.
 #[test]
 fn a_late_refusal_is_ignored() {
     let mut leader = leader(7, &[1, 2, 3, 4]);
@@ -79,7 +83,7 @@ fn a_late_refusal_is_ignored() {
     assert_eq!(prev(&send_to(&mut leader, 1, NOON)), (4, 4));
 }
 
-/// §5.3: the late refusal does not even change the attempt that is under way.
+/// §5.3: a late refusal does not change the attempt that is in flight either.
 #[test]
 fn a_late_refusal_does_not_disturb_the_next_attempt() {
     let mut leader = leader(7, &[1, 2, 3, 4]);
@@ -90,14 +94,15 @@ fn a_late_refusal_does_not_disturb_the_next_attempt() {
     assert_eq!(prev(&send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL)), (3, 3));
 }
 
-/// §5.1: an old term's success says nothing about this term's log.
+/// §5.1: a success from an older term says nothing about the log in this term.
 #[test]
 fn a_reply_to_an_older_term_is_ignored() {
     let mut server = leader_in_peace(2, &[]);
     server.start(command(1, 2));
     server.start(command(2, 2));
     let old = send(&mut server, NOON);
-    // Term 3's leader deletes both entries; then server 0 leads again, with others in their places.
+    // The leader of term 3 deletes both entries. Then server 0 leads again, with different entries
+    // at those indexes.
     server.append_entries(append(3, (0, 0), &[3], 0), NOON);
     server.tick(EVENING);
     drop(send(&mut server, EVENING));
@@ -107,7 +112,8 @@ fn a_reply_to_an_older_term_is_ignored() {
     assert_eq!(server.status().commit_index, 0);
 }
 
-/// §5.3: entries that come while a request is under way wait for its answer, and then travel together.
+/// §5.3: entries that arrive while a request is in flight wait for its reply, and are then sent
+/// together.
 #[test]
 fn commands_that_arrive_together_travel_together() {
     let mut leader = leader_in_peace(2, &[]);
@@ -120,7 +126,7 @@ fn commands_that_arrive_together_travel_together() {
     assert_eq!(append_of(&send_to(&mut leader, 1, NOON)).entries, entries(2, &[2, 2]));
 }
 
-/// §5.3: "retries indefinitely": a lost request is sent again.
+/// §5.3: the leader "retries indefinitely", so a lost request is sent again.
 #[test]
 fn a_lost_request_is_sent_again() {
     let mut leader = leader_in_peace(2, &[]);
@@ -130,7 +136,7 @@ fn a_lost_request_is_sent_again() {
     assert_eq!(append_of(&send_to(&mut leader, 1, NOON)), append_of(&lost));
 }
 
-/// §5.3: … also if the loss is never reported.
+/// §5.3: a lost request is sent again even if the loss is never reported.
 #[test]
 fn an_unanswered_request_is_sent_again_with_the_next_heartbeat() {
     let mut leader = leader_in_peace(2, &[]);
@@ -139,7 +145,7 @@ fn an_unanswered_request_is_sent_again_with_the_next_heartbeat() {
     assert_eq!(append_of(&send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL)), append_of(&lost));
 }
 
-/// §5.3: only the answer to the latest request frees the way for the next one.
+/// §5.3: only the outcome of the latest request allows the next one to be sent.
 #[test]
 fn the_loss_of_an_older_request_frees_nothing() {
     let mut leader = leader_in_peace(2, &[]);
@@ -150,8 +156,8 @@ fn the_loss_of_an_older_request_frees_nothing() {
     assert_eq!(receivers(&send(&mut leader, NOON + HEARTBEAT_INTERVAL)), []);
 }
 
-/// §5.3, arguments: one request carries several entries, but no more bytes than a message should have, and at least
-/// one entry.
+/// §5.3, arguments: a request carries as many entries as fit within the size limit, but at least
+/// one.
 #[test]
 fn a_request_has_a_size_limit() {
     let mut leader = leader_in_peace(2, &[]);

@@ -1,4 +1,4 @@
-//! The cast: servers in every role, and what their peers say to them.
+//! Test helpers that build servers in every role, and the messages that their peers send them.
 
 use std::time::Duration;
 
@@ -15,19 +15,19 @@ use raft::{
 
 /// The server under test.
 pub(crate) const ME: ServerId = 0;
-/// How many servers there are: a majority is three.
+/// The number of servers. A majority is three.
 pub(crate) const SERVERS: usize = 5;
-/// After every election timeout that began at time zero, and before any that begins now.
+/// A time after every election timeout that started at time zero, and before any that starts now.
 pub(crate) const NOON: Time = Duration::from_secs(1);
-/// After every election timeout that began at noon.
+/// A time after every election timeout that started at `NOON`.
 pub(crate) const EVENING: Time = Duration::from_secs(2);
 
-/// The command in the entry at `index`, if a leader of `term` has put it there.
+/// Returns the command that a leader of `term` puts at `index`.
 pub(crate) fn command(index: Index, term: Term) -> Bytes {
     Bytes::from(format!("command {index} of term {term}"))
 }
 
-/// Entries of these terms, the first one at `from`.
+/// Returns entries with these terms, starting at index `from`.
 pub(crate) fn entries(from: Index, terms: &[Term]) -> Vec<Entry> {
     (from..).zip(terms).map(|(index, &term)| Entry { term, command: command(index, term) }).collect()
 }
@@ -58,7 +58,7 @@ pub(crate) fn state_at(index: Index) -> Bytes {
     Bytes::from(format!("state at {index}"))
 }
 
-/// A candidate in `term` since noon; its vote requests are on their way.
+/// A server that became a candidate in `term` at `NOON`. Its vote requests are in flight.
 pub(crate) fn candidate(term: Term, log: &[Term]) -> Core {
     let mut server = follower(term - 1, log);
     server.tick(NOON);
@@ -66,7 +66,7 @@ pub(crate) fn candidate(term: Term, log: &[Term]) -> Core {
     server
 }
 
-/// The leader of `term`, elected at noon by 1 and 2; its first heartbeats are due.
+/// The leader of `term`, elected at `NOON` by servers 1 and 2. Its first heartbeats are due.
 pub(crate) fn leader(term: Term, log: &[Term]) -> Core {
     elect(follower(term - 1, log))
 }
@@ -96,7 +96,7 @@ pub(crate) fn leader_in_peace(term: Term, log: &[Term]) -> Core {
     server
 }
 
-// --- What peers ask ---
+// --- Requests from peers ---
 
 /// Candidate `from` asks for a vote; its log ends with `last` = (index, term).
 pub(crate) fn vote_request(from: ServerId, term: Term, last: (Index, Term)) -> RequestVoteArgs {
@@ -136,7 +136,7 @@ pub(crate) fn install(term: Term, last: (Index, Term)) -> InstallSnapshotArgs {
     }
 }
 
-// --- What peers answer ---
+// --- Replies from peers ---
 
 /// A vote given in `term`.
 pub(crate) fn vote(term: Term) -> RequestVoteReply {
@@ -148,7 +148,7 @@ pub(crate) fn no_vote(term: Term) -> RequestVoteReply {
     RequestVoteReply { term, vote_granted: false }
 }
 
-/// The peer has done what this request asks for, and says so at `now`.
+/// Delivers the peer's successful reply to this request at `now`.
 pub(crate) fn accept(server: &mut Core, message: &Message, now: Time) {
     match &message.request {
         Request::RequestVote(args) => server.request_vote_reply(message.to, args.term, vote(args.term), now),
@@ -163,7 +163,8 @@ pub(crate) fn accept(server: &mut Core, message: &Message, now: Time) {
     }
 }
 
-/// The peer refuses this AppendEntries: its log has `conflict` = (index, term) at best in common.
+/// Delivers the peer's refusal of this AppendEntries. The logs can agree at most up to `conflict` =
+/// (index, term).
 pub(crate) fn refuse(server: &mut Core, message: &Message, conflict: (Index, Term), now: Time) {
     let args = append_of(message);
     let conflict = Conflict { conflict_index: conflict.0, conflict_term: conflict.1 };
@@ -171,36 +172,36 @@ pub(crate) fn refuse(server: &mut Core, message: &Message, conflict: (Index, Ter
     server.append_entries_reply(message.to, args.sent(message.seq), reply, now);
 }
 
-/// The part of an InstallSnapshot that its reply is judged by.
+/// Returns the fields of an InstallSnapshot that the leader needs to handle its reply.
 pub(crate) fn sent(args: &InstallSnapshotArgs, seq: u64) -> InstallSnapshotSent {
     InstallSnapshotSent { term: args.term, last_included_index: args.last_included_index, seq }
 }
 
-// --- What the server does ---
+// --- The server's output ---
 
-/// What it sends now.
+/// Returns the requests that the server sends now.
 pub(crate) fn send(server: &mut Core, now: Time) -> Vec<Message> {
     server.take_ready(now).messages
 }
 
-/// What it sends to `peer` now, which must be one request.
+/// Returns the request that the server sends to `peer` now. There must be exactly one.
 pub(crate) fn send_to(server: &mut Core, peer: ServerId, now: Time) -> Message {
     let mut messages: Vec<_> = send(server, now).into_iter().filter(|message| message.to == peer).collect();
     assert_eq!(messages.len(), 1, "requests to {peer}: {messages:?}");
     messages.remove(0)
 }
 
-/// What it saves now.
+/// Returns the changes that the server saves now.
 pub(crate) fn save(server: &mut Core) -> Option<Persist> {
     server.take_ready(NOON).persist
 }
 
-/// What it applies now.
+/// Returns the messages that the server applies now.
 pub(crate) fn apply(server: &mut Core) -> Vec<ApplyMsg> {
     server.take_committed(1000)
 }
 
-/// The message by which the entry at `index` is applied.
+/// Returns the message that applies the entry at `index`.
 pub(crate) fn applied(index: Index, term: Term) -> ApplyMsg {
     ApplyMsg::Command { index, command: command(index, term) }
 }
@@ -221,7 +222,7 @@ pub(crate) fn install_of(message: &Message) -> &InstallSnapshotArgs {
     }
 }
 
-/// The terms of its log, after the snapshot.
+/// Returns the terms of the server's log entries after the snapshot.
 pub(crate) fn log(server: &Core) -> Vec<Term> {
     let log = server.log();
     (log.last_included_index() + 1..=log.last_index()).map(|index| log.term(index).unwrap()).collect()
@@ -234,14 +235,15 @@ pub(crate) fn receivers(messages: &[Message]) -> Vec<ServerId> {
     receivers
 }
 
-/// A server whose leader has said that all its log is committed.
+/// Returns the server after its leader has announced that its whole log is committed.
 pub(crate) fn with_all_committed(mut server: Core) -> Core {
     let Status { term, last_index, last_term, .. } = server.status();
     assert!(server.append_entries(heartbeat(term, (last_index, last_term), last_index), Time::ZERO).success);
     server
 }
 
-/// A server that comes up after a crash with what the one before had saved, all in one piece, since its first start.
+/// Restarts a server after a crash. `saved` must be a single save that covers everything since the
+/// server's first start.
 pub(crate) fn restart(saved: Persist) -> Core {
     let Persist { head, entries, snapshot, .. } = saved;
     Core::new(ME, SERVERS, Saved { head, entries, snapshot: snapshot.unwrap_or_default() }, 1, Time::ZERO)

@@ -14,14 +14,14 @@ fn receive(server: &mut Core, args: InstallSnapshotArgs) -> InstallSnapshotReply
     server.install_snapshot(args, Time::ZERO)
 }
 
-/// The message by which the service is reset.
+/// Returns the message that resets the service to a snapshot.
 fn reset(index: Index, term: Term) -> ApplyMsg {
     ApplyMsg::Snapshot { index, term, snapshot: state_at(index) }
 }
 
 // --- Results ---
 
-/// §5.1, results: the answer bears the receiver's term, for the leader to update itself.
+/// §5.1, results: the reply carries the receiver's term, so that the leader can update itself.
 #[test]
 fn the_answer_bears_the_current_term() {
     let mut server = follower(5, &[]);
@@ -49,7 +49,7 @@ fn steps_2_to_4_one_request_is_enough() {
     assert_eq!(save(&mut server).unwrap().snapshot, Some(state_at(3)));
 }
 
-/// Step 5: the snapshot is saved, in one step with the log that goes on after it.
+/// Step 5: the snapshot is saved atomically with the log that follows it.
 #[test]
 fn step_5_the_snapshot_is_saved_with_the_log() {
     let mut server = follower(5, &[1, 1, 2]);
@@ -59,7 +59,7 @@ fn step_5_the_snapshot_is_saved_with_the_log() {
     assert_eq!((saved.head, saved.snapshot), (head, Some(state_at(2))));
 }
 
-/// Step 5: it takes the place of an older one.
+/// Step 5: the snapshot replaces an older one.
 #[test]
 fn step_5_an_older_snapshot_is_discarded() {
     let mut server = follower_with_snapshot(5, (2, 1), &[1]);
@@ -68,7 +68,8 @@ fn step_5_an_older_snapshot_is_discarded() {
     assert_eq!(save(&mut server).unwrap().snapshot, Some(state_at(7)));
 }
 
-/// Step 5: a snapshot that is older than ours, or than what is committed here, comes late and changes nothing.
+/// Step 5: a late snapshot changes nothing if it is no newer than the server's own snapshot or its
+/// commit index.
 #[test]
 fn step_5_a_late_snapshot_is_ignored() {
     let mut server = follower_with_snapshot(5, (4, 2), &[3, 3, 3]);
@@ -91,7 +92,8 @@ fn step_6_what_follows_the_snapshot_is_kept() {
     assert_eq!(save(&mut server).unwrap().from, 5, "the stored entries are the same as before");
 }
 
-/// Step 6: the last entry in our own snapshot is a place of agreement too; what follows it is kept on the next one.
+/// Step 6: the entries after a matching snapshot are also kept if the server already had an older
+/// snapshot.
 #[test]
 fn step_6_snapshots_follow_each_other() {
     let mut server = follower_with_snapshot(5, (2, 1), &[1, 2, 3]);
@@ -99,7 +101,8 @@ fn step_6_snapshots_follow_each_other() {
     assert_eq!((log(&server), server.status().first_index), (vec![3], 5));
 }
 
-/// Step 7: a log that has another entry in that place is discarded as a whole, in storage as well.
+/// Step 7: if the log has a different entry at the snapshot's last index, the whole log is
+/// discarded, in storage as well.
 #[test]
 fn step_7_a_log_that_differs_is_discarded() {
     let mut server = follower(5, &[1, 1, 2, 3]);
@@ -109,7 +112,7 @@ fn step_7_a_log_that_differs_is_discarded() {
     assert_eq!((saved.from, saved.entries), (3, vec![]));
 }
 
-/// Step 7: a log that ends before that place is discarded as a whole.
+/// Step 7: if the log ends before the snapshot's last index, the whole log is discarded.
 #[test]
 fn step_7_a_log_that_is_too_short_is_discarded() {
     let mut server = follower(5, &[1, 1, 2, 3]);
@@ -130,7 +133,8 @@ fn step_8_the_service_is_reset() {
     assert_eq!(apply(&mut server), []);
 }
 
-/// Step 8: commands that the snapshot covers are not applied any more; those after it are, after it.
+/// Step 8: commands that the snapshot covers are no longer applied. Later commands are applied
+/// after the snapshot.
 #[test]
 fn step_8_the_log_goes_on_after_the_snapshot() {
     let mut server = follower(5, &[1, 1, 2, 2]);
@@ -140,7 +144,7 @@ fn step_8_the_log_goes_on_after_the_snapshot() {
     assert_eq!(apply(&mut server), [reset(3, 2), applied(4, 2), applied(5, 5)]);
 }
 
-/// Step 8: of two snapshots before the service comes, it sees the newer one.
+/// Step 8: if two snapshots arrive before the service reads either, it sees only the newer one.
 #[test]
 fn step_8_the_service_sees_the_newest_snapshot() {
     let mut server = follower(5, &[]);
@@ -149,7 +153,8 @@ fn step_8_the_service_sees_the_newest_snapshot() {
     assert_eq!(apply(&mut server), [reset(7, 4)]);
 }
 
-/// Steps 5 to 8: after a crash the server goes on from the snapshot. The service restores that by itself.
+/// Steps 5 to 8: after a crash the server continues from the snapshot, which the service restores
+/// by itself.
 #[test]
 fn a_snapshot_survives_a_crash() {
     let mut server = follower(5, &[1, 1]);
@@ -163,7 +168,7 @@ fn a_snapshot_survives_a_crash() {
 
 // --- The service's own snapshots (§7) ---
 
-/// §7: a snapshot by the service replaces the log up to there, in memory.
+/// §7: the service's snapshot replaces the log up to its index in memory.
 #[test]
 fn the_log_is_dropped_up_to_the_snapshot() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
@@ -174,7 +179,7 @@ fn the_log_is_dropped_up_to_the_snapshot() {
     assert_eq!(apply(&mut server), [], "the service knows its own snapshot");
 }
 
-/// §7: … and in storage, in one step with the snapshot.
+/// §7: the trimmed log is saved atomically with the snapshot.
 #[test]
 fn the_snapshot_is_saved_with_what_is_left_of_the_log() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
@@ -186,7 +191,7 @@ fn the_snapshot_is_saved_with_what_is_left_of_the_log() {
     assert_eq!((saved.from, saved.entries), (4, vec![]), "entry 3 is in storage already");
 }
 
-/// §7: a snapshot can cover the whole log; the log goes on after it.
+/// §7: a snapshot can cover the whole log, which then continues after it.
 #[test]
 fn a_snapshot_of_the_whole_log_leaves_its_end() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
@@ -209,7 +214,7 @@ fn an_old_snapshot_is_ignored() {
     }
 }
 
-/// §7: only what was applied can be in a snapshot.
+/// §7: a snapshot can cover only entries that have been applied.
 #[test]
 fn a_snapshot_of_the_future_is_ignored() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
@@ -218,7 +223,7 @@ fn a_snapshot_of_the_future_is_ignored() {
     assert_eq!((log(&server), save(&mut server)), (vec![1, 2, 3], None));
 }
 
-/// §7: the service's snapshot is overtaken by one from the leader that the service has not seen yet.
+/// §7: the service's snapshot is ignored if a newer one from the leader is waiting to be delivered.
 #[test]
 fn a_snapshot_under_way_to_the_service_is_not_undone() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));

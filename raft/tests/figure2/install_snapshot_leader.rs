@@ -9,8 +9,8 @@ use raft::{
 
 use super::cast::*;
 
-/// A leader of term 5 with a snapshot up to (4, 2) and entries 5 and 6 after it, and its request to follower 1,
-/// whose log ends with `last`.
+/// Returns a leader of term 5 and its request to follower 1, whose log ends with `last`. The leader
+/// has a snapshot up to (4, 2), followed by entries 5 and 6.
 fn leader_and_request(last: (u64, u64)) -> (Core, Message) {
     let mut leader = leader_with_snapshot(5, (4, 2), &[2, 3]);
     let heartbeat = send_to(&mut leader, 1, NOON);
@@ -31,7 +31,7 @@ fn a_follower_behind_the_log_is_sent_the_snapshot() {
     }
 }
 
-/// §7: a follower that ends where the snapshot ends, or behind it, is sent entries.
+/// §7: a follower whose log ends at or after the end of the snapshot is sent entries.
 #[test]
 fn a_follower_within_the_log_is_sent_entries() {
     let (_, request) = leader_and_request((4, 2));
@@ -40,7 +40,8 @@ fn a_follower_within_the_log_is_sent_entries() {
     assert_eq!(append_of(&request).entries, entries(6, &[3]));
 }
 
-/// §7, arguments: the leader's term and number, the last index and term in the snapshot, and all its bytes.
+/// §7, arguments: a request carries the leader's term and ID, the snapshot's last index and term,
+/// and all its bytes.
 #[test]
 fn a_request_holds_the_whole_snapshot() {
     let (_, request) = leader_and_request((0, 0));
@@ -57,7 +58,7 @@ fn after_the_snapshot_the_entries_follow() {
     assert_eq!(append_of(&entries_after).entries, entries(5, &[2, 3]));
 }
 
-/// §7: while the snapshot is on its way, it serves as the heartbeat, and nothing else is sent.
+/// §7: while the snapshot is in flight, it serves as the heartbeat, and nothing else is sent.
 #[test]
 fn the_snapshot_is_sent_again_as_a_heartbeat() {
     let (mut leader, request) = leader_and_request((0, 0));
@@ -74,7 +75,7 @@ fn a_lost_snapshot_is_sent_again() {
     assert_eq!(send_to(&mut leader, 1, NOON).request, request.request);
 }
 
-/// §7: the snapshot is sent as it was when it was taken, though the leader may have a newer one when the reply comes.
+/// §7: a reply acknowledges the snapshot that was sent, even if the leader has a newer one by then.
 #[test]
 fn the_reply_is_about_the_snapshot_that_was_sent() {
     let (mut leader, request) = leader_and_request((0, 0));
@@ -88,7 +89,7 @@ fn the_reply_is_about_the_snapshot_that_was_sent() {
     assert_eq!(install_of(&send_to(&mut leader, 1, NOON + 2 * HEARTBEAT_INTERVAL)).last_included_index, 6);
 }
 
-/// §7: a late reply takes nothing back from a follower that has moved on.
+/// §7: a late reply does not undo the progress of a follower that has moved on.
 #[test]
 fn a_late_reply_takes_nothing_back() {
     let (mut leader, request) = leader_and_request((0, 0));
@@ -115,7 +116,8 @@ fn a_reply_to_an_older_term_is_ignored() {
     assert_eq!(install_of(&again).last_included_index, 4, "server 1 has not answered the request of term 7");
 }
 
-/// §7: servers take snapshots independently: a leader that takes one goes on with its followers where it was.
+/// §7: servers take snapshots independently, so a leader that takes one keeps each follower's
+/// progress.
 #[test]
 fn taking_a_snapshot_does_not_disturb_replication() {
     let mut leader = leader_in_peace(5, &[]);

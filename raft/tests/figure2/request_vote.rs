@@ -11,7 +11,8 @@ fn votes(mut server: Core, term: u64, last: (u64, u64)) -> bool {
 
 // --- Arguments and results ---
 
-/// §5.2, §5.4, arguments: the candidate's term and number, and the place of its last log entry.
+/// §5.2, §5.4, arguments: a request carries the candidate's term and ID, and the index and term of
+/// its last log entry.
 #[test]
 fn a_request_says_who_asks_and_where_its_log_ends() {
     let mut server = follower(4, &[1, 1, 3]);
@@ -21,7 +22,8 @@ fn a_request_says_who_asks_and_where_its_log_ends() {
     }
 }
 
-/// §5.4, §7, arguments: behind a snapshot without entries the last log entry is the last one in the snapshot.
+/// §5.4, §7, arguments: if no entries follow the snapshot, the last log entry is the snapshot's
+/// last entry.
 #[test]
 fn a_request_from_behind_a_snapshot_says_where_that_ends() {
     let mut server = follower_with_snapshot(4, (9, 3), &[]);
@@ -31,7 +33,7 @@ fn a_request_from_behind_a_snapshot_says_where_that_ends() {
     }
 }
 
-/// §5.1, results: the answer bears the receiver's term, for the candidate to update itself.
+/// §5.1, results: the reply carries the receiver's term, so that the candidate can update itself.
 #[test]
 fn the_answer_bears_the_current_term() {
     let mut server = follower(5, &[]);
@@ -42,7 +44,7 @@ fn the_answer_bears_the_current_term() {
 
 // --- Receiver implementation ---
 
-/// §5.1, step 1: no vote for a candidate of an older term.
+/// §5.1, step 1: a candidate of an older term gets no vote.
 #[test]
 fn step_1_an_older_candidate_gets_no_vote() {
     assert!(!votes(follower(5, &[]), 4, (9, 4)));
@@ -62,7 +64,8 @@ fn step_2_the_second_candidate_gets_no_vote() {
     assert!(!votes(server, 5, (9, 4)));
 }
 
-/// §5.2, step 2: the same candidate gets the same answer again, since the first one may have been lost.
+/// §5.2, step 2: the same candidate gets the vote again, because the first reply may have been
+/// lost.
 #[test]
 fn step_2_the_same_candidate_gets_the_vote_again() {
     let mut server = follower(5, &[]);
@@ -70,7 +73,7 @@ fn step_2_the_same_candidate_gets_the_vote_again() {
     assert!(votes(server, 5, (0, 0)));
 }
 
-/// §5.2, step 2: a new term brings a new vote.
+/// §5.2, step 2: a server can vote again in a new term.
 #[test]
 fn step_2_a_vote_of_an_older_term_does_not_count() {
     let mut server = follower(5, &[]);
@@ -85,8 +88,8 @@ fn step_2_candidates_and_leaders_have_voted() {
     assert!(!votes(leader(5, &[]), 5, (9, 4)));
 }
 
-/// §5.4.1, step 2: of two logs with different last terms, the one with the later term is more up-to-date,
-/// whatever their lengths.
+/// §5.4.1, step 2: of two logs with different last terms, the one with the later term is more
+/// up-to-date, whatever their lengths.
 #[test]
 fn step_2_the_later_last_term_wins() {
     assert!(votes(follower(5, &[1, 2, 2, 2]), 5, (1, 3)));
@@ -100,7 +103,7 @@ fn step_2_the_longer_log_wins() {
     assert!(!votes(follower(5, &[1, 3]), 5, (1, 3)));
 }
 
-/// §5.4.1, step 2: "at least as": an equal log is enough.
+/// §5.4.1, step 2: the paper says "at least as" up-to-date, so an equal log is enough.
 #[test]
 fn step_2_an_equal_log_is_enough() {
     assert!(votes(follower(5, &[1, 3]), 5, (2, 3)));
@@ -115,7 +118,7 @@ fn step_2_a_snapshot_is_part_of_the_log() {
     assert!(!votes(server(), 5, (20, 2)));
 }
 
-/// §5.4.1, step 2: a candidate that cannot have the vote does not use it up.
+/// §5.4.1, step 2: refusing a candidate leaves the vote available for another.
 #[test]
 fn step_2_a_refusal_leaves_the_vote_free() {
     let mut server = follower(5, &[1, 3]);

@@ -42,7 +42,7 @@ fn entries_are_applied_once() {
     assert_eq!(apply(&mut server), [applied(3, 3)]);
 }
 
-/// §5.3: a few at a time are applied in the same order.
+/// §5.3: entries that are applied in batches keep their order.
 #[test]
 fn entries_can_be_applied_in_batches() {
     let mut server = with_all_committed(follower(3, &[1, 2, 3]));
@@ -51,7 +51,7 @@ fn entries_can_be_applied_in_batches() {
     assert_eq!(server.take_committed(2), [applied(3, 3)]);
 }
 
-/// §5.3: the shell learns that there is something to apply.
+/// §5.3: the core tells its caller when there are entries to apply.
 #[test]
 fn work_for_the_state_machine_is_announced() {
     let mut server = follower(3, &[1]);
@@ -64,7 +64,8 @@ fn work_for_the_state_machine_is_announced() {
 
 // --- Terms: requests ---
 
-/// §5.1: a RequestVote of a newer term makes a follower of everybody, whether or not the vote is given.
+/// §5.1: a RequestVote of a newer term turns any server into a follower, whether or not it grants
+/// the vote.
 #[test]
 fn a_newer_term_in_a_vote_request_is_taken_over() {
     for mut server in everybody(5) {
@@ -73,7 +74,8 @@ fn a_newer_term_in_a_vote_request_is_taken_over() {
     }
 }
 
-/// §5.1: an AppendEntries of a newer term makes a follower of everybody, whether or not it is accepted.
+/// §5.1: an AppendEntries of a newer term turns any server into a follower, whether or not it is
+/// accepted.
 #[test]
 fn a_newer_term_in_an_append_is_taken_over() {
     for prev in [(1, 1), (2, 2)] {
@@ -84,7 +86,7 @@ fn a_newer_term_in_an_append_is_taken_over() {
     }
 }
 
-/// §5.1: an InstallSnapshot of a newer term makes a follower of everybody.
+/// §5.1: an InstallSnapshot of a newer term turns any server into a follower.
 #[test]
 fn a_newer_term_with_a_snapshot_is_taken_over() {
     for mut server in everybody(5) {
@@ -95,7 +97,7 @@ fn a_newer_term_with_a_snapshot_is_taken_over() {
 
 // --- Terms: responses ---
 
-/// §5.1: so does a newer term in the answer to a RequestVote.
+/// §5.1: a newer term in a reply to RequestVote turns any server into a follower.
 #[test]
 fn a_newer_term_in_a_vote_is_taken_over() {
     for mut server in everybody(5) {
@@ -104,7 +106,7 @@ fn a_newer_term_in_a_vote_is_taken_over() {
     }
 }
 
-/// §5.1: so does a newer term in the answer to an AppendEntries.
+/// §5.1: a newer term in a reply to AppendEntries turns any server into a follower.
 #[test]
 fn a_newer_term_in_the_answer_to_an_append_is_taken_over() {
     for mut server in everybody(5) {
@@ -115,7 +117,7 @@ fn a_newer_term_in_the_answer_to_an_append_is_taken_over() {
     }
 }
 
-/// §5.1: so does a newer term in the answer to an InstallSnapshot.
+/// §5.1: a newer term in a reply to InstallSnapshot turns any server into a follower.
 #[test]
 fn a_newer_term_in_the_answer_to_a_snapshot_is_taken_over() {
     for mut server in everybody(5) {
@@ -125,7 +127,7 @@ fn a_newer_term_in_the_answer_to_a_snapshot_is_taken_over() {
     }
 }
 
-/// §5.1: even the answer to a request that is no longer of interest.
+/// §5.1: a newer term is adopted even from the reply to an obsolete request.
 #[test]
 fn a_newer_term_in_a_late_answer_is_taken_over() {
     for mut server in everybody(5) {
@@ -134,9 +136,10 @@ fn a_newer_term_in_a_late_answer_is_taken_over() {
     }
 }
 
-// --- Terms: what is not newer ---
+// --- Terms that are not newer ---
 
-/// §5.1: the own term or an older one makes nobody a follower; an older leader or candidate must do that itself.
+/// §5.1: the current term or an older one does not make the receiver step down. It is the outdated
+/// leader or candidate that must step down.
 #[test]
 fn a_term_that_is_not_newer_changes_no_role() {
     for mut server in everybody(5) {
@@ -151,7 +154,7 @@ fn a_term_that_is_not_newer_changes_no_role() {
     }
 }
 
-/// §5.1: a leader that was deposed leads no more: it takes no commands, sends nothing, and counts no replicas.
+/// §5.1: a deposed leader accepts no commands, sends nothing, and counts no replicas.
 #[test]
 fn a_deposed_leader_leads_no_more() {
     let mut server = leader_in_peace(5, &[1]);
@@ -164,7 +167,7 @@ fn a_deposed_leader_leads_no_more() {
     assert_eq!(receivers(&send(&mut server, EVENING)), [] as [ServerId; 0]);
 }
 
-/// §5.1: a refusal by a server of a newer term sends nobody back: the leader's time is over.
+/// §5.1: a refusal with a newer term makes the leader step down instead of backing up.
 #[test]
 fn a_deposed_leader_does_not_back_up() {
     let mut server = leader(5, &[1, 1]);

@@ -16,7 +16,8 @@ fn converts() -> Core {
     server
 }
 
-/// Whether these answers, as (voter, term of the request), make a leader of the candidate of term 5.
+/// Returns whether these votes, given as (voter, term of the request), elect the candidate of
+/// term 5.
 fn wins_with(answers: &[(usize, u64)]) -> bool {
     let mut server = candidate(5, &[]);
     for &(voter, request_term) in answers {
@@ -40,7 +41,7 @@ fn a_candidate_votes_for_itself() {
     assert_eq!(converts().status().voted_for, Some(ME));
 }
 
-/// §5.2: a candidate resets its election timer: it gives the election time, and no more than that.
+/// §5.2: a candidate resets its election timer, so the election gets one full timeout.
 #[test]
 fn a_candidate_resets_its_timer() {
     let mut server = converts();
@@ -50,7 +51,7 @@ fn a_candidate_resets_its_timer() {
     assert_eq!(server.status().term, 6);
 }
 
-/// §5.2: a candidate asks everybody else for a vote.
+/// §5.2: a candidate asks all other servers for their votes.
 #[test]
 fn a_candidate_asks_all_others() {
     let messages = send(&mut converts(), NOON);
@@ -64,20 +65,20 @@ fn a_candidate_asks_all_others() {
 
 // --- Votes ---
 
-/// §5.2: the votes of a majority make a leader, its own included: three of five.
+/// §5.2: a candidate wins with the votes of a majority, including its own. That is three of five.
 #[test]
 fn a_majority_makes_a_leader() {
     assert!(!wins_with(&[(1, 5)]));
     assert!(wins_with(&[(1, 5), (4, 5)]));
 }
 
-/// §5.2: one server has one vote, however often its answer comes.
+/// §5.2: a vote counts once, however often its reply arrives.
 #[test]
 fn a_repeated_vote_counts_once() {
     assert!(!wins_with(&[(1, 5), (1, 5), (1, 5)]));
 }
 
-/// §5.2: a majority of all servers, not of the answers.
+/// §5.2: a candidate needs votes from a majority of all servers, not just replies.
 #[test]
 fn refusals_do_not_make_a_majority() {
     let mut server = candidate(5, &[]);
@@ -94,7 +95,7 @@ fn a_vote_of_an_older_term_does_not_count() {
     assert!(!wins_with(&[(1, 4), (2, 4), (3, 4), (4, 4)]));
 }
 
-/// §5.2: votes that come after the candidacy has ended make no leader.
+/// §5.2: votes that arrive after the candidacy has ended do not elect the server.
 #[test]
 fn votes_for_a_follower_do_not_count() {
     let mut server = candidate(5, &[]);
@@ -105,7 +106,7 @@ fn votes_for_a_follower_do_not_count() {
     assert_eq!(server.status().role, "follower");
 }
 
-/// §5.2: a late vote does not make a leader once more: what it knows of its followers stays.
+/// §5.2: a late vote does not elect the leader again, so it keeps its followers' progress.
 #[test]
 fn a_late_vote_changes_nothing() {
     let mut server = leader_in_peace(5, &[]);
@@ -125,7 +126,7 @@ fn a_lone_server_elects_itself() {
     assert_eq!(server.state(), (1, true));
 }
 
-/// §5.2: half of an even number is no majority.
+/// §5.2: half of an even number of servers is not a majority.
 #[test]
 fn half_of_four_is_no_majority() {
     let mut server = Core::new(0, 4, Saved::default(), 1, Time::ZERO);
@@ -138,7 +139,8 @@ fn half_of_four_is_no_majority() {
 
 // --- A new leader, or none ---
 
-/// §5.2: an AppendEntries from the leader of the same term makes a follower, that keeps its vote.
+/// §5.2: an AppendEntries from the leader of the same term turns a candidate into a follower, which
+/// keeps its vote.
 #[test]
 fn a_candidate_recognises_the_leader_of_its_term() {
     let mut server = candidate(5, &[]);
@@ -147,7 +149,7 @@ fn a_candidate_recognises_the_leader_of_its_term() {
     assert_eq!(log(&server), [5]);
 }
 
-/// §5.2: … even if the logs do not agree.
+/// §5.2: a candidate accepts the leader of its term even if their logs do not agree.
 #[test]
 fn a_candidate_recognises_a_leader_it_must_refuse() {
     let mut server = candidate(5, &[]);
@@ -155,7 +157,7 @@ fn a_candidate_recognises_a_leader_it_must_refuse() {
     assert_eq!(server.status().role, "follower");
 }
 
-/// §5.2, §7: so does a snapshot from the leader of the same term.
+/// §5.2, §7: a snapshot from the leader of the same term also turns a candidate into a follower.
 #[test]
 fn a_candidate_recognises_the_leader_by_its_snapshot() {
     let mut server = candidate(5, &[]);
@@ -171,7 +173,8 @@ fn a_candidate_refuses_an_older_leader() {
     assert_eq!(server.status().role, "candidate");
 }
 
-/// §5.2: if neither happens before the timeout, a new election begins, in a new term and without the old votes.
+/// §5.2: if an election times out without a winner, a new one begins in a new term, without the old
+/// votes.
 #[test]
 fn an_election_without_a_winner_is_followed_by_another() {
     let mut server = candidate(5, &[]);
@@ -183,7 +186,7 @@ fn an_election_without_a_winner_is_followed_by_another() {
     assert_eq!(server.status().role, "candidate", "the vote of 1 was for term 5");
 }
 
-/// §5.1: a request that was lost is sent again, as long as its answer matters.
+/// §5.1: a lost request is sent again as long as its reply matters.
 #[test]
 fn a_lost_vote_request_is_sent_again() {
     let mut server = converts();
@@ -192,7 +195,8 @@ fn a_lost_vote_request_is_sent_again() {
     assert_eq!(send_to(&mut server, 1, NOON).request, lost.request);
 }
 
-/// §5.1: … but not to a server whose vote has come by another way, nor in a later term, nor after the election.
+/// §5.1: a lost request is not sent again if that server's vote has already arrived, in a later
+/// term, or after the election.
 #[test]
 fn a_lost_vote_request_that_no_longer_matters_is_not_sent_again() {
     let mut server = converts();

@@ -12,10 +12,10 @@ use super::cast::*;
 
 const TICK: Time = Time::from_micros(1);
 
-/// A moment within every election timeout that began at time zero.
+/// A time before any election timeout that started at time zero can expire.
 const MORNING: Time = ELECTION_TIMEOUT.start.checked_sub(TICK).unwrap();
 
-/// Whether this has put off the follower's own candidacy.
+/// Returns whether `event` resets the follower's election timer.
 fn puts_off(mut server: Core, event: impl FnOnce(&mut Core)) -> bool {
     let before = server.next_deadline();
     event(&mut server);
@@ -36,7 +36,8 @@ fn a_follower_answers_and_does_not_ask() {
     assert_eq!(log(&server), [1]);
 }
 
-/// §5.2: a follower that hears of nobody becomes a candidate when its election timeout elapses, and not before.
+/// §5.2: a follower that receives nothing becomes a candidate when its election timeout elapses,
+/// and not before.
 #[test]
 fn a_follower_that_hears_nothing_becomes_a_candidate() {
     let mut server = follower(1, &[]);
@@ -47,7 +48,7 @@ fn a_follower_that_hears_nothing_becomes_a_candidate() {
     assert_eq!(server.status().role, "candidate");
 }
 
-/// §5.2: election timeouts are random, so that votes rarely split, and within the range.
+/// §5.2: election timeouts are chosen at random within the range, so that split votes are rare.
 #[test]
 fn election_timeouts_are_random() {
     let server = |seed| Core::new(ME, SERVERS, Saved::default(), seed, NOON);
@@ -58,7 +59,7 @@ fn election_timeouts_are_random() {
     assert!(spread > (ELECTION_TIMEOUT.end - ELECTION_TIMEOUT.start) * 8 / 10, "{spread:?}");
 }
 
-/// §5.2: each timeout is a new draw.
+/// §5.2: each reset draws a new timeout.
 #[test]
 fn each_election_timeout_is_another() {
     let mut server = follower(1, &[]);
@@ -71,7 +72,7 @@ fn each_election_timeout_is_another() {
     assert!(timeouts.len() > 90, "too many equal ones among {timeouts:?}");
 }
 
-/// §5.2: an AppendEntries from the current leader puts the candidacy off.
+/// §5.2: an AppendEntries from the current leader resets the election timer.
 #[test]
 fn the_leader_puts_a_candidacy_off() {
     assert!(puts_off(follower(1, &[]), |server| {
@@ -79,7 +80,8 @@ fn the_leader_puts_a_candidacy_off() {
     }));
 }
 
-/// §5.2: … even if the logs do not agree yet.
+/// §5.2: an AppendEntries from the current leader resets the timer even if the logs do not agree
+/// yet.
 #[test]
 fn the_leader_puts_a_candidacy_off_even_when_refused() {
     assert!(puts_off(follower(1, &[]), |server| {
@@ -87,7 +89,7 @@ fn the_leader_puts_a_candidacy_off_even_when_refused() {
     }));
 }
 
-/// §5.2, §7: so does a snapshot from the current leader, also one that is not needed.
+/// §5.2, §7: a snapshot from the current leader resets the timer, even if it is not needed.
 #[test]
 fn a_snapshot_from_the_leader_puts_a_candidacy_off() {
     for last in [(9, 1), (2, 1)] {
@@ -97,7 +99,7 @@ fn a_snapshot_from_the_leader_puts_a_candidacy_off() {
     }
 }
 
-/// §5.2: *current* leader: an older one puts nothing off.
+/// §5.2: only the *current* leader resets the timer. An older leader does not.
 #[test]
 fn an_older_leader_puts_nothing_off() {
     assert!(!puts_off(follower(2, &[]), |server| {
@@ -108,7 +110,7 @@ fn an_older_leader_puts_nothing_off() {
     }));
 }
 
-/// §5.2: a vote that is given puts the candidacy off, also the second time.
+/// §5.2: granting a vote resets the timer, even when the same vote is granted again.
 #[test]
 fn a_vote_puts_a_candidacy_off() {
     for last_vote in [false, true] {
@@ -122,7 +124,8 @@ fn a_vote_puts_a_candidacy_off() {
     }
 }
 
-/// §5.2: a vote that is refused does not: a candidate that cannot win must not keep others from trying.
+/// §5.2: refusing a vote does not reset the timer, because a candidate that cannot win must not
+/// keep others from trying.
 #[test]
 fn a_refused_vote_puts_nothing_off() {
     for term in [1, 2, 3] {
@@ -132,7 +135,7 @@ fn a_refused_vote_puts_nothing_off() {
     }
 }
 
-/// §5.2: nor does a mere answer, of whatever term.
+/// §5.2: a reply does not reset the timer, whatever its term.
 #[test]
 fn an_answer_puts_nothing_off() {
     for term in [1, 2, 3] {

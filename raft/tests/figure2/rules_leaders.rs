@@ -9,7 +9,7 @@ const NOBODY: [usize; 0] = [];
 
 // --- Heartbeats ---
 
-/// §5.2: upon election, an empty AppendEntries goes to everybody at once.
+/// §5.2: a new leader sends an empty AppendEntries to every follower at once.
 #[test]
 fn a_new_leader_says_so_at_once() {
     let mut leader = leader(5, &[1, 2]);
@@ -20,7 +20,7 @@ fn a_new_leader_says_so_at_once() {
     assert!(messages.iter().all(|message| append_of(message).term == 5));
 }
 
-/// §5.2: in idle times it is repeated after every heartbeat interval, and not more often.
+/// §5.2: an idle leader sends one heartbeat per heartbeat interval, and no more.
 #[test]
 fn heartbeats_are_repeated() {
     let mut leader = leader_in_peace(5, &[1, 2]);
@@ -34,7 +34,7 @@ fn heartbeats_are_repeated() {
     }
 }
 
-/// §5.2: a follower that does not answer is sent heartbeats all the same.
+/// §5.2: a follower that does not reply still gets heartbeats.
 #[test]
 fn heartbeats_do_not_wait_for_answers() {
     let mut leader = leader(5, &[]);
@@ -43,7 +43,7 @@ fn heartbeats_do_not_wait_for_answers() {
     }
 }
 
-/// §5.2: entries keep a follower quiet as well as a heartbeat does.
+/// §5.2: a request with entries counts as a heartbeat.
 #[test]
 fn entries_are_heartbeats_too() {
     let mut leader = leader_in_peace(5, &[]);
@@ -62,7 +62,7 @@ fn a_leader_stays_leader() {
     assert_eq!(leader.state(), (5, true));
 }
 
-/// §5.2: a deposed leader has one again.
+/// §5.2: a deposed leader has an election timeout again.
 #[test]
 fn a_deposed_leader_may_run_again() {
     let mut server = leader(5, &[2]);
@@ -92,7 +92,8 @@ fn only_the_leader_takes_commands() {
     }
 }
 
-/// §5.3: the client can be answered once the command is applied, and that is not before it is committed.
+/// §5.3: the client can be answered once the command is applied, and that is not before it is
+/// committed.
 #[test]
 fn a_command_is_applied_when_it_is_committed() {
     let mut leader = leader_in_peace(5, &[]);
@@ -104,7 +105,8 @@ fn a_command_is_applied_when_it_is_committed() {
     assert_eq!(apply(&mut leader), [applied(1, 5)]);
 }
 
-/// A new leader appends nothing of its own: the labs count indexes (§8 would have it append a no-op).
+/// A new leader appends nothing of its own: the labs count indexes (§8 would have it append a
+/// no-op).
 #[test]
 fn a_new_leader_appends_nothing_of_its_own() {
     assert_eq!(log(&leader_in_peace(5, &[1, 2])), [1, 2]);
@@ -112,7 +114,8 @@ fn a_new_leader_appends_nothing_of_its_own() {
 
 // --- Replication ---
 
-/// §5.3: a follower whose `next_index` is not beyond the leader's log is sent the entries from there on, at once.
+/// §5.3: a follower whose `next_index` is not beyond the leader's log is sent the entries from
+/// there on, at once.
 #[test]
 fn a_follower_is_sent_what_it_lacks() {
     let mut leader = leader_in_peace(5, &[1]);
@@ -133,7 +136,7 @@ fn a_follower_that_has_everything_is_left_alone() {
     assert_eq!(receivers(&send(&mut leader, NOON)), NOBODY);
 }
 
-/// §5.3: if successful, `next_index` and `match_index` of the follower move on, and of that follower only.
+/// §5.3: a success advances `next_index` and `match_index` for that follower only.
 #[test]
 fn success_moves_a_follower_on() {
     let mut leader = leader_in_peace(5, &[]);
@@ -149,7 +152,8 @@ fn success_moves_a_follower_on() {
     }
 }
 
-/// §5.3: a success moves the follower to the end of the request, not of the log as it is by now.
+/// §5.3: a success advances the follower to the end of the request, not to the current end of the
+/// log.
 #[test]
 fn success_covers_only_what_was_sent() {
     let mut leader = leader_in_peace(5, &[]);
@@ -161,7 +165,8 @@ fn success_covers_only_what_was_sent() {
     assert_eq!(append_of(&send_to(&mut leader, 1, NOON)).entries, entries(2, &[5]));
 }
 
-/// §5.3: if it fails because of inconsistency, `next_index` goes back, and the leader retries.
+/// §5.3: if a request fails because the logs are inconsistent, the leader decreases `next_index`
+/// and retries.
 #[test]
 fn failure_moves_a_follower_back() {
     let mut leader = leader(5, &[1, 2, 3]);
@@ -171,7 +176,7 @@ fn failure_moves_a_follower_back() {
     assert_eq!((append_of(&again).prev_log_index, append_of(&again).entries.len()), (1, 2));
 }
 
-/// §5.3: `next_index` comes down to 1 if need be, term by term.
+/// §5.3: `next_index` decreases one term at a time, down to 1 if necessary.
 #[test]
 fn failure_after_failure_leads_to_the_beginning() {
     let mut leader = leader(5, &[1, 2, 3]);

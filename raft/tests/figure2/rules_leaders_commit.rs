@@ -8,7 +8,8 @@ use raft::{
 
 use super::cast::*;
 
-/// A leader in `term` with this log and one command of its own, which these followers (and no others) accept.
+/// A leader in `term` with this log and one command of its own, which these followers (and no
+/// others) accept.
 fn accepted_by(term: Term, log: &[Term], followers: &[usize]) -> Core {
     let mut leader = leader_in_peace(term, log);
     leader.start(command(log.len() as u64 + 1, term));
@@ -40,7 +41,8 @@ fn a_repeated_answer_counts_once() {
     assert_eq!(leader.status().commit_index, 0);
 }
 
-/// §5.3: the greatest N that a majority holds: followers may be at different places.
+/// §5.3: the commit index is the greatest N that a majority holds, even if followers are at
+/// different indexes.
 #[test]
 fn the_commit_index_is_the_median_of_the_matches() {
     let mut leader = leader_in_peace(5, &[]);
@@ -62,7 +64,8 @@ fn older_entries_are_committed_indirectly() {
     assert_eq!(apply(&mut leader), [applied(1, 1), applied(2, 2), applied(3, 5)]);
 }
 
-/// §5.4.2, Figure 8: an entry of an older term is not committed by counting its replicas, not even on all servers.
+/// §5.4.2, Figure 8: an entry of an older term is not committed by counting its replicas, not even
+/// on all servers.
 #[test]
 fn an_older_entry_is_not_committed_by_counting() {
     let mut leader = leader_in_peace(4, &[1, 2]);
@@ -72,7 +75,8 @@ fn an_older_entry_is_not_committed_by_counting() {
     assert_eq!(leader.status().commit_index, 0);
 }
 
-/// §5.4.2: … so a leader needs an entry of its own, once, if older ones wait for that; nobody else does.
+/// §5.4.2: a leader with uncommitted older entries needs one entry of its own term. No other server
+/// does.
 #[test]
 fn a_leader_needs_one_entry_of_its_own() {
     assert!(!follower(4, &[1, 2]).needs_entry_of_own());
@@ -83,7 +87,8 @@ fn a_leader_needs_one_entry_of_its_own() {
     assert!(!leader.needs_entry_of_own());
 }
 
-/// §5.4.2, Figure 8: also not when a follower has caught up with the older entries only.
+/// §5.4.2, Figure 8: nothing is committed when followers have caught up with only the older
+/// entries.
 #[test]
 fn catching_up_with_older_entries_commits_nothing() {
     let mut leader = leader(4, &[1, 2]);
@@ -95,7 +100,7 @@ fn catching_up_with_older_entries_commits_nothing() {
     assert_eq!(leader.status().commit_index, 0);
 }
 
-/// §5.3: followers learn of it from the next message.
+/// §5.3: followers learn of a commit from the next request.
 #[test]
 fn followers_learn_what_is_committed() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
@@ -104,7 +109,8 @@ fn followers_learn_what_is_committed() {
     }
 }
 
-/// §5.3: … which comes soon, and once, if nothing else is to be sent.
+/// §5.3: if there is nothing else to send, the leader soon sends one request to announce the
+/// commit.
 #[test]
 fn followers_learn_soon_what_is_committed() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
@@ -122,7 +128,7 @@ fn followers_learn_soon_what_is_committed() {
     assert!(send(&mut leader, soon + 2 * COMMIT_NOTICE_DELAY).is_empty());
 }
 
-/// §5.3: a busy leader tells it with the entries that follow, and spends no message on it.
+/// §5.3: a busy leader announces a commit with the next entries, and sends no extra request.
 #[test]
 fn new_entries_bear_the_news_of_older_ones() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
@@ -136,7 +142,8 @@ fn new_entries_bear_the_news_of_older_ones() {
     assert_eq!(leader.next_deadline(), NOON + HEARTBEAT_INTERVAL);
 }
 
-/// §5.3, §7: a follower that has caught up by a snapshot counts for what the snapshot covers and no more.
+/// §5.3, §7: a follower that has caught up by a snapshot counts for what the snapshot covers and no
+/// more.
 #[test]
 fn a_snapshot_does_not_commit_the_entries_after_it() {
     let mut leader = leader_with_snapshot(5, (2, 2), &[]);
@@ -151,7 +158,8 @@ fn a_snapshot_does_not_commit_the_entries_after_it() {
     assert_eq!(leader.status().commit_index, 3);
 }
 
-/// §5.3: a lone server is a majority, as soon as the entry is on its way to storage; it applies nothing unsaved.
+/// §5.3: a lone server is a majority, so it commits an entry as soon as it hands it to storage. It
+/// applies nothing before that.
 #[test]
 fn a_lone_leader_commits_what_it_saves() {
     let mut server = Core::new(0, 1, Saved::default(), 1, Time::ZERO);
@@ -164,7 +172,8 @@ fn a_lone_leader_commits_what_it_saves() {
     assert_eq!(server.take_committed(usize::MAX), []);
 }
 
-/// Dissertation, section 10.2.1: on a disk, a leader is part of the majority when its own save is done, and no earlier.
+/// Dissertation, section 10.2.1: with a disk, a leader counts towards the majority only once its
+/// own save has finished.
 #[test]
 fn a_leader_counts_itself_when_it_has_saved() {
     let mut leader = leader_in_peace(5, &[]).saved_later();
@@ -186,7 +195,7 @@ fn a_leader_counts_itself_when_it_has_saved() {
     assert_eq!(leader.status().commit_index, 2, "late news of an older save takes nothing back");
 }
 
-/// … and a majority without it is one too.
+/// A majority of followers commits an entry even before the leader's own save has finished.
 #[test]
 fn a_leader_need_not_be_part_of_the_majority() {
     let mut leader = leader_in_peace(5, &[]).saved_later();

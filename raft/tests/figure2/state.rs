@@ -61,7 +61,7 @@ fn an_entry_holds_its_command_and_its_term() {
     assert_eq!((entry.term, &entry.command), (4, &command(3, 4)));
 }
 
-/// §5.2, persistent state: a vote is in storage before the answer leaves.
+/// §5.2, persistent state: a vote is saved before the reply is sent.
 #[test]
 fn a_vote_is_saved_before_the_answer() {
     let mut server = follower(1, &[]);
@@ -78,7 +78,7 @@ fn a_vote_in_a_known_term_is_saved() {
     assert_eq!(save(&mut server).unwrap().head.voted_for, Some(3));
 }
 
-/// §5.1, persistent state: a newer term is saved before the answer, also without a vote.
+/// §5.1, persistent state: a newer term is saved before the reply, even without a vote.
 #[test]
 fn a_newer_term_is_saved_before_the_answer() {
     let mut server = follower(1, &[1]);
@@ -86,7 +86,8 @@ fn a_newer_term_is_saved_before_the_answer() {
     assert_eq!(save(&mut server).unwrap().head, Head { current_term: 2, ..Head::default() });
 }
 
-/// §5.2, persistent state: a candidate has saved its term and its own vote when its requests leave.
+/// §5.2, persistent state: a candidate saves its term and its own vote before it sends its
+/// requests.
 #[test]
 fn a_candidacy_is_saved_before_the_requests() {
     let mut server = follower(1, &[]);
@@ -97,7 +98,8 @@ fn a_candidacy_is_saved_before_the_requests() {
     assert!(!ready.messages.is_empty());
 }
 
-/// §5.3, persistent state: entries are in storage before the answer leaves; those before them stay as they are.
+/// §5.3, persistent state: new entries are saved before the reply is sent, and earlier entries stay
+/// as they are.
 #[test]
 fn entries_are_saved_before_the_answer() {
     let mut server = follower(2, &[1, 1, 1]);
@@ -143,7 +145,8 @@ fn nothing_is_saved_twice() {
     );
 }
 
-/// §5.2, §5.3, persistent state: a server comes back from a crash with its term, its vote and its log.
+/// §5.2, §5.3, persistent state: a server comes back from a crash with its term, its vote and its
+/// log.
 #[test]
 fn term_vote_and_log_survive_a_crash() {
     let mut server = newborn();
@@ -165,7 +168,8 @@ fn nothing_is_known_to_be_committed_at_first() {
     }
 }
 
-/// §7, `commit_index` and `last_applied`: what a snapshot covers was committed and applied before the crash.
+/// §7, `commit_index` and `last_applied`: what a snapshot covers was committed and applied before
+/// the crash.
 #[test]
 fn a_snapshot_is_known_to_be_committed() {
     let mut server = follower_with_snapshot(3, (5, 2), &[3]);
@@ -173,7 +177,7 @@ fn a_snapshot_is_known_to_be_committed() {
     assert_eq!(apply(&mut server), []);
 }
 
-/// §5.3, `commit_index`: it only grows, though an old message may bring an old one.
+/// §5.3, `commit_index`: it only grows, even if an old message carries a lower value.
 #[test]
 fn the_commit_index_never_goes_back() {
     let mut server = follower(1, &[1, 1, 1]);
@@ -213,7 +217,8 @@ fn a_new_leader_knows_of_no_replica() {
     assert_eq!(leader.status().commit_index, 0);
 }
 
-/// §5.3, `match_index[]`: reinitialised after election; what a follower held in an older term it may hold no more.
+/// §5.3, `match_index[]`: it is reinitialised after an election, because a follower may have lost
+/// entries that it held in an older term.
 #[test]
 fn what_an_earlier_leadership_knew_is_forgotten() {
     let mut server = leader_in_peace(2, &[]);
@@ -233,7 +238,7 @@ fn what_an_earlier_leadership_knew_is_forgotten() {
     assert_eq!(server.status().commit_index, 0, "server 1 has not said what it holds in term 4");
 }
 
-/// §5.3, `match_index[]`: it only grows, though replies come out of order.
+/// §5.3, `match_index[]`: it only grows, even if replies arrive out of order.
 #[test]
 fn a_late_reply_takes_nothing_back() {
     let mut leader = leader_in_peace(1, &[]);
@@ -250,7 +255,8 @@ fn a_late_reply_takes_nothing_back() {
     assert_eq!(leader.status().commit_index, 2, "0, 1 and 2 hold entry 2");
 }
 
-/// §5.3, `match_index[]` begins at 0 even where `next_index[]` is far ahead: until the two meet, requests stay small.
+/// §5.3, `match_index[]`: it starts at 0 even if `next_index[]` is far ahead. Requests stay small
+/// until the two meet.
 #[test]
 fn a_follower_of_unknown_log_is_probed_with_few_entries() {
     let mut leader = leader(2, &[1; 200]);
@@ -262,9 +268,9 @@ fn a_follower_of_unknown_log_is_probed_with_few_entries() {
     assert_eq!(append_of(&send_to(&mut leader, 1, NOON)).entries.len(), 190 - PROBE_ENTRIES_MAX);
 }
 
-// --- At a glance ---
+// --- Status ---
 
-/// §7: a report shows which entries there are.
+/// §7: the status shows which entries the log holds.
 #[test]
 fn a_report_shows_where_the_log_begins_and_ends() {
     for (log, shown) in [(&[][..], "log empty after 5 "), (&[2], "log 6..=6 "), (&[2, 2], "log 6..=7 ")] {
