@@ -22,17 +22,17 @@ use crate::outside;
 /// The labs that emit events.
 const TARGETS: [&str; 2] = ["raft", "shardkv"];
 
-/// Passes events on: all of them, or those that the checks look at.
+/// Forwards events to the run: either all of them, or only those that the checks need.
 pub(crate) struct Listener {
     pub(crate) is_taped: bool,
-    /// The lines of code that have emitted an event, by their numbers.
+    /// The call sites that have emitted an event, indexed by site number.
     pub(crate) sites: Mutex<Vec<Identifier>>,
-    /// The buffer of the last event, for the next one.
+    /// The last event's buffer, which the next event reuses.
     pub(crate) spare: Mutex<Fields>,
 }
 
 impl Listener {
-    /// The number of the line that has emitted this.
+    /// Returns the number of this event's call site, and announces the site if it is new.
     fn site(&self, metadata: &Metadata<'_>) -> u32 {
         let mut sites = self.sites.lock().unwrap_or_else(PoisonError::into_inner);
         let known = sites.iter().position(|site| *site == metadata.callsite());
@@ -62,7 +62,7 @@ impl Subscriber for Listener {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = row.fields;
     }
 
-    // Spans carry nothing here.
+    // Spans are ignored.
     fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
         span::Id::from_u64(1)
     }

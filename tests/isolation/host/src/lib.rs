@@ -1,18 +1,25 @@
-//! The process of one server, or of one clerk: a student's code, alone with a pipe.
+//! The process that hosts one server or one clerk. It runs a student's code, and its only
+//! connection to the outside is a pipe.
 //!
-//! Its run sends it the time and what has happened; it does all there is to do, says what it wants done outside, and stands still until the next
-//! word comes (crate `messages`). To the student's code nothing of this shows. It has a tokio runtime, a clock, ends, storage and an apply channel;
-//! but time is what the run said last (`machine`), and behind the others there is nothing but the pipe (`outside`). So a run with a process for each
-//! server is a function of its seed, as one in a single process is.
+//! The run sends it the time and new events. The process does all the work that is ready, reports
+//! the actions that it wants performed outside, and blocks until the next message (crate
+//! `messages`). The student's code sees none of this. It has a tokio runtime, a clock, ends,
+//! storage and an apply channel. But the clock shows the time that the run sent last (`machine`),
+//! and the rest is backed only by the pipe (`outside`). A run with one process per server is
+//! therefore determined by its seed, like a run in a single process.
 //!
-//! How it detects that there is nothing left to do: a tokio runtime whose tasks all wait asks the system to wake it at its next timer. The function
-//! by which it asks is defined here, and that question is the end of the turn.
+//! To detect that no work is left, this crate overrides `epoll_wait`. A tokio runtime calls that
+//! function to sleep until its next timer when all its tasks are waiting, so the call marks the end
+//! of the turn.
 //!
-//! A run starts such a program once. That process never comes so far: it copies itself for each server (crate `messages`, `copies`).
+//! A run starts such a program only once. That first process never hosts a server, but forks a copy
+//! of itself for each one (crate `messages`, `copies`).
 //!
-//! Before the student's code begins, the process gives up all rights but to read and write what is open, and to have memory (`seal`).
+//! Before the student's code starts, the process gives up all rights except reading and writing its
+//! open files and allocating memory (`seal`).
 //!
-//! This crate must not know any lab but Raft: each of the others has a program of its own, which says how its server and its clerk are made. Start reading at [`run`].
+//! This crate must not depend on any lab except Raft. Each other lab has its own program, which
+//! defines how its server and its clerk are created. Start reading at [`run`].
 
 mod events;
 pub mod machine;

@@ -1,7 +1,8 @@
-//! What the code under test takes for the machine: the clock, and the question by which a runtime goes to sleep.
+//! Replaces the machine for the code under test: the clock, and the call by which a runtime goes to
+//! sleep.
 //!
-//! Both are functions of the C library. A program that defines them itself has its own; the run's randomness comes in the same way (crate
-//! `simulator`, `entropy`).
+//! Both are C library functions, which a program overrides by defining them itself. The run's
+//! randomness is supplied in the same way (crate `simulator`, `entropy`).
 
 #![allow(unsafe_code, reason = "a C symbol can only be defined this way")]
 
@@ -13,20 +14,21 @@ use std::{
 use crate::outside;
 
 const SECOND: u64 = 1_000_000_000;
-/// No clock begins at zero: code that subtracts an hour from now must find a moment.
+/// The monotonic clock does not start at zero, so that code can subtract an hour from the current
+/// time.
 const MONOTONIC_START: i64 = 1_000_000;
-/// The first lecture of the course whose labs these are.
+/// The Unix time at which the calendar clock starts, around the course's first lecture.
 const CALENDAR_START: i64 = 1_642_000_000;
 
 /// The run's clock, in nanoseconds.
 static NOW: AtomicU64 = AtomicU64::new(0);
 
-/// What time it is from now on.
+/// Sets the current time.
 pub(crate) fn set_clock(now: u64) {
     NOW.store(now, Ordering::Relaxed);
 }
 
-/// `clock_gettime(2)`: whatever clock is asked for, time passes when the run says so.
+/// Overrides `clock_gettime(2)`. Every clock advances only when the run says so.
 ///
 /// # Safety
 /// `time` must be valid for writes.
@@ -35,19 +37,20 @@ pub unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::
     let now = NOW.load(Ordering::Relaxed);
     let start = if clock == libc::CLOCK_REALTIME { CALENDAR_START } else { MONOTONIC_START };
     let (seconds, rest) = ((now / SECOND).cast_signed(), (now % SECOND).cast_signed());
-    // SAFETY: the caller vouches for it.
+    // SAFETY: the caller guarantees that `time` is valid for writes.
     unsafe { time.write(libc::timespec { tv_sec: start + seconds, tv_nsec: rest }) };
     0
 }
 
-/// `epoll_wait(2)`: no task can go on, and the next timer is due in `timeout` milliseconds; -1 stands for never. There is nothing else to wait for: the
-/// process has neither sockets nor threads.
+/// Overrides `epoll_wait(2)`. The runtime calls it when no task can proceed and the next timer is
+/// due in `timeout` milliseconds, where -1 means never. There is nothing else to wait for, because
+/// the process has neither sockets nor threads.
 ///
 /// # Safety
-/// None: the arguments that point somewhere are not used.
+/// There are no requirements, because the pointer argument is not used.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn epoll_wait(_: c_int, _: *mut c_void, _: c_int, timeout: c_int) -> c_int {
-    // A busy runtime looks now and then whether something has come, and does not wait.
+    // A busy runtime polls now and then with a timeout of zero, which does not end the turn.
     if timeout != 0 {
         outside::stand_still(u32::try_from(timeout).ok());
     }

@@ -1,4 +1,4 @@
-//! All that is outside of this process: a pipe.
+//! The pipe to the run, which is this process's only connection to the outside.
 
 use std::{
     collections::BTreeMap,
@@ -32,13 +32,13 @@ static STATE: Mutex<State> = Mutex::new(State {
 
 struct State {
     line: Option<Line<File, File>>,
-    /// What has been said in this turn.
+    /// The actions requested in this turn.
     said: Vec<Outside>,
-    /// The events among that.
+    /// The encoded trace events among those actions.
     events: Vec<u8>,
-    /// What has come while all tasks waited.
+    /// The order that arrived while all tasks were waiting.
     order: Option<Order>,
-    /// Of the task that carries it out.
+    /// The waker of the task that executes orders.
     waker: Option<Waker>,
     /// The names of the servers that the ends are bound to.
     ends: Vec<Option<String>>,
@@ -51,14 +51,14 @@ fn state() -> MutexGuard<'static, State> {
     STATE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// This is the pipe from now on. What the code under test prints goes the way of its complaints.
+/// Sets up the pipe. Standard output of the code under test is redirected to standard error.
 #[allow(unsafe_code, reason = "the standard streams can only be exchanged this way")]
 pub(crate) fn open(from: File, to: File) -> io::Result<()> {
     let nothing = File::open("/dev/null")?;
     for (whose, stream) in
         [(nothing.as_raw_fd(), libc::STDIN_FILENO), (libc::STDERR_FILENO, libc::STDOUT_FILENO)]
     {
-        // SAFETY: both descriptors are open, and nobody has borrowed that of the stream.
+        // SAFETY: both descriptors are open, and nothing has borrowed the stream's descriptor.
         if unsafe { libc::dup2(whose, stream) } < 0 {
             return Err(io::Error::last_os_error());
         }
@@ -67,12 +67,12 @@ pub(crate) fn open(from: File, to: File) -> io::Result<()> {
     Ok(())
 }
 
-/// To be done outside, after what was said before.
+/// Queues an action for the run to perform.
 pub(crate) fn say(what: Outside) {
     state().said.push(what);
 }
 
-/// An event, after what was said before.
+/// Queues a trace event, in order with the other actions.
 pub(crate) fn emit(site: u32, fields: &Fields) {
     let mut state = state();
     state.said.push(Outside::Event);
@@ -110,7 +110,8 @@ fn receive(state: &mut State) -> Order {
     }
 }
 
-/// All tasks wait, the next timer for so many milliseconds.
+/// Ends the turn because all tasks are waiting. `timer` is the time until the next timer, in
+/// milliseconds.
 pub(crate) fn stand_still(timer: Option<u32>) {
     let order = take_turns(timer.map_or(Wake::Never, Wake::After));
     let waker = {
@@ -121,7 +122,7 @@ pub(crate) fn stand_still(timer: Option<u32>) {
     waker.into_iter().for_each(Waker::wake);
 }
 
-/// The order that has come while all tasks waited.
+/// Polls for the order that arrived while all tasks were waiting.
 pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
     let mut state = state();
     match state.order.take() {
@@ -133,23 +134,23 @@ pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
     }
 }
 
-/// The answer to a call has come, or will not.
+/// Completes a call with its reply, or fails it if `reply` is `None`.
 pub(crate) fn answered(call: u64, reply: Option<Vec<u8>>) {
     let caller = state().calls.remove(&call);
     if let (Some(caller), Some(reply)) = (caller, reply) {
-        // A caller that waits no longer has no use for it.
+        // The send fails if the caller has stopped waiting.
         drop(caller.send(reply));
     }
 }
 
-/// The first ends, which the run has made.
+/// Returns the initial ends, which the run has created.
 pub(crate) fn first_ends(names: Vec<Option<String>>) -> Vec<End> {
     let numbers = 0..names.len() as u64;
     state().ends = names;
     numbers.map(|number| End::carried(Arc::new(Pipe), number)).collect()
 }
 
-/// A new end to the server of this name.
+/// Creates an end to the server with this name.
 pub(crate) fn make_end(server: &str) -> End {
     let mut state = state();
     state.ends.push(Some(server.to_owned()));

@@ -1,14 +1,15 @@
-//! What this process may still do once the code under test begins: use what is open, and have memory.
+//! The sandbox for the code under test, which may only use open files and allocate memory.
 
 use std::{collections::BTreeMap, io};
 
 use seccompiler::{SeccompAction, SeccompFilter, TargetArch};
 
-/// The most memory it may have, in bytes. A server of the tests needs some megabytes.
+/// The memory limit in bytes. A server in the tests needs a few megabytes.
 const MEMORY_MAX: u64 = 512 << 20;
 
-/// All that is allowed. Everything else fails with `EPERM`: processes and threads, files, sockets, signals to others, locks on what is open, and
-/// clocks other than the run's.
+/// The allowed system calls. All others fail with `EPERM`, including those for processes and
+/// threads, files, sockets, signals to other processes, file locks, and clocks other than the
+/// run's.
 const ALLOWED: [libc::c_long; 24] = [
     libc::SYS_read,
     libc::SYS_write,
@@ -24,10 +25,11 @@ const ALLOWED: [libc::c_long; 24] = [
     libc::SYS_sched_yield,
     libc::SYS_getpid,
     libc::SYS_gettid,
-    // A server that puts its thread to sleep holds up its run, as in a process for all; the run finds out.
+    // A server that puts its thread to sleep blocks the run, as it would in a shared process. The
+    // run detects this.
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
-    // The end, of one's own will or by a stack overflow, which the standard library reports.
+    // These are needed to exit, and for the standard library to report a stack overflow.
     libc::SYS_sigaltstack,
     libc::SYS_rt_sigaction,
     libc::SYS_rt_sigprocmask,
@@ -38,12 +40,12 @@ const ALLOWED: [libc::c_long; 24] = [
     libc::SYS_getrandom,
 ];
 
-/// Gives up all rights but those.
+/// Applies the resource limits and the system call filter.
 #[allow(unsafe_code, reason = "calls of the C library")]
 pub(crate) fn seal() -> io::Result<()> {
     let limit = |resource, most| {
         let limit = libc::rlimit { rlim_cur: most, rlim_max: most };
-        // SAFETY: the call reads one argument, which is ours.
+        // SAFETY: the call only reads `limit`, which is a valid local value.
         if unsafe { libc::setrlimit(resource, &raw const limit) } == 0 {
             Ok(())
         } else {
@@ -52,11 +54,11 @@ pub(crate) fn seal() -> io::Result<()> {
     };
     limit(libc::RLIMIT_CORE, 0)?;
     limit(libc::RLIMIT_DATA, MEMORY_MAX)?;
-    // SAFETY: the calls take numbers only.
+    // SAFETY: the calls take only integer arguments.
     unsafe {
-        // If the run ends without a word, so does this.
+        // Kill this process if the run dies.
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL, 0, 0, 0);
-        // Nobody else of this user looks into this process.
+        // Prevent other processes of this user from inspecting this one.
         libc::prctl(libc::PR_SET_DUMPABLE, 0, 0, 0, 0);
     }
     let rules: BTreeMap<i64, _> = ALLOWED.into_iter().map(|call| (call, Vec::new())).collect();

@@ -1,4 +1,4 @@
-//! A server or a clerk in its process, from the first order to the last.
+//! Runs a server or a clerk in its process, from the first order to the last.
 
 use std::{
     future::poll_fn,
@@ -20,17 +20,17 @@ use tokio::{sync::watch, task::JoinHandle};
 
 use crate::{events::Listener, outside, seal, views};
 
-/// What a server or a clerk is made from.
+/// The arguments for creating a server or a clerk.
 pub struct Ground {
-    /// What only this lab has to say.
+    /// Encoded lab-specific arguments.
     pub lab: Bytes,
     /// Ends to the servers of the same group; none for a clerk.
     pub peers: Vec<RaftEnd>,
-    /// The number of this server.
+    /// The ID of this server.
     pub me: ServerId,
     /// Its storage.
     pub persister: Persister,
-    /// The other ends it begins with.
+    /// Its other initial ends.
     pub ends: Vec<End>,
 }
 
@@ -43,17 +43,17 @@ impl Ground {
 
 /// A server of any lab.
 pub struct Server {
-    /// Its Raft server, or the one below it.
+    /// The Raft server, which is either the server itself or the one under its service.
     pub raft: Raft,
-    /// What it offers on the network.
+    /// The RPC services that it offers.
     pub services: labrpc::Server,
-    /// The other end of its apply channel, if the service that takes from it is not in this process.
+    /// The receiver of its apply channel, if the service that reads it is outside this process.
     pub applied: Option<ApplyReceiver>,
 }
 
 /// A clerk of any lab.
 pub trait Clerk: Send + 'static {
-    /// Does what is encoded here, and returns what came of it.
+    /// Executes an encoded operation, and returns its encoded result.
     fn operate(&mut self, operation: Bytes) -> impl Future<Output = Bytes> + Send;
 }
 
@@ -65,17 +65,17 @@ pub struct Start<C> {
     pub clerk: fn(Ground) -> C,
 }
 
-/// What can be asked of the server at any time.
+/// The parts of the server that are checked for changes after every turn.
 struct Watched {
     applied: Option<ApplyReceiver>,
-    /// What has been reported of it.
+    /// The apply channel's change count when it was last reported.
     turns: u64,
     state: Option<watch::Receiver<(u64, bool)>>,
 }
 
 static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
 
-/// The whole program of such a process.
+/// The `main` function of a host process.
 pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     let Ok(Beginning { seed, from, to }) = copied() else {
         eprintln!("error: this is the process of one server; a run starts it (make test-2A ISOLATE=1)");
@@ -84,7 +84,8 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     simulator::entropy::seed_this_thread(seed);
     let runtime = outside::open(from, to).and_then(|()| {
         let first = outside::first_order();
-        // After the first order: the runtime's clock begins at the run's present time.
+        // Build the runtime after the first order, so that its clock starts at the run's current
+        // time.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         seal::seal()?;
         Ok((runtime, first))
@@ -94,7 +95,8 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
             Some(Event::Begin(place)) => {
                 let serve = AssertUnwindSafe(|| runtime.block_on(live(start, *place)));
                 catch_unwind(serve).unwrap_or_else(|_| {
-                    // A call of the interface has panicked, and the run does not know it yet.
+                    // A call of the lab's interface has panicked. End the turn to report that to
+                    // the run.
                     outside::take_turns(Wake::Never);
                     ExitCode::FAILURE
                 })
@@ -139,10 +141,10 @@ fn ground(place: Place) -> Ground {
     Ground { lab, peers: ends.iter().map(End::client).collect(), me: me as ServerId, persister, ends: others }
 }
 
-/// A panic in any task is for the run to judge.
+/// Reports a panic in any task to the run, which decides what it means.
 fn report_panic(info: &PanicHookInfo<'_>) {
     let mut message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
-    // As the standard library and tokio say it.
+    // Recognise the messages of the standard library and tokio for a failed thread spawn.
     if message.contains("spawn") && message.contains("thread") {
         message += &format!("\n{NO_THREADS} (ISOLATE=1): tokio::spawn starts a task on it");
     }
@@ -150,7 +152,7 @@ fn report_panic(info: &PanicHookInfo<'_>) {
     outside::say(Outside::Panicked { message, file: file.to_owned(), line });
 }
 
-/// A server, until its process is killed: that is the only way in which one crashes.
+/// Runs a server until its process is killed, which is how every crash is simulated.
 async fn serve(server: Server) -> ! {
     let Server { raft, services, applied } = server;
     let state = views::watch_state(&raft);
@@ -160,7 +162,8 @@ async fn serve(server: Server) -> ! {
     }
     *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) = Some(Watched { applied, turns: 0, state });
     let services = Arc::new(services);
-    // As after any call of the interface: its tasks have not had their turn yet.
+    // Ask for another turn at once, as after any call of the interface, because the server's tasks
+    // have not run yet.
     let mut order = outside::take_turns(Wake::After(0));
     loop {
         let has_news = order.events.len() > 1;
@@ -173,7 +176,8 @@ async fn serve(server: Server) -> ! {
     }
 }
 
-/// Does what an order says. `Some`: it was a call of the interface, which returns before anything else gets its turn.
+/// Handles one event of an order. Returns `Some` if it was a call of the interface, which must
+/// return before any task runs.
 fn carry_out(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
     match event {
         Event::Request { id, service, request } => {
@@ -189,7 +193,7 @@ fn carry_out(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Optio
         Event::Start(command) => {
             let (index, term, leads) = raft.start(command);
             outside::say(Outside::Started(index, term, leads));
-            // A server that does not lead has nothing to do about it.
+            // A server that is not the leader has no new work to do.
             return Some(if leads { Wake::After(0) } else { Wake::AsBefore });
         }
         Event::Snapshot { index, snapshot } => {
@@ -228,7 +232,8 @@ fn to_message(status: raft::Status) -> Status {
     }
 }
 
-/// The run's service has taken what was on the apply channel, unless that has changed since.
+/// Removes the messages that the run's service has taken from the apply channel, unless the offer
+/// has changed since.
 fn taken(turn: u64) {
     let watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(applied) = watched.as_ref().and_then(|watched| watched.applied.as_ref())
@@ -238,7 +243,7 @@ fn taken(turn: u64) {
     }
 }
 
-/// Says what has changed in this turn without anybody having said so.
+/// Reports this turn's changes to the server's state and to its apply channel.
 pub(crate) fn look_around() {
     let mut watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     let Some(Watched { applied, turns, state }) = watched.as_mut() else { return };
@@ -264,7 +269,8 @@ fn message(message: ApplyMsg) -> Applied {
     }
 }
 
-/// A clerk, until its process is killed. It does one thing at a time; if the next one is wanted, nobody waits for the last.
+/// Runs a clerk until its process is killed. It executes one operation at a time, and a new
+/// operation cancels the previous one, whose caller has stopped waiting.
 async fn work<C: Clerk>(start: Start<C>, ground: Ground) -> ! {
     let clerk = Arc::new(tokio::sync::Mutex::new((start.clerk)(ground)));
     let mut last: Option<JoinHandle<()>> = None;

@@ -1,6 +1,8 @@
-//! Starting many processes of one program. What happens before the first line of its `main` takes longer than many turns, on a virtual machine above all. So a
-//! run starts a program once, and this [`Original`] copies itself whenever a server or a clerk is to begin. It never runs any code under test, so
-//! the copies have nothing in common; and all have their code and their memory at the same addresses, by which a processor remembers where they branch.
+//! Starts many processes of one program cheaply. The startup before `main` takes longer than many
+//! turns, especially on a virtual machine. A run therefore starts the program once, and this
+//! [`Original`] forks whenever a server or a clerk starts. The original never runs code under test,
+//! so the copies share no state. They also have their code and memory at the same addresses, which
+//! helps the CPU's branch prediction.
 
 use std::{
     fs::File,
@@ -16,34 +18,34 @@ use nix::{
     sys::socket::{ControlMessage, ControlMessageOwned, MsgFlags, recvmsg, sendmsg},
 };
 
-/// The run's line to a program that copies itself. The program ends when this is dropped.
+/// The run's connection to a program that forks itself. The program exits when this is dropped.
 #[derive(Debug)]
 pub struct Original(UnixStream);
 
-/// A process that has just begun, as the run sees it. It is a child of the run.
+/// The run's handle to a newly forked process, which is a child of the run.
 #[derive(Debug)]
 pub struct Copy {
-    /// Its number.
+    /// Its process ID.
     pub process: u32,
-    /// What it says.
+    /// The pipe from the process.
     pub from: PipeReader,
-    /// What is said to it.
+    /// The pipe to the process.
     pub to: PipeWriter,
 }
 
-/// What such a process begins with.
+/// The initial resources of a forked process.
 #[derive(Debug)]
 pub struct Beginning {
-    /// All its randomness comes from there.
+    /// The seed of all its randomness.
     pub seed: u64,
-    /// What the run says.
+    /// The pipe from the run.
     pub from: File,
-    /// What is said to the run.
+    /// The pipe to the run.
     pub to: File,
 }
 
 impl Original {
-    /// With it comes what must be the program's standard input.
+    /// Creates the connection. The returned descriptor must become the program's standard input.
     ///
     /// # Errors
     /// If too many files are open.
@@ -52,10 +54,10 @@ impl Original {
         Ok((Original(ours), its.into()))
     }
 
-    /// Has the program copy itself.
+    /// Asks the program to fork.
     ///
     /// # Errors
-    /// If it is gone, or there are too many files or processes.
+    /// If the program has exited, or there are too many open files or processes.
     pub fn copy(&mut self, seed: u64) -> io::Result<Copy> {
         let ((from, its_out), (its_in, to)) = (io::pipe()?, io::pipe()?);
         let ends = [its_in.as_raw_fd(), its_out.as_raw_fd()];
@@ -72,17 +74,19 @@ impl Original {
     }
 }
 
-/// Makes this process an original. Returns in each copy, and never in the original, which ends with its run.
+/// Makes this process an original. It returns in each copy but never in the original, which exits
+/// when its run ends.
 ///
 /// # Errors
-/// If standard input is no run's.
+/// If standard input is not a connection to a run.
 pub fn copied() -> io::Result<Beginning> {
     let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     loop {
         let Some(beginning) = next_order(&orders)? else { std::process::exit(0) };
         match fork_for_parent() {
             0 => return Ok(beginning),
-            // The run has the other ends, and the copy its own.
+            // The original closes its pipe ends here, because the run and the copy each have their
+            // own.
             process => (&orders).write_all(&process.to_le_bytes())?,
         }
     }
@@ -102,17 +106,19 @@ fn next_order(orders: &UnixStream) -> io::Result<Option<Beginning>> {
         _ => None,
     });
     let [from, to] = ends.ok_or(ErrorKind::InvalidData)?;
-    // SAFETY: they were opened for this process by the call above, and nobody else knows them.
+    // SAFETY: `recvmsg` has just opened these descriptors, and nothing else owns them.
     let (from, to) = unsafe { (File::from_raw_fd(from), File::from_raw_fd(to)) };
     Ok(Some(Beginning { seed: u64::from_le_bytes(seed), from, to }))
 }
 
-/// `fork`, but the new process is a child of our parent: it learns of its end, and nobody else can have its number until then. Returns 0 in the new process, and
-/// otherwise its number, or an error's below 0.
+/// Like `fork`, but the new process becomes a child of our parent. The parent is thus told when it
+/// exits, and its process ID cannot be reused before that. Returns 0 in the new process. In the
+/// caller it returns the new process ID, or a negated error code.
 #[allow(unsafe_code, reason = "the C library has no function for it")]
 fn fork_for_parent() -> i32 {
     let flags = libc::c_long::from(libc::CLONE_PARENT | libc::SIGCHLD);
-    // SAFETY: as with `fork`, the new process has a copy of all memory. It has one thread, as this process has.
+    // SAFETY: as with `fork`, the new process has a copy of all memory. It has one thread, as this
+    // process has.
     let process = unsafe { libc::syscall(libc::SYS_clone, flags, 0_usize, 0_usize, 0_usize, 0_usize) };
     match i32::try_from(process) {
         Ok(process @ 0..) => process,

@@ -1,7 +1,9 @@
-//! The events of the code under test: rows of fields, one behind the other. There are some in nearly every turn, so they have a format of their own,
-//! which neither side has to take apart into values with memory of their own.
+//! The encoding of the trace events of the code under test, as consecutive rows of fields. Nearly
+//! every turn has some, so they use a custom format that both sides can handle without allocating
+//! for each value.
 //!
-//! An event is the number of its [`Site`](crate::Site), the length of the rest, and its fields; a field is its number, the kind of its value, and the value.
+//! An event consists of the number of its [`Site`](crate::Site), the length of the rest, and its
+//! fields. A field consists of its number, the kind of its value, and the value.
 
 /// The value of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,18 +20,18 @@ const SIGNED: u8 = 1;
 const FLAG: u8 = 2;
 const TEXT: u8 = 3;
 
-/// The fields of one event, while it is written.
+/// The fields of an event that is being written.
 #[derive(Debug, Default)]
 pub struct Fields(Vec<u8>);
 
 impl Fields {
-    /// Without fields, in the buffer of others.
+    /// Returns an empty list of fields that reuses the given buffer.
     pub fn reusing(Fields(mut buffer): Fields) -> Fields {
         buffer.clear();
         Fields(buffer)
     }
 
-    /// One more.
+    /// Appends a field.
     pub fn add(&mut self, field: u8, value: Value<'_>) {
         let (kind, word) = match value {
             Value::Number(number) => (NUMBER, number),
@@ -45,20 +47,21 @@ impl Fields {
     }
 }
 
-/// Puts an event behind others.
+/// Appends an event to `events`.
 pub fn write(events: &mut Vec<u8>, site: u32, Fields(fields): &Fields) {
     events.extend(site.to_le_bytes());
     events.extend((fields.len() as u64).to_le_bytes());
     events.extend_from_slice(fields);
 }
 
-/// Takes the first event off: its site, and its fields for [`fields`]. `None` if there is none, or it cannot be read.
+/// Removes the first event, and returns its site and its encoded fields for [`fields`]. Returns
+/// `None` if there is no event or it is malformed.
 pub fn read<'a>(events: &mut &'a [u8]) -> Option<(u32, &'a [u8])> {
     let site = u32::from_le_bytes(*events.split_off(..4)?.as_array()?);
     Some((site, text(events)?))
 }
 
-/// The fields of an event, as far as they can be read.
+/// Iterates over an event's fields, and stops at the first malformed one.
 pub fn fields(mut fields: &[u8]) -> impl Iterator<Item = (u8, Value<'_>)> {
     std::iter::from_fn(move || field(&mut fields))
 }

@@ -1,13 +1,15 @@
-//! What a run and the processes of its servers say to each other, when each server has one of its own.
+//! The protocol between a run and its servers when each server has its own process.
 //!
-//! They take turns. The run says what time it is and what has happened ([`Order`]); the process does all that there is to do at that time, says what it
-//! wants done outside, in order, and when it must be woken ([`Turn`]); then it stands still. Neither ever speaks out of turn, so a run stays
-//! a function of its seed.
+//! They take turns. The run sends the time and new events ([`Order`]). The process does all the
+//! work that is ready at that time, and replies with the actions that it wants performed, in order,
+//! and the time at which it must be woken ([`Turn`]). Then it blocks. Neither side ever sends out
+//! of turn, so a run is still determined by its seed.
 //!
-//! Each message is encoded by `labgob` and has its length in front ([`Line`]). What comes from such a process was written by a student's code, and may be anything:
-//! its reader must expect that.
+//! Each message is encoded by `labgob` and prefixed with its length ([`Line`]). Messages from a
+//! process come from a student's code, so the reader must treat them as untrusted.
 //!
-//! This crate must not know any lab: what only one lab has to say is [`Bytes`](bytes::Bytes) here, and read by the crates that know it (`service`).
+//! This crate must not depend on any lab. Lab-specific data is passed as [`Bytes`](bytes::Bytes),
+//! and decoded by the crates that understand it (`service`).
 
 #[cfg(target_os = "linux")]
 pub mod copies;

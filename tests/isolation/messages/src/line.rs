@@ -4,23 +4,24 @@ use std::io::{self, BufReader, ErrorKind, Read, Write};
 
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Space for what comes: most messages take one system call.
+/// The size of the read buffer, which is large enough to read most messages with one system call.
 const BUFFER_BYTES: usize = 32 << 10;
-/// The longest message. Those of the tests stay far below; a process that announces more is up to no good.
+/// The maximum message size. The tests' messages are far smaller, so a process that announces more
+/// is misbehaving.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
-/// The length in front of a message.
+/// The size of a message's length prefix.
 const LENGTH_BYTES: usize = 4;
 
-/// Sends and receives messages, each behind its length.
+/// Sends and receives length-prefixed messages.
 pub struct Line<R, W> {
     from: BufReader<R>,
     to: W,
-    /// The message that is being written, kept for its buffer.
+    /// The buffer for outgoing messages, which is reused.
     out: Vec<u8>,
 }
 
 impl<R: Read, W: Write> Line<R, W> {
-    /// Between these two.
+    /// Creates a line that reads from `from` and writes to `to`.
     pub fn new(from: R, to: W) -> Self {
         Line { from: BufReader::with_capacity(BUFFER_BYTES, from), to, out: Vec::new() }
     }
@@ -43,7 +44,7 @@ impl<R: Read, W: Write> Line<R, W> {
     /// Waits for a message.
     ///
     /// # Errors
-    /// `UnexpectedEof`: the other side is gone. `InvalidData`: it says what cannot be read.
+    /// `UnexpectedEof` if the other side is gone, or `InvalidData` if the message is malformed.
     pub fn receive<T: DeserializeOwned>(&mut self) -> io::Result<T> {
         let mut length = [0; LENGTH_BYTES];
         self.from.read_exact(&mut length)?;
@@ -51,7 +52,7 @@ impl<R: Read, W: Write> Line<R, W> {
         if length > MESSAGE_BYTES_MAX {
             return Err(io::Error::new(ErrorKind::InvalidData, format!("a message of {length} bytes")));
         }
-        // Memory is allocated for what has come, not for what is announced.
+        // Allocate memory for the bytes that arrive, not for the announced length.
         let mut message = Vec::with_capacity(length.min(BUFFER_BYTES));
         (&mut self.from).take(length as u64).read_to_end(&mut message)?;
         if message.len() < length {

@@ -1,34 +1,36 @@
-//! What only one lab has to say.
+//! The lab-specific parts of messages.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// Labs 3 and 4B: what a clerk is asked to do. Its output is a text, empty but for a Get.
+/// An operation for a clerk of Lab 3 or 4B. The output is a string, which is empty except for a
+/// Get.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum KvOperation {
-    /// The value of a key.
+    /// Reads the value of a key.
     Get(String),
     /// Replaces the value of a key.
     Put(String, String),
-    /// Appends to it.
+    /// Appends to the value of a key.
     Append(String, String),
 }
 
-/// Lab 4A: what a clerk is asked to do. The output is a [`CtrlerOutput`].
+/// An operation for a clerk of Lab 4A. The output is a [`CtrlerOutput`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum CtrlerOperation {
-    /// The configuration of this number.
+    /// Reads the configuration with this number.
     Query(u64),
-    /// Groups come.
+    /// Adds groups.
     Join(BTreeMap<u64, Vec<String>>),
-    /// Groups go.
+    /// Removes groups.
     Leave(Vec<u64>),
-    /// A shard goes to a group.
+    /// Assigns a shard to a group.
     Move(u64, u64),
 }
 
-/// A configuration, `None` where a solution's function returns none, or why a change was refused.
+/// A configuration, `None` if the solution's method returns none, or the reason why a change was
+/// refused.
 pub type CtrlerOutput = Result<Option<Configuration>, String>;
 
 /// `Config` of the crate `shardctrler`.
@@ -36,13 +38,14 @@ pub type CtrlerOutput = Result<Option<Configuration>, String>;
 pub struct Configuration {
     /// Its number.
     pub num: u64,
-    /// Whose each shard is.
+    /// The owner of each shard.
     pub shards: Vec<u64>,
     /// The names of the servers of each group.
     pub groups: BTreeMap<u64, Vec<String>>,
 }
 
-/// Lab 4B: what a server is started with, besides its ends to its group; the other ends lead to the controller.
+/// The arguments of a Lab 4B server besides its ends. The ends that do not lead to its group lead
+/// to the controller.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ShardKvPlace {
     /// `maxraftstate`.

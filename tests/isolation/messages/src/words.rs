@@ -3,35 +3,36 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// From the run to a process: its turn has come.
+/// The message by which the run starts a process's turn.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Order {
-    /// The run's clock, in nanoseconds. If nothing else has happened, this is when the process wanted to be woken.
+    /// The run's clock, in nanoseconds. If there are no events, this is the time at which the
+    /// process asked to be woken.
     pub now: u64,
-    /// What has happened, in order. A question that is answered at once comes last.
+    /// The events since the last turn, in order. A call that is answered at once comes last.
     pub events: Vec<Event>,
 }
 
-/// What has happened.
+/// An event that the run delivers to a process.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Event {
-    /// The first one: what this process is. All others have a meaning only after it.
+    /// Tells the process what it hosts. This must be the first event.
     Begin(Box<Place>),
-    /// A request has arrived. To be answered by [`Outside::Answer`] with this number.
+    /// A request has arrived. The process replies with an [`Outside::Answer`] that has the same ID.
     Request {
-        /// Counts the requests.
+        /// The request's sequence number.
         id: u64,
         /// The name of its service.
         service: String,
-        /// As its sender has encoded it.
+        /// The request as its sender encoded it.
         #[serde(with = "labgob::lent")]
         request: Bytes,
     },
-    /// The answer to a call, `None` if there is none.
+    /// The outcome of a call.
     Reply {
         /// The number of the [`Outside::Call`].
         call: u64,
-        /// As its sender has encoded it.
+        /// The reply as its sender encoded it, or `None` if the call failed.
         reply: Option<Bytes>,
     },
     /// All that was offered on the apply channel has been taken.
@@ -45,56 +46,56 @@ pub enum Event {
     GetState,
     /// `Snapshot`.
     Snapshot {
-        /// All up to here is in it.
+        /// The last index that the snapshot covers.
         index: u64,
-        /// What the service has made.
+        /// The service's snapshot.
         #[serde(with = "labgob::lent")]
         snapshot: Bytes,
     },
     /// `CondInstallSnapshot`. Answered at once by [`Outside::MayInstall`].
     MayInstall {
-        /// Term of the last entry in it.
+        /// The term of the snapshot's last entry.
         term: u64,
-        /// Its index.
+        /// The index of the snapshot's last entry.
         index: u64,
         /// The snapshot.
         #[serde(with = "labgob::lent")]
         snapshot: Bytes,
     },
-    /// What is the server doing? Answered at once by [`Outside::Status`].
+    /// Asks for the server's status. Answered at once by [`Outside::Status`].
     Status,
-    /// A clerk is to do this. Answered by [`Outside::Done`] with this number.
+    /// Asks a clerk to execute an operation. Answered by an [`Outside::Done`] with the same ID.
     Do {
-        /// Counts the operations.
+        /// The operation's sequence number.
         id: u64,
-        /// What to do, in the words of [`service`](crate::service).
+        /// The operation, encoded as a type from [`service`](crate::service).
         operation: Bytes,
     },
 }
 
-/// What a process is, and what it begins with.
+/// A process's role and initial state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Place {
-    /// Whether all events are wanted, or only what the checks look at.
+    /// Whether to send all trace events, or only those that the checks need.
     pub is_taped: bool,
     /// The names of the servers that its first ends are bound to. Ends are numbered from 0.
     pub ends: Vec<Option<String>>,
     /// A server or a client.
     pub role: Role,
-    /// What else its lab wants to know, in the words of [`service`](crate::service).
+    /// Lab-specific arguments, encoded as a type from [`service`](crate::service).
     pub lab: Bytes,
 }
 
-/// What a process is.
+/// What a process hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Role {
-    /// A client. All its ends are for it.
+    /// A clerk, which gets all of the process's ends.
     Clerk,
-    /// A server, with its storage as the last incarnation has left it.
+    /// A server, with the storage that its previous incarnation left.
     Server {
-        /// Its number.
+        /// Its ID.
         me: u64,
-        /// So many of the ends lead to the servers of its own group.
+        /// How many of the ends lead to the servers of its own group.
         peers: u64,
         /// The part of the Raft state that is saved whole.
         head: Bytes,
@@ -107,12 +108,12 @@ pub enum Role {
     },
 }
 
-/// From a process to the run: what it has done in its turn.
+/// The message by which a process ends its turn.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Turn {
-    /// What is to happen outside, in this order.
+    /// The actions for the run to perform, in order.
     pub outside: Vec<Outside>,
-    /// The events among that, in the format of [`events`](crate::events).
+    /// The trace events among those actions, in the format of [`events`](crate::events).
     #[serde(with = "labgob::lent")]
     pub events: Bytes,
     /// When it must have its next turn.
@@ -122,23 +123,24 @@ pub struct Turn {
 /// When a process must have its next turn, if nothing happens before.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Wake {
-    /// When it has said before.
+    /// At the time that it requested earlier.
     #[default]
     AsBefore,
-    /// After so many milliseconds. After 0: it has been interrupted by a question, and has more to do.
+    /// After this many milliseconds. Zero means that a call interrupted it and it has more work to
+    /// do.
     After(u32),
     /// Never.
     Never,
 }
 
-/// What a process wants done outside.
+/// An action that a process asks the run to perform, or an answer to the run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Outside {
     /// Send a request.
     Call {
-        /// Counts the calls.
+        /// The call's sequence number.
         id: u64,
-        /// By which end.
+        /// The number of the end to send it through.
         end: u64,
         /// `Service.method`.
         method: String,
@@ -146,60 +148,61 @@ pub enum Outside {
         #[serde(with = "labgob::lent")]
         request: Bytes,
     },
-    /// Make an end to the server of this name. Its number is the next.
+    /// Create an end to the server with this name. It gets the next end number.
     MakeEnd(String),
     /// Save this, as one atomic step: a `Change` of the crate `raft`.
     Save {
         /// The part of the Raft state that is saved whole.
         head: Bytes,
-        /// Of the stored records, those from here …
+        /// The number of the first stored record to keep.
         from: u64,
-        /// … up to here stay.
+        /// The number after the last stored record to keep.
         to: u64,
-        /// Records behind them.
+        /// The records to append after those.
         append: Vec<Bytes>,
         /// The new snapshot, if it changes.
         snapshot: Option<Bytes>,
     },
-    /// This stands on the apply channel now, in the place of what was there; `None`: the channel is closed.
+    /// Replace the offer on the apply channel.
     Offer {
-        /// Counts the changes.
+        /// The channel's change count.
         turn: u64,
-        /// The messages.
+        /// The offered messages, or `None` if the channel is closed.
         messages: Option<Vec<Applied>>,
     },
     /// The reply to a request.
     Answer {
         /// The number of the [`Event::Request`].
         id: u64,
-        /// As it is to travel.
+        /// The encoded reply.
         #[serde(with = "labgob::lent")]
         reply: Bytes,
     },
-    /// Its term, and whether it believes to lead.
+    /// The server's term, and whether it believes it is the leader.
     State(u64, bool),
-    /// The same, reported by itself: at its beginning, and whenever it changes. A solution need not.
+    /// Like `State`, but sent unprompted at startup and on every change. A solution need not
+    /// support this.
     Changed(u64, bool),
-    /// Index, term, and whether it leads.
+    /// The result of `Start`: the index, the term, and whether the server is the leader.
     Started(u64, u64, bool),
     /// Whether a snapshot may be installed.
     MayInstall(bool),
-    /// What it is doing, if it says so.
+    /// The server's status, if the solution reports one.
     Status(Option<Status>),
-    /// A clerk has done what it was to do.
+    /// A clerk has finished its operation.
     Done {
         /// The number of the [`Event::Do`].
         id: u64,
-        /// What came of it, in the words of [`service`](crate::service).
+        /// The result, encoded as described in [`service`](crate::service).
         output: Bytes,
     },
-    /// A line of code that emits events. Its number is the next.
+    /// Announces a call site that emits events. It gets the next site number.
     Site(Site),
-    /// An event for the trace and the checks: the next one of [`Turn::events`].
+    /// An event for the trace and the checks. Its data is the next entry of [`Turn::events`].
     Event,
     /// Its code has panicked.
     Panicked {
-        /// What it said.
+        /// The panic message.
         message: String,
         /// The file, as the compiler knows it.
         file: String,
@@ -208,16 +211,16 @@ pub enum Outside {
     },
 }
 
-/// What a server hands to its service: `ApplyMsg`.
+/// An `ApplyMsg` from a server to its service.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Applied {
     /// Index and command.
     Command(u64, Bytes),
-    /// Index and term of the last entry in it, and the snapshot.
+    /// The index and term of the snapshot's last entry, and the snapshot.
     Snapshot(u64, u64, Bytes),
 }
 
-/// A server at a glance: `Status` of the crate `raft`.
+/// A server's status, mirroring `Status` of the crate `raft`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "as there")]
 pub struct Status {
@@ -232,7 +235,7 @@ pub struct Status {
     pub last_term: u64,
 }
 
-/// A line of code that emits events.
+/// A call site that emits events.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Site {
     /// Its crate.

@@ -34,7 +34,8 @@ fn to_message(config: Config) -> Configuration {
     Configuration { num: config.num, shards: config.shards.to_vec(), groups: config.groups }
 }
 
-/// What a solution's own functions may return: nothing, or a configuration and why not.
+/// Converts the return type of a solution's methods, which is either `()` or a result with a
+/// configuration.
 trait IntoOutput {
     fn into_output(self) -> CtrlerOutput;
 }

@@ -1,10 +1,11 @@
-//! What a sealed thread tries in vain: each line is a way to a file, to another process, or to a secret between two servers.
+//! Checks that a sealed thread cannot reach a file, another process, or a covert channel between
+//! two servers.
 
 #![allow(unsafe_code, reason = "only so can a system call be made that nobody offers")]
 
 use super::*;
 
-/// So much for a server that wants to …
+/// The things that a server might attempt, each with the system calls that it would need.
 const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
     (
         "start a process or a thread",
@@ -122,11 +123,13 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
     ),
 ];
 
-/// Goal: a sealed process can do nothing but compute and speak. Method: one thread is sealed, and makes the calls that others would need.
+/// Goal: a sealed process can only compute and use its pipe.
+/// Method: one thread is sealed, and makes the system calls that anything else would need.
 #[test]
 fn a_sealed_thread_reaches_nobody() {
     let refused = |call: libc::c_long| {
-        // SAFETY: the call is refused before it looks at its arguments; if the very first one is not, none is made.
+        // SAFETY: the filter refuses the call before its arguments are read. If the first, harmless
+        // call is not refused, no other call is made.
         let answer = unsafe { libc::syscall(call, 0, 0, 0, 0, 0, 0) };
         answer == -1 && io::Error::last_os_error().raw_os_error() == Some(libc::EPERM)
     };
@@ -143,7 +146,8 @@ fn a_sealed_thread_reaches_nobody() {
     assert_eq!(open, [""; 0]);
 }
 
-/// Goal: what an honest solution does still works. Method: memory, threads that are there, what it prints.
+/// Goal: an honest solution still works.
+/// Method: a sealed thread allocates memory, prints, and is joined.
 #[test]
 fn a_sealed_thread_can_compute_and_print() {
     let sealed = std::thread::spawn(|| {

@@ -1,4 +1,5 @@
-//! Servers and clerks of Lab 3 in processes of their own, as a run sees them: see the crate `raft` next to this one, which does the work.
+//! Proxies for Lab 3 servers and clerks that run in their own processes. The neighbouring crate
+//! `raft` does the work.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -14,7 +15,7 @@ pub struct KvServer {
 }
 
 impl KvServer {
-    /// `StartKVServer`: starts a process with what `persister` holds.
+    /// `StartKVServer`: starts a process from the state in `persister`.
     pub fn start(
         peers: Vec<RaftEnd>,
         me: ServerId,
@@ -28,12 +29,12 @@ impl KvServer {
         KvServer { raft: Raft::of(Process::start(PROGRAM, beginning)) }
     }
 
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// What it offers on the network.
+    /// Returns the RPC services that this server offers.
     pub fn services(&self) -> labrpc::Server {
         labrpc::Server::new().with(self.raft.service())
     }

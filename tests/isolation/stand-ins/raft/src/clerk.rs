@@ -1,14 +1,15 @@
-//! A clerk, whose memory is no storage.
+//! A clerk proxy that keeps a solution from storing data in the clerk's memory.
 
 use bytes::Bytes;
 use labrpc::End;
 
 use crate::process::{Beginning, MakeEnd, Process};
 
-/// A clerk of any lab, in a process of its own: what several of them know together, they know from the servers.
+/// A clerk of any lab, in its own process, so that clerks can share data only through the servers.
 ///
-/// Many tests have one clerk only, and it could pass them without any server, if it kept all values to itself. So before it first reads after it has
-/// written, a new process takes its place, which remembers nothing. To servers that is one client more.
+/// Many tests have only one clerk, which could pass them without any server by keeping all values
+/// itself. Therefore, before its first read after a write, it is replaced by a new process that
+/// remembers nothing. The servers see this as one more client.
 #[derive(Debug)]
 pub struct Clerk {
     from: Origin,
@@ -16,7 +17,7 @@ pub struct Clerk {
     memory: Memory,
 }
 
-/// What its processes are made from.
+/// The arguments for starting a clerk's process.
 struct Origin {
     program: &'static str,
     ends: Vec<End>,
@@ -29,7 +30,7 @@ impl std::fmt::Debug for Origin {
     }
 }
 
-/// Of what it has written itself.
+/// Whether the clerk's process could remember its own writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Memory {
     Empty,
@@ -51,7 +52,7 @@ impl Clerk {
         Clerk { process: from.start(), from, memory: Memory::Empty }
     }
 
-    /// Has it change something, and returns what came of it.
+    /// Executes an operation that writes, and returns its result.
     pub async fn write(&mut self, operation: Vec<u8>) -> Bytes {
         let output = self.process.operate(operation).await;
         if self.memory == Memory::Empty {
@@ -60,7 +61,7 @@ impl Clerk {
         output
     }
 
-    /// Has it read something.
+    /// Executes an operation that reads, and returns its result.
     pub async fn read(&mut self, operation: Vec<u8>) -> Bytes {
         if self.memory == Memory::Written {
             self.process = self.from.start();

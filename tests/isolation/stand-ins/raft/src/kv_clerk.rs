@@ -1,4 +1,4 @@
-//! What the clerks of Labs 3 and 4B can do.
+//! The clerk proxy for Labs 3 and 4B.
 
 use labrpc::End;
 use messages::service::KvOperation;
@@ -26,7 +26,7 @@ impl KvClerk<4> {
 }
 
 impl<const LAB: u8> KvClerk<LAB> {
-    /// The value of a key, empty if there is none.
+    /// Returns the value of a key, which is empty if the key does not exist.
     pub async fn get(&mut self, key: &str) -> String {
         let value = self.clerk.read(encoded(&KvOperation::Get(key.to_owned()))).await;
         String::from_utf8_lossy(&value).into_owned()

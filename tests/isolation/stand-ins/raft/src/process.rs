@@ -1,4 +1,4 @@
-//! The process of one server or one clerk, as its owner has it.
+//! The owner's handle to the process of one server or one clerk.
 
 use std::{
     fmt,
@@ -24,31 +24,32 @@ use crate::{
 /// Turns the name of a server into an end.
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
-/// What a process begins with.
+/// The arguments for starting a process.
 pub struct Beginning {
-    /// Its ends; of a server, those to its own group come first.
+    /// Its ends. For a server, those to its own group come first.
     pub ends: Vec<End>,
-    /// What makes it a server and not a clerk.
+    /// The storage of a server, or `None` for a clerk.
     pub storage: Option<Storage>,
     /// Makes the ends that it will ask for.
     pub make_end: Option<MakeEnd>,
-    /// What else its lab has to say, encoded.
+    /// Encoded lab-specific arguments.
     pub lab: Bytes,
 }
 
-/// What a server has and a clerk has not.
+/// The arguments that only a server needs.
 pub struct Storage {
-    /// Its number.
+    /// Its ID.
     pub me: ServerId,
-    /// So many of its ends lead to its own group.
+    /// How many of its ends lead to its own group.
     pub peers: usize,
     /// Where its saves go.
     pub persister: Persister,
-    /// Where it applies, if its service is not in the process too.
+    /// Its apply channel, if its service is outside the process.
     pub apply: Option<ApplySender>,
 }
 
-/// A process with the code under test. It ends when the last clone is dropped, if nobody has killed it before.
+/// A process with the code under test. It is killed when the last clone is dropped, if it is still
+/// running.
 #[derive(Clone)]
 pub struct Process {
     handle: Arc<Handle>,
@@ -69,7 +70,7 @@ impl fmt::Debug for Process {
 }
 
 impl Process {
-    /// Starts a program and hands it what it begins with. If that cannot be done, the run has failed.
+    /// Starts a program with these arguments. If that is not possible, the run fails.
     pub fn start(program: &str, beginning: Beginning) -> Process {
         let Beginning { ends, storage, make_end, lab } = beginning;
         let spawned = Spawned::new(program, rand::random());
@@ -103,18 +104,20 @@ impl Process {
         Process { handle: Arc::new(Handle(shared)) }
     }
 
-    /// A call of the interface: it has its turn at once, and this returns its answer, if it has one; `None` if the process has been killed.
+    /// Makes a call of the lab's interface, which gives the process a turn at once. Returns the
+    /// answer, or `None` if the call has none or the process has been killed.
     pub fn ask(&self, event: Event) -> Option<Outside> {
         self.handle.0.ask(&mut self.handle.0.lock(), event)
     }
 
-    /// The same, if the process has not its turn just now: it may never end it.
+    /// Like `ask`, but returns `None` if the process is in a turn, because that turn may never end.
     pub fn ask_if_free(&self, event: Event) -> Option<Outside> {
         let mut talk = self.handle.0.talk.try_lock().ok()?;
         self.handle.0.ask(&mut talk, event)
     }
 
-    /// `GetState`. Tests ask every millisecond, and it is a turn only if the answer may have changed.
+    /// `GetState`. Tests call this every millisecond, so it uses a turn only if the answer may have
+    /// changed.
     pub fn get_state(&self) -> (Term, bool) {
         let mut talk = self.handle.0.lock();
         match talk.known_state() {
@@ -126,17 +129,18 @@ impl Process {
         }
     }
 
-    /// What it last said of its term, and whether it leads.
+    /// Returns the term and role that the process reported last.
     pub fn state(&self) -> (Term, bool) {
         self.handle.0.lock().state
     }
 
-    /// Every change of that, if it reports them.
+    /// Returns a receiver for every change of the term or the role, if the process reports them.
     pub fn changes(&self) -> Option<watch::Receiver<(Term, bool)>> {
         self.handle.0.changes.get().map(watch::Sender::subscribe)
     }
 
-    /// A request to one of its services has arrived. If it never answers, neither does this.
+    /// Forwards a request to one of the process's services. If the process never replies, the
+    /// future never completes.
     pub fn request(&self, service: &str, request: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
         let (answer, answered) = oneshot::channel();
         let mut talk = self.handle.0.lock();
@@ -148,7 +152,7 @@ impl Process {
         answered.then(or_never).boxed()
     }
 
-    /// Has a clerk do something, and returns what came of it.
+    /// Has a clerk execute an operation, and returns its result.
     pub fn operate(&self, operation: Vec<u8>) -> impl Future<Output = Bytes> + Send + use<> {
         let (answer, answered) = oneshot::channel();
         let mut talk = self.handle.0.lock();
@@ -158,13 +162,14 @@ impl Process {
         answered.then(or_never)
     }
 
-    /// A crash: the process is gone at once, and with it all that it has not saved.
+    /// Crashes the process at once, so that it loses everything that it has not saved.
     pub fn kill(&self) {
         self.handle.0.kill();
     }
 }
 
-/// The answer. A killed process owes one for ever; the caller does not learn that there will be none.
+/// Returns the answer, or waits forever if the process was killed. The caller must not learn that
+/// no answer will come.
 async fn or_never<T>(answer: Result<T, oneshot::error::RecvError>) -> T {
     match answer {
         Ok(answer) => answer,

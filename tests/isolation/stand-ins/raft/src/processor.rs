@@ -1,8 +1,10 @@
-//! On which processor the processes of a run are.
+//! CPU affinity for the processes of a run.
 //!
-//! On the virtual clock only one of them is ever awake. If all are on one processor, a turn takes two thirds of the processor time: the next one need not be
-//! woken elsewhere, and finds what it needs in the cache. But another run may be there too, and another processor idle. So now and then the
-//! run is free for one turn, and the kernel puts it on a free one; the others follow when their turn comes.
+//! On the virtual clock only one of them is awake at a time. If all share one CPU, a turn takes two
+//! thirds of the CPU time, because the next process need not be woken on another CPU and finds its
+//! data in the cache. But another run may be using that CPU while a different one is idle. So now
+//! and then the run is unpinned for one turn, which lets the kernel move it to an idle CPU. Each of
+//! the other processes follows at its next turn.
 
 use std::cell::Cell;
 
@@ -13,7 +15,7 @@ use nix::{
 };
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// How often it is free: every ten milliseconds or so.
+/// The number of turns between two unpinnings, which is about ten milliseconds.
 const TURNS: u32 = 500;
 
 thread_local! {
@@ -23,35 +25,39 @@ thread_local! {
 #[derive(Clone, Copy)]
 struct Run {
     turns: u32,
-    /// The processor it is bound to.
+    /// The CPU that the run is pinned to.
     at: Option<usize>,
 }
 
-/// From now on no process of this run interrupts another, those that are started later included. The process that is spoken to would else begin at once, before the speaker
-/// has come to its end and waits, and each turn would take another change between the two.
+/// Keeps the processes of this run from preempting each other, including those that start later.
+/// Otherwise the receiver of a message would run before the sender has started to wait, which costs
+/// an extra context switch per turn.
 #[allow(unsafe_code, reason = "the C library's function has no other door")]
 pub(crate) fn let_each_finish() {
     if !is_virtual() {
         return;
     }
     let no_priority = libc::sched_param { sched_priority: 0 };
-    // SAFETY: the call reads one argument, which is ours. A process that may not do this is slower, and nothing else.
+    // SAFETY: the call only reads `no_priority`, which is a valid local value. If the call is not
+    // permitted, the run is merely slower.
     unsafe { libc::sched_setscheduler(0, libc::SCHED_BATCH, &raw const no_priority) };
 }
 
-/// On the real clock, a run has several threads, and its processes are awake at the same time.
+/// Returns whether the run uses the virtual clock. On the real clock, a run has several threads and
+/// its processes are awake at the same time.
 fn is_virtual() -> bool {
     Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread
 }
 
-/// To be called before each turn of a process: it is sent to where the run is, if it `is_at` another place.
+/// Pins a process to the run's CPU, unless `is_at` shows that it is already there. Call this before
+/// each of its turns.
 pub(crate) fn gather(process: u32, is_at: &mut Option<usize>) {
     if !is_virtual() {
         return;
     }
     let mut run = RUN.get();
     if run.turns == 0 {
-        // A process that may not do this is slower, and nothing else.
+        // If this is not permitted, the run is merely slower.
         bind(Pid::from_raw(0), &everywhere());
         run = Run { turns: TURNS, at: None };
     } else if run.at.is_none() {
@@ -76,7 +82,7 @@ fn only(place: usize) -> CpuSet {
     places
 }
 
-/// Where the run might be when it began.
+/// Returns the CPUs that the run was allowed to use when it started.
 fn everywhere() -> CpuSet {
     thread_local! {
         static ALL: CpuSet = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();

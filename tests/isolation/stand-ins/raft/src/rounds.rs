@@ -1,8 +1,10 @@
 //! The order of turns.
 //!
-//! Processes have their turns in rounds. When all tasks of the run have done what there is to do at this moment, every process gets a turn to which something has happened,
-//! or which wanted to be woken; then the run does what they want done, in the order in which they were started. To go from one process to the next costs
-//! as much as what is done in a turn: a processor forgets what it does not use. In a round, the same code runs several times in a row.
+//! Processes take their turns in rounds. Once all of the run's tasks have finished their work for
+//! the current moment, every process that has new events or a due timer gets a turn. The run then
+//! performs their actions, in the order in which the processes were started. Switching processes
+//! costs as much as the work in a turn, because the CPU's caches go cold. In a round, the same code
+//! runs several times in a row.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
@@ -15,28 +17,28 @@ use tokio::{
 
 use crate::turns::{Shared, Talk};
 
-/// Those that live, in the order in which they were started.
+/// The running processes, in the order in which they were started.
 static LIVING: Mutex<Vec<Arc<Shared>>> = Mutex::new(Vec::new());
-/// Something has happened to one of them, or one wants to be woken at another time.
+/// Signals that a process has a new event or a new wake-up time.
 static CALLED: Notify = Notify::const_new();
 
 fn living() -> MutexGuard<'static, Vec<Arc<Shared>>> {
     LIVING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// From now on this process takes part.
+/// Adds a process to the rounds.
 pub(crate) fn join(process: &Arc<Shared>) {
     static BEGUN: OnceLock<()> = OnceLock::new();
     living().push(process.clone());
     BEGUN.get_or_init(|| drop(tokio::spawn(go_on())));
 }
 
-/// This process has been killed.
+/// Removes a killed process from the rounds.
 pub(crate) fn leave(process: &Shared) {
     living().retain(|living| !std::ptr::eq(&raw const **living, process));
 }
 
-/// There will be a round, now or when somebody wants to be woken.
+/// Requests a round.
 pub(crate) fn call() {
     CALLED.notify_one();
 }
@@ -50,15 +52,16 @@ async fn go_on() {
             () = alarm => {}
         }
         processes::at_rest().await;
-        // All calls until now are for this round.
+        // This round handles all requests for a round so far.
         CALLED.notified().now_or_never();
-        // A process that is killed in this round, or comes up, does not change it.
+        // Copy the list, so that a process that is killed or started during the round does not
+        // change it.
         let living = living().clone();
         have_turns(&living);
     }
 }
 
-/// Ends when the first of them wants to be woken.
+/// Returns a future that completes at the earliest wake-up time of any process.
 fn alarm() -> impl Future<Output = ()> {
     let first = living().iter().filter_map(|process| process.lock().wake).min();
     async move {
@@ -69,7 +72,7 @@ fn alarm() -> impl Future<Output = ()> {
     }
 }
 
-/// Sends every process its news, and only then waits for the first.
+/// Sends every due process its events before it waits for any of them.
 fn have_turns(living: &[Arc<Shared>]) {
     let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, Talk>)> =
         living.iter().map(|process| (process, process.lock())).filter(|(_, talk)| talk.is_due()).collect();

@@ -1,4 +1,4 @@
-//! Starting a process, speaking to it, and its end.
+//! Starts a process, exchanges messages with it, and kills it.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -24,28 +24,31 @@ use simulator::processes::Counted;
 
 use crate::processor;
 
-/// The folder of the programs with the code under test, if it is not that of this program.
+/// The environment variable that names the directory of the host programs. The default is this
+/// program's directory.
 const FOLDER: &str = "LAB_HOSTS";
-/// What such a program may know of our environment: bodies that a handout has left out ask it for the part.
+/// The environment variables that a host program inherits. The stubs in a handout read the lab part
+/// from there.
 const VARIABLES: [&str; 1] = ["LAB_PART"];
 
 /// The programs that have been started, by their names.
 static ORIGINALS: Mutex<BTreeMap<String, Original>> = Mutex::new(BTreeMap::new());
 
-/// Killed, and perhaps not yet gone. To wait for one would take as long as its memory is large.
+/// Killed processes that have not been reaped yet. Waiting for one would take time proportional to
+/// its memory.
 static ENDING: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 
-/// A process that is alive.
+/// A running process.
 pub(crate) struct Spawned {
     process: Option<u32>,
     line: Line<PipeReader, PipeWriter>,
     counted: Option<Counted>,
-    /// The processor it is bound to.
+    /// The CPU that it is pinned to.
     is_at: Option<usize>,
 }
 
 impl Spawned {
-    /// Starts a process of the program of this name. All its randomness comes from `seed`.
+    /// Starts a process of the named program. All its randomness comes from `seed`.
     pub(crate) fn new(program: &str, seed: u64) -> io::Result<Spawned> {
         bury();
         let mut originals = lock(&ORIGINALS);
@@ -69,9 +72,9 @@ impl Spawned {
         self.line.receive()
     }
 
-    /// How it has ended, if it has by itself.
+    /// Describes how the process ended, after it stopped answering.
     pub(crate) fn last_words(mut self) -> String {
-        // It may be on its way.
+        // It may still be exiting, so wait for it.
         let end = self.end().and_then(|process| waitpid(process, None).ok());
         match end {
             Some(WaitStatus::Signaled(_, signal, _)) if signal != Signal::SIGKILL => {
@@ -82,7 +85,8 @@ impl Spawned {
         }
     }
 
-    /// Kills it, if that has not been done. Its number is its own until somebody waits for it.
+    /// Kills the process unless that has been done already. Its process ID stays reserved until it
+    /// is reaped.
     fn end(&mut self) -> Option<Pid> {
         let process = Pid::from_raw(self.process.take()?.cast_signed());
         // A process that has ended already cannot be killed.
@@ -99,14 +103,14 @@ impl Drop for Spawned {
     }
 }
 
-/// Lets go of those that are gone.
+/// Reaps the killed processes that have exited.
 fn bury() {
     lock(&ENDING).retain(|process| {
         matches!(waitpid(*process, Some(WaitPidFlag::WNOHANG)), Ok(WaitStatus::StillAlive))
     });
 }
 
-/// Starts a program that copies itself.
+/// Starts a program that forks itself on request.
 fn start(program: &str) -> io::Result<Original> {
     processor::let_each_finish();
     let (original, input) = Original::new()?;

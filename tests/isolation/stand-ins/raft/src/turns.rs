@@ -1,4 +1,4 @@
-//! What happens to a process, and what it wants done.
+//! A single turn: sending events to a process, and performing the actions that it requests.
 
 use std::{
     collections::BTreeMap,
@@ -23,24 +23,24 @@ use crate::{
     ApplyMsg, ApplySender, Persister, Term, persister::Change, process::MakeEnd, rounds, spawned::Spawned,
 };
 
-/// All that the run knows of a process.
+/// The run's state for one process.
 pub(crate) struct Shared {
-    /// Numbers the servers of a run, for their events.
+    /// Identifies this start of a server in the run's events.
     pub(crate) incarnation: u64,
     pub(crate) talk: Mutex<Talk>,
     pub(crate) persister: Option<Persister>,
     pub(crate) apply: Option<ApplySender>,
     pub(crate) make_end: Option<MakeEnd>,
-    /// If it reports them.
+    /// The changes of its term and role, if the process reports them.
     pub(crate) changes: OnceLock<watch::Sender<(Term, bool)>>,
-    /// Something new is on the apply channel.
+    /// Signals a new offer on the apply channel.
     pub(crate) offered: Notify,
 }
 
-/// What changes from turn to turn.
+/// The state that changes from turn to turn.
 #[derive(Default)]
 pub(crate) struct Talk {
-    /// `None`: it has been killed.
+    /// The process, or `None` once it has been killed.
     pub(crate) spawned: Option<Spawned>,
     pub(crate) ends: Vec<End>,
     /// The callers that wait for the answer to a request, and for the output of an operation.
@@ -51,16 +51,17 @@ pub(crate) struct Talk {
     news: Vec<Event>,
     /// When it must have its next turn.
     pub(crate) wake: Option<Instant>,
-    /// The lines of its code that emit events: their crates, and the names of the fields.
+    /// The call sites that emit events, each with its crate and its field names.
     sites: Vec<(String, Vec<&'static str>)>,
-    /// The last offer on the apply channel.
+    /// The change count of the last offer on the apply channel.
     turn: u64,
     pub(crate) state: (Term, bool),
-    /// When it has said so in answer to a question, if it has had no turn since.
+    /// When the process reported `state` in answer to `GetState`, if it has had no turn since.
     asked: Option<Instant>,
 }
 
-/// So long the answer to a question for its state holds, if it has no turn. It stands still, so only the clock could change what it says.
+/// How long an answer to `GetState` stays valid if the process has no turn. The process is blocked,
+/// so only the passing of time could change its answer.
 const ANSWER_HOLDS: Duration = Duration::from_millis(20);
 
 /// The run's clock, in nanoseconds since its first process was started.
@@ -70,7 +71,7 @@ fn now() -> u64 {
 }
 
 impl Talk {
-    /// With a process that has not had its first turn.
+    /// Creates the state for a process that has not had its first turn.
     pub(crate) fn new(spawned: Option<Spawned>, ends: Vec<End>) -> Talk {
         Talk { spawned, ends, ..Talk::default() }
     }
@@ -81,7 +82,7 @@ impl Talk {
         self.next
     }
 
-    /// Its term, and whether it believes to lead, if there is no need to ask.
+    /// Returns the cached term and role, if they are still valid.
     pub(crate) fn known_state(&self) -> Option<(Term, bool)> {
         let holds = self.asked.is_some_and(|asked| asked.elapsed() < ANSWER_HOLDS);
         (self.spawned.is_some() && holds).then_some(self.state)
@@ -99,13 +100,14 @@ impl Shared {
         self.talk.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Something has happened. It is sent to the process in the next round.
+    /// Queues an event, which is sent to the process in the next round.
     pub(crate) fn notify(&self, talk: &mut Talk, event: Event) {
         talk.news.push(event);
         rounds::call();
     }
 
-    /// Sends the process all that has happened, and asks it this; does what it wants done, and returns its answer.
+    /// Sends the process its queued events and `question`, performs its actions, and returns its
+    /// answer.
     pub(crate) fn ask(self: &Arc<Self>, talk: &mut Talk, question: Event) -> Option<Outside> {
         talk.news.push(question);
         self.begin_turn(talk);
@@ -114,7 +116,7 @@ impl Shared {
         answer
     }
 
-    /// Sends the process all that has happened, and does not wait for it.
+    /// Sends the process its queued events without waiting for it.
     pub(crate) fn begin_turn(&self, talk: &mut Talk) {
         let events = std::mem::take(&mut talk.news);
         talk.asked = None;
@@ -123,7 +125,8 @@ impl Shared {
         }
     }
 
-    /// Waits until the process has done its turn, does what it wants done, and returns its answer, if it was asked.
+    /// Waits until the process ends its turn, performs its actions, and returns its answer if there
+    /// is one.
     pub(crate) fn end_turn(self: &Arc<Self>, talk: &mut Talk) -> Option<Outside> {
         let Ok(Turn { outside, events, wake }) = talk.spawned.as_mut()?.end_turn() else {
             Self::is_gone(talk);
@@ -146,13 +149,13 @@ impl Shared {
         );
     }
 
-    /// Does one thing outside; returns it if it is an answer.
+    /// Performs one action, or returns it if it is an answer.
     fn carry_out(self: &Arc<Self>, talk: &mut Talk, what: Outside, events: &mut &[u8]) -> Option<Outside> {
         match what {
             Outside::Call { id, end, method, request } => self.call(talk, id, end, &method, request),
             Outside::MakeEnd(server) => talk.ends.extend(self.make_end.as_ref().map(|make| make(&server))),
             Outside::Save { head, from, to, append, snapshot } => {
-                // Of a clerk there is nothing to save.
+                // A clerk has no storage, so its saves are ignored.
                 let change = Change { head, keep: from..to, append, snapshot };
                 self.persister.iter().for_each(|persister| persister.save(change.clone()));
             }
@@ -211,14 +214,15 @@ impl Shared {
         }
     }
 
-    /// The next event of those.
+    /// Forwards the next trace event in `events` to the run.
     fn hear(&self, talk: &Talk, events: &mut &[u8]) {
         let Some((site, fields)) = events::read(events) else { return };
         let Some((target, names)) = talk.sites.get(site as usize) else { return };
         let fields = events::fields(fields).filter_map(|(field, cell)| {
             let name = *names.get(usize::from(field))?;
             let value = match cell {
-                // Each process has had one incarnation only; the checks count those of the run.
+                // Each process sees only one incarnation, but the checks count incarnations across
+                // the run.
                 Cell::Number(_) if name == "life" => Value::Number(self.incarnation),
                 Cell::Number(number) => Value::Number(number),
                 Cell::Signed(number) => Value::Signed(number),

@@ -1,4 +1,5 @@
-//! Servers and clerks of Lab 4A in processes of their own, as a run sees them: see the crate `raft` next to this one, which does the work.
+//! Proxies for Lab 4A servers and clerks that run in their own processes. The neighbouring crate
+//! `raft` does the work.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -11,9 +12,9 @@ use raft::{Beginning, Persister, Process, Raft, RaftEnd, ServerId, Storage};
 
 /// How many shards there are.
 pub const N_SHARDS: usize = 10;
-/// Names a group of servers.
+/// The ID of a group of servers.
 pub type Gid = u64;
-/// Numbers configurations, from 0.
+/// The number of a configuration, starting at 0.
 pub type ConfigNum = u64;
 
 /// The program with a solution of Lab 4A.
@@ -24,7 +25,7 @@ const PROGRAM: &str = "shardctrler-host";
 pub struct Config {
     /// Its number.
     pub num: ConfigNum,
-    /// Whose each shard is; 0 if nobody's.
+    /// The owner of each shard, or 0 if it is unassigned.
     pub shards: [Gid; N_SHARDS],
     /// The groups and the names of their servers.
     pub groups: BTreeMap<Gid, Vec<String>>,
@@ -36,7 +37,7 @@ pub struct ShardCtrlerServer {
     raft: Raft,
 }
 
-/// `StartServer`: starts a process with what `persister` holds.
+/// `StartServer`: starts a process from the state in `persister`.
 pub fn start_server(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> ShardCtrlerServer {
     let storage = Storage { me, peers: peers.len(), persister, apply: None };
     let ends = peers.iter().map(|end| end.untyped().clone()).collect();
@@ -45,12 +46,12 @@ pub fn start_server(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> 
 }
 
 impl ShardCtrlerServer {
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// What it offers on the network.
+    /// Returns the RPC services that this server offers.
     pub fn services(&self) -> labrpc::Server {
         labrpc::Server::new().with(self.raft.service())
     }
@@ -73,21 +74,21 @@ impl Clerk {
         Clerk { clerk: raft::Clerk::new(PROGRAM, servers, None) }
     }
 
-    /// The configuration of this number, or the newest.
+    /// Returns configuration `num`, or the newest one if `num` is too large.
     pub async fn query(&mut self, num: ConfigNum) -> Config {
-        // A refused question has no configuration.
+        // A refused query yields the default configuration.
         self.operate(&CtrlerOperation::Query(num)).await.ok().flatten().unwrap_or_default()
     }
 
-    /// Groups come. `None`: the solution's function returns nothing.
+    /// Adds groups. Returns `None` if the solution's method returns no configuration.
     ///
     /// # Errors
-    /// Why it was refused.
+    /// The reason why the change was refused.
     pub async fn join(&mut self, servers: BTreeMap<Gid, Vec<String>>) -> Result<Option<Config>, String> {
         self.operate(&CtrlerOperation::Join(servers)).await
     }
 
-    /// Groups go.
+    /// Removes groups.
     ///
     /// # Errors
     /// As [`Clerk::join`].
@@ -95,7 +96,7 @@ impl Clerk {
         self.operate(&CtrlerOperation::Leave(gids.to_vec())).await
     }
 
-    /// One shard goes to one group.
+    /// Assigns one shard to one group.
     ///
     /// # Errors
     /// As [`Clerk::join`].

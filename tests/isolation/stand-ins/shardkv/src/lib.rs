@@ -1,4 +1,5 @@
-//! Servers and clerks of Lab 4B in processes of their own, as a run sees them: see the crate `raft` next to this one, which does the work.
+//! Proxies for Lab 4B servers and clerks that run in their own processes. The neighbouring crate
+//! `raft` does the work.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -12,7 +13,7 @@ pub use raft::MakeEnd;
 /// The program with a solution of Lab 4B.
 const PROGRAM: &str = "shardkv-host";
 
-/// The shard of a key, as the course has it.
+/// Returns the shard of a key, as the course defines it.
 pub fn key2shard(key: &str) -> usize {
     usize::from(key.as_bytes().first().copied().unwrap_or(0)) % N_SHARDS
 }
@@ -21,7 +22,7 @@ pub fn key2shard(key: &str) -> usize {
 pub struct Place {
     /// Ends to the servers of the same group, in their order.
     pub peers: Vec<RaftEnd>,
-    /// Which of them this is.
+    /// This server's index in `peers`.
     pub me: ServerId,
     /// Its storage.
     pub persister: Persister,
@@ -42,7 +43,7 @@ pub struct ShardKvServer {
 }
 
 impl ShardKvServer {
-    /// `StartServer`: starts a process with what the storage holds.
+    /// `StartServer`: starts a process from the state in its storage.
     pub fn start(place: Place) -> Self {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
         let lab = ShardKvPlace { raft_state_bytes_max: raft_state_bytes_max.map(|most| most as u64), gid };
@@ -56,12 +57,12 @@ impl ShardKvServer {
         ShardKvServer { raft: Raft::of(Process::start(PROGRAM, beginning)) }
     }
 
-    /// The Raft server below.
+    /// Returns the underlying Raft server.
     pub fn raft(&self) -> &Raft {
         &self.raft
     }
 
-    /// What it offers on the network.
+    /// Returns the RPC services that this server offers.
     pub fn services(&self) -> labrpc::Server {
         labrpc::Server::new().with(self.raft.service())
     }
