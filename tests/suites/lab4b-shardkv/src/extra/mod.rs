@@ -1,4 +1,5 @@
-//! Extra tests: what the official ones seem to check, but let through. They are ours, not the course's.
+//! Extra tests for bugs that the official tests seem to cover but miss. They are not part of the
+//! course.
 
 mod bounds;
 mod faults;
