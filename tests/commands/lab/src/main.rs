@@ -3,17 +3,17 @@
 //!
 //! `lab test 2A` passes through these files in order:
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `cli` | what was asked for? |
-//! | `plan` | which runs are these, and can they be done at all? |
-//! | `workers` | which runs go on at the same time, and what if somebody presses Ctrl-C? |
-//! | `session`, `attempt` | is one run enough, or must it be repeated (`determinism`, `replay`)? |
-//! | `beyond` | all is green: what else should be known? |
-//! | `warnings` | what did the runs that passed warn of, and what could they not check? |
-//! | `report` | in which form does everything come in? |
-//! | `writers` | in which format: `official`, `soak` (with `table` and `confidence`), `figure2` or `jsonl`? |
-//! | `failure` | how does a failure read? |
+//! | `cli` | parses the command line |
+//! | `plan` | plans the runs and checks that they are possible |
+//! | `workers` | executes runs in parallel and handles Ctrl-C |
+//! | `session`, `attempt` | executes one job, with repetitions if needed (`determinism`, `replay`) |
+//! | `beyond` | runs the quick extra tests after a part |
+//! | `warnings` | collects the warnings and skipped checks of runs that passed |
+//! | `report` | defines the types that carry results |
+//! | `writers` | picks `official`, `soak` (with `table` and `confidence`), `figure2` or `jsonl` |
+//! | `failure` | formats a failure |
 //!
 //! In addition, `hints` explains a test, `debug` opens one in a debugger, and `doctor` examines the
 //! machine. `scenario` acts out a question from the lectures. `logs` and `view` show a trace, using

@@ -1,4 +1,4 @@
-//! Which runs go on at the same time, and how it all ends.
+//! Executes runs in parallel, and handles their completion and interruption.
 
 use std::{
     io,
@@ -28,13 +28,14 @@ use super::{
     writers::reporter,
 };
 
-/// Runs may be so far ahead of the report. If nobody reads it (`lab test | less`), new runs wait,
-/// but those that go on are still listened to: a run never sends that many events.
+/// How many events the runs may be ahead of the report. If the report is not being read
+/// (`lab test | less`), new runs wait. Runs in progress are still served, because one run never
+/// sends this many events.
 const EVENTS_AHEAD_MAX: usize = 1024;
-/// Runs are processes; to watch them takes little.
+/// Runs are separate processes, so a few threads are enough to watch them.
 const THREADS_MAX: usize = 4;
 
-/// Does all runs of `plan`, reports, and returns the exit code.
+/// Executes all runs of `plan`, reports them, and returns the exit status.
 pub(super) fn run(plan: Plan) -> io::Result<u8> {
     if let Some(warning) = warning(&plan) {
         note(&format!("warning: {warning}"));
@@ -52,10 +53,10 @@ pub(super) fn run(plan: Plan) -> io::Result<u8> {
     runtime.block_on(conduct(plan))
 }
 
-/// What this machine cannot do for the tests, if anything.
+/// Returns a warning about a limitation of this machine, if there is one.
 fn warning(plan: &Plan) -> Option<&'static str> {
     match plan.clock {
-        // The original's words.
+        // The course's tests print exactly this message.
         Clock::Real if std::thread::available_parallelism().is_ok_and(|cpus| cpus.get() == 1) => {
             Some("only one CPU, which may conceal locking bugs")
         }
@@ -67,8 +68,8 @@ fn warning(plan: &Plan) -> Option<&'static str> {
 }
 
 async fn conduct(plan: Plan) -> io::Result<u8> {
-    // Before the first run: from here on Ctrl-C ends in `collect`, where the runs are ended as
-    // well.
+    // Install the handlers before the first run, so that `collect` handles Ctrl-C and the runs are
+    // ended too.
     let mut signals = Signals::new()?;
     let session = Arc::new(Session::new(plan)?);
     let mut totals = Totals::new(&session.plan);
@@ -78,7 +79,7 @@ async fn conduct(plan: Plan) -> io::Result<u8> {
     let mut workers = start_workers(&session, &events, reporter.wants_steps());
     drop(events);
     let collected = collect(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals).await;
-    // Whatever still goes on is not wanted any more. Dropping a run kills its process group.
+    // Runs in progress are no longer needed. Dropping a run kills its process group.
     workers.shutdown().await;
     let beyond = collected?;
     totals.beyond = beyond.report(&session.plan, totals.code() == PASSED);
@@ -90,8 +91,8 @@ async fn conduct(plan: Plan) -> io::Result<u8> {
     Ok(totals.code())
 }
 
-/// One worker per run at the same time; each takes the next job when it is through with one. What
-/// runs in addition to the others has a worker of its own.
+/// Starts one worker per parallel run. Each takes the next job when it has finished one. A run that
+/// is exempt from the limit gets its own worker.
 fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bool) -> JoinSet<()> {
     let (plan, next) = (&session.plan, Arc::new(AtomicU64::new(0)));
     let worker = || Worker { session: Arc::clone(session), events: events.clone(), steps };
@@ -110,7 +111,7 @@ fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bo
     all
 }
 
-/// Does runs, and reports them.
+/// Executes runs and reports them.
 struct Worker {
     session: Arc<Session>,
     events: mpsc::Sender<Event>,
@@ -118,7 +119,7 @@ struct Worker {
 }
 
 impl Worker {
-    /// Does one run after the other, until there is none or nobody listens.
+    /// Executes runs one after another, until none is left or the receiver is gone.
     async fn work(self, next: Arc<AtomicU64>) {
         while let Some(job) = self.session.plan.job(next.fetch_add(1, Ordering::Relaxed)) {
             if !self.session.plan.is_additional(&job) && !self.run(job).await {
@@ -127,7 +128,7 @@ impl Worker {
         }
     }
 
-    /// Does this run, and returns whether anybody listens.
+    /// Executes this run, and returns whether the receiver is still there.
     async fn run(&self, job: Job) -> bool {
         let event = if self.session.hangs.give_up(&job) {
             Event::LeftOut(job)
@@ -140,18 +141,18 @@ impl Worker {
     }
 }
 
-/// Passes the steps of a run on.
+/// Returns a callback that forwards a run's steps.
 fn live(index: u64, events: mpsc::Sender<Event>) -> Box<Live> {
     Box::new(move |step| {
         let events = events.clone();
-        // If nobody listens any more, the run is about to be killed.
+        // If the receiver is gone, the run is about to be killed.
         Box::pin(async move { drop(events.send(Event::Step(index, Box::new(step))).await) })
     })
 }
 
-/// Takes in events until all workers are done, or a signal comes, or the report cannot be written.
-/// What nobody has asked for goes on for a little while after the rest, unless something is not
-/// written yet, or the machine is at fault.
+/// Processes events until all workers are done, a signal arrives, or the report cannot be written.
+/// The unrequested extra tests continue briefly after the others, unless the solution is
+/// unimplemented or the machine is at fault.
 async fn collect(
     mut events: mpsc::Receiver<Event>,
     plan: &Plan,
@@ -170,7 +171,7 @@ async fn collect(
         }
         tokio::select! {
             code = signals.next() => {
-                // The result is known: it stands.
+                // If all requested runs are done, their result stands.
                 totals.interrupted = (!totals.are_complete()).then_some(code);
                 break;
             }

@@ -1,4 +1,4 @@
-//! Which writer of results a plan wants.
+//! Chooses the writer of results for a plan.
 
 use std::io;
 
@@ -6,7 +6,7 @@ use super::{
     cli::Format, figure2::Figure2, jsonl::Jsonl, official::Official, plan::Plan, report::Reporter, soak::Soak,
 };
 
-/// The writer this plan wants, to standard output.
+/// Returns the writer for this plan, which writes to standard output.
 pub(crate) fn reporter(plan: &Plan) -> Box<dyn Reporter> {
     match plan.format {
         Format::Jsonl => Box::new(Jsonl::new(io::stdout(), plan)),

@@ -1,22 +1,22 @@
 //! `lab play`: shows a run in the browser, where the user can drop a message or crash a server and
 //! see the effect.
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `cli` | what was asked for? |
-//! | `program` | which test is it, and what did it do by this schedule? |
-//! | `reading` | how does one not wait for its events? |
-//! | `find` | is there a fault that breaks something, from this moment on? |
-//! | `live` | what has been saved meanwhile, and does it build? |
-//! | `server` | who asks, and for what? |
-//! | `guard` | is it our own page that asks? |
-//! | `keep` | how does it become a test of one's own? |
-//! | `page` | what does the browser get? |
-//! | `pages` | and if there is no server? |
-//! | `steps` | what is said of the run, and what are the choices? |
-//! | `faults` | which faults can a run have? |
-//! | `browser` | who opens it? |
-//! | `page/*.js` | how does it look, and what can one do to it? |
+//! | `cli` | parses the command line |
+//! | `program` | finds the test and runs it with a schedule |
+//! | `reading` | reads a trace while it is being written |
+//! | `find` | searches for a fault that causes a failure, from a given time onward |
+//! | `live` | rebuilds the code whenever a file is saved |
+//! | `server` | handles HTTP requests |
+//! | `guard` | checks that a request comes from our own page |
+//! | `keep` | saves a run as one of the user's own tests |
+//! | `page` | builds the page |
+//! | `pages` | builds a page that needs no server |
+//! | `steps` | parses a schedule's narration and choices |
+//! | `faults` | lists the faults that a run can have |
+//! | `browser` | opens the browser |
+//! | `page/*.js` | draws the page and handles the user's input |
 //!
 //! The server keeps no state. It receives a schedule, executes the run from its beginning, and
 //! returns the trace. Going back in time is simply another run. Start reading at `server::serve`.

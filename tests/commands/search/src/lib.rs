@@ -1,10 +1,10 @@
 //! The search of `lab explore` as a library. `lab play` uses it to search from the middle of a run.
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `levels` | how many faults come next, and how much time do they get? |
-//! | `level` | how do several processes search at the same time? |
-//! | `runs` | how is one run done? |
+//! | `levels` | chooses the next number of faults and the time for it |
+//! | `level` | searches in several processes in parallel |
+//! | `runs` | executes one run |
 //!
 //! Start reading at [`Search::all_levels`].
 

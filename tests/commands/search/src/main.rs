@@ -2,15 +2,15 @@
 //! `lab shrink` reduces a failed run to the smallest schedule that fails in the same way. Both
 //! finish with an event summary.
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `cli` | what was asked for? |
-//! | `explore` | which scenarios are meant, and was anything found? |
-//! | `shrink` | which decisions can go, so that the failure stays? |
-//! | `shape` | is that the same failure? |
-//! | `found` | what is left of a schedule that breaks something? |
-//! | `summary` | what happened, in the paper's words? |
-//! | `answer` | for people, or for a program? |
+//! | `cli` | parses the command line |
+//! | `explore` | selects the scenarios and reports what the search found |
+//! | `shrink` | removes the decisions that the failure does not need |
+//! | `shape` | decides whether two failures are the same |
+//! | `found` | replays, saves and reports a failing schedule |
+//! | `summary` | summarizes what happened, in the paper's terms |
+//! | `answer` | prints the result for people or as JSON |
 //!
 //! This is a separate program, installed next to `lab`. This crate's library chooses the schedules
 //! to try, the `simulator` crate searches inside a run, and `protocol::schedule` shrinks a list.

@@ -1,27 +1,29 @@
-//! The labs of the course, and which crates and programs belong to each: one table for everything that needs to know.
+//! The single table of the course's labs, with the crates and programs that belong to each.
 //!
-//! The build driver names the programs once more, because it builds what reads this; a test compares the two.
+//! The build driver has its own list of the programs, because it builds the code that reads this
+//! table. A test compares the two.
 
 /// One lab of the course, or the foundation that all of them share.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Lab {
-    /// What `make` and `lab test` call it as a whole; empty for the foundation, which has parts only.
+    /// The lab's name for `make` and `lab test`. Empty for the foundation, which has only parts.
     pub name: &'static str,
-    /// Its parts, as the tests call them.
+    /// The names of its parts, as the tests use them.
     pub parts: &'static [&'static str],
-    /// The crate with the solution, and its folder; empty for the foundation.
+    /// The name of the solution's crate and of its folder. Empty for the foundation.
     pub solution: &'static str,
     /// The Go package that the official output names.
     pub go_package: &'static str,
-    /// The crate with the tests, and its program.
+    /// The name of the tests' crate and of its program.
     pub suite: &'static str,
-    /// Where that crate is, from the root of the workspace.
+    /// That crate's folder, relative to the workspace root.
     pub suite_folder: &'static str,
     /// Programs of the solution that the tests start.
     pub programs: &'static [&'static str],
     /// Programs that run one server or clerk each, for isolated runs.
     pub server_programs: &'static [&'static str],
-    /// Suites with tests that know how the reference solution of this lab is built (their feature `inside`).
+    /// The suites with tests that depend on the internals of this lab's reference solution (their
+    /// feature `inside`).
     pub known_to: &'static [&'static str],
 }
 
@@ -97,25 +99,25 @@ pub const LABS: [Lab; 5] = [
     },
 ];
 
-/// The suite for tests of one's own.
+/// The suite for the user's own tests.
 pub const MY_TESTS: &str = "own-suite";
 
-/// Whether this is the name of a test of one's own, or a pattern for some.
+/// Returns whether this is the name of one of the user's own tests, or a pattern for them.
 pub fn is_my_test(name: &str) -> bool {
     name.contains("TestMine")
 }
 
-/// The foundation and the labs, in the course's order.
+/// Returns the foundation and the labs, in the course's order.
 pub fn all() -> impl Iterator<Item = &'static Lab> {
     std::iter::once(&FOUNDATION).chain(&LABS)
 }
 
-/// The lab that a part belongs to; the foundation for every other word.
+/// Returns the lab that a part belongs to, or the foundation for any other name.
 pub fn lab_of(part: &str) -> &'static Lab {
     LABS.iter().find(|lab| lab.parts.contains(&part)).unwrap_or(&FOUNDATION)
 }
 
-/// The lab whose solution or suite this crate is.
+/// Returns the lab whose solution or suite is this crate.
 pub fn lab_with(name: &str) -> Option<&'static Lab> {
     all().find(|lab| lab.suite == name || (lab.solution == name && !name.is_empty()))
 }
@@ -125,7 +127,7 @@ mod tests {
     use super::*;
     use crate::package;
 
-    /// Goal: crates and parts lead to their lab, and what belongs to none does not.
+    /// Crates and parts map to their lab, and other names do not.
     #[test]
     fn each_crate_and_part_has_its_lab() {
         let lab = |name: &str| lab_with(name).map(|lab| lab.name);
@@ -137,7 +139,7 @@ mod tests {
         assert_eq!(packages, ["6.824/labrpc", "6.824/labgob", "6.824/raft", "6.824/shardkv"]);
     }
 
-    /// Goal: `make test-sim` ends with `ok` and a folder that is there.
+    /// `make test-sim` ends with `ok` and the name of a folder that exists.
     #[test]
     fn the_package_of_the_foundation_is_its_folder() {
         let workspace = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");

@@ -1,15 +1,15 @@
 //! The protocol shared by all programs that handle tests: how a test is described, run and
 //! reported.
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `case` | what is a test called, and where does it belong? |
-//! | [`course`] | which crates, programs and tests belong to which lab? |
-//! | `line` | how is that written as a line? |
-//! | `listing` | which tests does a program have? |
-//! | `run` | what do the one who starts a run, and the run, say to each other? |
-//! | [`schedule`] | which faults does a run have, as a list? |
-//! | [`shell`] | how is a path written in a command that is printed to be typed? |
+//! | `case` | a test's names and category |
+//! | [`course`] | the crates, programs and tests of each lab |
+//! | `line` | the encoding of a message as one line |
+//! | `listing` | the list of tests in a suite |
+//! | `run` | the messages between a run and its parent |
+//! | [`schedule`] | the list of a run's faults |
+//! | [`shell`] | the quoting of paths in printed commands |
 //!
 //! Two kinds of programs use this protocol. A **suite** (such as `raft-suite`) contains the tests
 //! of one lab together with the lab's code. When started with [`LIST_ARGUMENT`], it prints its

@@ -4,16 +4,16 @@
 //! A trace has one JSON object per line: a [`Header`], then the events. `docs/src/trace.md`
 //! describes the format.
 //!
-//! | module | its question |
+//! | module | purpose |
 //! | --- | --- |
-//! | `table` | which events are there, with which fields, lanes and words? |
-//! | `row`, `words` | which columns has that table, and how does an event fill them? |
-//! | `names`, `named`, `read` | how are fields found, and how is a file read? |
-//! | `messages` | which events belong to one message? |
-//! | [`invariants`] | which event breaks a rule of the paper? |
-//! | [`history`] | what has happened to one key, shard or client, and what is wrong there? |
-//! | [`fold`] | what only repeats? |
-//! | [`diagram`] | how does it look on a page? |
+//! | `table` | lists all events with their fields, lanes and wordings |
+//! | `row`, `words` | defines that table's columns, and fills them in for an event |
+//! | `names`, `named`, `read` | looks up fields and reads a file |
+//! | `messages` | groups the events of each message |
+//! | [`invariants`] | finds the event that violates a rule of the paper |
+//! | [`history`] | shows what happened to one key, shard or client, and what is wrong |
+//! | [`fold`] | folds repeated events |
+//! | [`diagram`] | renders a trace as a page |
 //!
 //! This crate must not depend on any lab or on how a run is executed. Start reading at `table.rs`.
 

@@ -2,8 +2,8 @@
 //!
 //! The hints are in `hints.txt`. Each official test has a line that begins with `#` and gives its
 //! part, name and function, followed by a paragraph for each level. The hints are separate from the
-//! tests so that `lab hint 4B` works in a build without any
-//! lab: a student who needs a hint may have code that does not compile.
+//! tests so that `lab hint 4B` works in a build without any lab, because a student who needs a hint
+//! may have code that does not compile.
 
 mod ours;
 mod text;

@@ -1,4 +1,4 @@
-//! A recorded run up to a moment, as the referee understands it.
+//! Replays a recorded run through the referee, up to a given time.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,71 +10,72 @@ use trace::{Event, Name, Trace, What};
 
 use super::refusals::Refusals;
 
-/// What is known of a group at that moment, and of the server in question.
+/// The state of a group at that time, and of the server in question.
 pub(super) struct Replay {
     pub(super) referee: Referee,
     /// The servers of its group.
     names: Vec<String>,
-    /// The number of the one in question.
+    /// The number of the server in question.
     pub(super) server: usize,
     reach: Vec<Reach>,
-    /// Requests between them: who asks whom.
+    /// The sender and receiver of each request within the group.
     asked: BTreeMap<u64, [usize; 2]>,
-    /// The last election in which it has stood.
+    /// The last election in which the server was a candidate.
     pub(super) election: Option<Election>,
-    /// When it has refused its vote, in microseconds.
+    /// The times at which it refused its vote, in microseconds.
     pub(super) refused_votes: Vec<u64>,
     pub(super) refusals: Refusals,
-    /// Requests from or to it that the paper does not know, or whose replies it does not.
+    /// Requests from or to the server that are not the paper's, or whose replies are not.
     pub(super) unknown: BTreeSet<u64>,
 }
 
-/// Since when a server cannot be reached, in microseconds.
+/// Since when a server has been unreachable, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Reach {
-    /// It has crashed.
+    /// When it crashed.
     pub(super) down: Option<u64>,
-    /// The test has cut it off.
+    /// When the test cut it off.
     pub(super) cut: Option<u64>,
 }
 
 /// A server that could not be reached, and since when.
 pub(super) type Away = (usize, Reach);
 
-/// An election in which the server in question has stood.
+/// An election in which the server in question was a candidate.
 pub(super) struct Election {
     pub(super) term: u64,
-    /// When it has first asked for a vote, in microseconds.
+    /// When it first asked for a vote, in microseconds.
     pub(super) began: u64,
-    /// What has become of its requests, by the number of the voter.
+    /// The outcome of its request to each voter, by the voter's number.
     pub(super) voters: BTreeMap<usize, Outcome>,
 }
 
 impl Election {
-    /// The votes that it has got, its own included.
+    /// Returns the number of votes that it has received, including its own.
     pub(super) fn votes(&self) -> usize {
         1 + self.voters.values().filter(|outcome| **outcome == Outcome::Counted).count()
     }
 }
 
-/// What has become of a request for a vote, and when, in microseconds.
+/// The outcome of a request for a vote, with its time in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// No answer is there yet. Perhaps one of both could not be reached when it was sent.
+    /// No reply has arrived yet. Holds the candidate or the voter if either was unreachable when
+    /// the request was sent.
     Open(Option<Away>),
-    /// There will be no answer, for this reason of the network.
+    /// The network has lost the request or its reply, for this reason.
     Lost(u64, String),
-    /// It was refused; what the voter had shown before, if anything explains it.
+    /// The vote was refused. Holds the reason, if the voter's earlier messages show one.
     Refused(u64, Option<(Rule, String)>),
-    /// The voter has granted it, and the answer is still on its way.
+    /// The vote was granted, and the reply is still in flight.
     Granted(u64),
-    /// The candidate has got the vote.
+    /// The candidate has received the vote.
     Counted,
 }
 
 impl Replay {
-    /// Replays what has happened to the group of this server until then. `None`: there is no such
-    /// server.
+    /// Replays the events of this server's group up to time `at`. Returns `None` if there is no
+    /// such server.
     pub(super) fn until(trace: &Trace, server: &str, at: u64) -> Option<Self> {
         let group = |name: &str| name.trim_end_matches(|c: char| c.is_ascii_digit()).to_owned();
         let mut names = trace.servers();
@@ -95,12 +96,13 @@ impl Replay {
         Some(replay)
     }
 
-    /// What the server in question is doing.
+    /// Returns what the server in question is doing.
     pub(super) fn standing(&self) -> Standing {
         self.referee.standing(self.server)
     }
 
-    /// Who leads a higher term than this, and since when.
+    /// Returns a server that leads a term above `than`, with that term and the start of its
+    /// leadership.
     pub(super) fn newer_leader(&self, than: u64) -> Option<(usize, u64, Duration)> {
         let leads = |server| match self.referee.standing(server) {
             Standing::Leads { term, since } if term > than => Some((server, term, since)),
@@ -109,17 +111,17 @@ impl Replay {
         (0..self.names.len()).find_map(leads)
     }
 
-    /// What a server is called.
+    /// Returns a server's name.
     pub(super) fn name(&self, server: usize) -> &str {
         &self.names[server]
     }
 
-    /// How many servers there are.
+    /// Returns the number of servers.
     pub(super) fn servers(&self) -> usize {
         self.names.len()
     }
 
-    /// Whether a server can be reached.
+    /// Returns whether and since when a server is unreachable.
     pub(super) fn reach(&self, server: usize) -> Reach {
         self.reach[server]
     }
@@ -187,13 +189,14 @@ impl Replay {
         }
     }
 
-    /// The findings are in the report of the run.
+    /// Passes an observation to the referee. Its findings are ignored, because the run's report
+    /// already has them.
     fn observe(&mut self, at: u64, seen: Seen<'_>) {
         self.referee.observe(Duration::from_micros(at), seen);
     }
 
     fn asks(&mut self, call: u64, (from, to): (usize, usize), request: Said<'_>, at: u64) {
-        // What a crashed server still says, nobody hears.
+        // No server receives what a crashed server still sends.
         if self.reach[from].down.is_some() {
             return;
         }
@@ -234,7 +237,7 @@ impl Replay {
         if matches!(answer, Outcome::Refused(..)) && self.asked[&call][1] == self.server {
             self.refused_votes.push(at);
         }
-        // A vote stays one, whatever else is answered to the same question.
+        // A granted vote stays granted, whatever other replies the same request gets.
         if let Some(outcome) = self.outcome(call)
             && !matches!(outcome, Outcome::Counted | Outcome::Granted(_))
         {
@@ -242,7 +245,7 @@ impl Replay {
         }
     }
 
-    /// What has become of this request, if it is of the last election.
+    /// Returns the outcome of this request, if it belongs to the last election.
     fn outcome(&mut self, call: u64) -> Option<&mut Outcome> {
         let Ballot { candidate, voter, term, .. } = self.referee.ballot(call)?;
         let election = self.election.as_mut()?;

@@ -5,10 +5,10 @@
 //! | --- | --- | --- |
 //! | `entropy` | defines `getrandom`: the run's thread gets bytes from the seed | its unit tests; `lab test --check-determinism` |
 //! | `futex` | defines `syscall`: a thread observes where it waits for a mutex and unlocks it | the unit tests of `preemption` |
-//! | `cpu` | reads clocks of processor time | its unit test |
-//! | `asleep` | distinguishes a thread that sleeps from one that waits for its turn | its unit test |
+//! | `cpu` | reads CPU-time clocks | its unit test |
+//! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab --test limits --test hangs` |
-//! | `fork`, `board` | split a run in two, which share some numbers | `cargo test -p search` |
+//! | `fork`, `board` | fork a run, and share counters between the forks | `cargo test -p search` |
 //! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::the_run_is_closed_to_its_children` |
 //!
 //! An isolated server's clock is replaced in the same way, in the server's own process. See

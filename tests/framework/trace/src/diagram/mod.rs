@@ -1,15 +1,15 @@
 //! Renders a trace as a space-time diagram. This module has the page's data and the scripts that
 //! draw it.
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `data` | what does the page need to know of every event, in as few bytes as possible? |
-//! | `lanes` | who has a line of its own, and in which order? |
-//! | `messages` | what does it need to know of every message? |
-//! | `spans` | who led, asked for votes, was down or cut off, from when to when? |
-//! | `once` | what is said again and again? |
-//! | `suspects` | which events are wrong? |
-//! | `model.js`, `draw.js`, `texts.js`, `folds.js`, `arrows.js`, `state.js`, `find.js`, `controls.js` | and how does it look? |
+//! | `data` | encodes the events for the page in as few bytes as possible |
+//! | `lanes` | assigns the lanes and their order |
+//! | `messages` | encodes the messages for the page |
+//! | `spans` | finds when each server was leader, candidate, down or cut off |
+//! | `once` | interns repeated values |
+//! | `suspects` | finds the events that show a problem |
+//! | `model.js`, `draw.js`, `texts.js`, `folds.js`, `arrows.js`, `state.js`, `find.js`, `controls.js` | drawing |
 //!
 //! The scripts insert strings as text, never as markup, and no `<` from a trace reaches the file.
 //! See [`json`].

@@ -1,10 +1,10 @@
 //! Replaces repeated events with a count. This applies to heartbeats, failed elections, unanswered
 //! calls, and the start of all servers.
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `kind` | which events say the same, and which ones change the course of things? |
-//! | `tally` | what is said of the events that are left out? |
+//! | `kind` | decides which events repeat each other, and which are progress |
+//! | `tally` | summarizes the folded events |
 //!
 //! An event is omitted if one of the same kind has been shown since the run last made progress.
 //! Everything that is hidden can therefore be read a few lines above, except for its time, term and

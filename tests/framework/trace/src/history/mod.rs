@@ -1,14 +1,14 @@
 //! The history of one key, shard or client across all groups: who called, who answered, which group
 //! owned the shard, and which messages carried its data.
 //!
-//! | file | its question |
+//! | file | purpose |
 //! | --- | --- |
-//! | `calls` | what have clients asked for, and who has answered? |
-//! | `shards` | whose is a shard, who has heard of it, and where are its contents? |
-//! | `concerned` | which key is a failure about? |
-//! | `verdict` | what is wrong, in a sentence? |
-//! | `doubled`, `lost` | which write was carried out twice, or is missing, and why? |
-//! | `silence` | why does nobody answer? |
+//! | `calls` | reconstructs the clients' calls and who answered them |
+//! | `shards` | tracks each shard's owner, who knows of it, and where its data is |
+//! | `concerned` | finds the key that a failure is about |
+//! | `verdict` | says in a sentence what is wrong |
+//! | `doubled`, `lost` | diagnoses a write that was applied twice or is missing |
+//! | `silence` | diagnoses a call that gets no answer |
 //!
 //! It needs no events from the solution, because the test framework sees all of this in the
 //! messages. This module must not depend on its callers. Start reading at [`way`].
