@@ -56,9 +56,10 @@
 //! # A new group
 //!
 //! An empty server becomes a *founder* if two rounds show that no server has begun to take part. By
-//! the argument above, no decision then counts anything that it has forgotten. A founder becomes a
-//! member when all servers are founders with the same group id, which server 0 draws. If all
-//! directories of a group are emptied, nothing is left to tell it from a new group.
+//! the argument above, no decision then counts anything that it has forgotten. One round is enough
+//! if a majority is empty, because a group begins only after all its servers have been founders.
+//! A founder becomes a member when all servers are founders with the same group id, which server 0
+//! draws. If all directories of a group are emptied, nothing is left to tell it from a new group.
 
 use serde::{Deserialize, Serialize};
 
@@ -114,6 +115,8 @@ pub(super) struct Recovery {
     /// A random id, in case this server has to name its group.
     proposal: GroupId,
     accepts_loss: bool,
+    /// The directory was empty at this start, so it is not an old copy of a founder's.
+    started_empty: bool,
     /// By server id. The entry of this server is unused.
     peers: Vec<Peer>,
     round: u64,
@@ -136,6 +139,7 @@ impl Recovery {
             unsaved: None,
             proposal,
             accepts_loss,
+            started_empty: record.standing == Standing::Empty,
             peers: vec![Peer::default(); record.identity.servers],
             round: 0,
             previous: None,
@@ -191,9 +195,15 @@ impl Recovery {
         self.round
     }
 
-    /// The servers that have not answered in the current round.
+    /// The servers to ask: those that have not answered in the current round.
     pub(super) fn unanswered(&self) -> Vec<ServerId> {
-        self.others().filter(|(_, peer)| peer.answer.is_none()).map(|(server, _)| server).collect()
+        // A founder that misses a peer asks the others again, because one may have become a member.
+        let asks_all =
+            self.record.standing == Standing::Founder && self.others().any(|(_, peer)| peer.is_silent);
+        self.others()
+            .filter(|(_, peer)| asks_all || peer.answer.is_none())
+            .map(|(server, _)| server)
+            .collect()
     }
 
     pub(super) fn question(&self) -> Question {
@@ -264,12 +274,15 @@ impl Recovery {
     /// Takes every step that the answers so far and the server's own log allow.
     pub(super) fn advance(&mut self, core: &mut Core, now: Time) {
         if self.unsaved.is_none() && self.is_round_complete() {
-            let first_server = self.peers[0].answer;
-            let second = self.next_round();
-            match self.previous.replace(second.clone()) {
-                Some(first) if self.record.standing.has_begun() => self.recover(&first, &second, core, now),
-                Some(_) => self.found(&second, first_server),
-                None => {}
+            match self.record.standing {
+                Standing::Empty => self.become_founder(),
+                Standing::Founder => self.become_member(),
+                Standing::Recovering | Standing::Member => {
+                    let second = self.next_round();
+                    if let Some(first) = self.previous.replace(second.clone()) {
+                        self.recover(&first, &second, core, now);
+                    }
+                }
             }
         }
         if !self.has_reached_floor && self.floor.is_some_and(|floor| core.log_end() >= floor) {
@@ -289,6 +302,10 @@ impl Recovery {
     /// Notes that `record` is durable.
     pub(super) fn saved(&mut self, record: Record) {
         if self.unsaved == Some(record) {
+            let was_founder = self.record.standing == Standing::Founder;
+            if was_founder && record.standing == Standing::Member && self.started_empty {
+                (self.floor, self.has_reached_floor) = (Some((0, 0)), true);
+            }
             (self.record, self.unsaved) = (record, None);
         }
     }
@@ -359,23 +376,36 @@ impl Recovery {
         true
     }
 
-    /// Takes the next step towards a new group, after two rounds in which no server has begun.
-    fn found(&mut self, answers: &[Answer], first_server: Option<Answer>) {
-        let Record { standing, identity } = self.record;
+    /// Ends a round in which no server has begun to take part.
+    fn become_founder(&mut self) {
+        let first_server = self.peers[0].answer;
+        let answers = self.next_round();
+        let empty = 1 + answers.iter().filter(|answer| answer.record.standing == Standing::Empty).count();
         let group = match first_server {
-            Some(answer) if standing == Standing::Empty => answer.record.identity.group,
-            Some(answer) => answer.record.saved_group().or(identity.group),
+            Some(answer) => answer.record.identity.group,
             // This is server 0. It may have drawn an id before a crash or on an earlier disk.
-            None => {
-                let earlier = || answers.iter().find_map(|answer| answer.record.saved_group());
-                self.record.saved_group().or_else(earlier).or(identity.group)
-            }
+            None => answers.iter().find_map(|answer| answer.record.saved_group()).or(Some(self.proposal)),
         };
-        let founder = Record { standing: Standing::Founder, identity: Identity { group, ..identity } };
-        if self.record != founder {
-            self.unsaved = Some(founder);
-        } else if answers.iter().all(|answer| answer.record == founder) {
-            self.unsaved = Some(Record { standing: Standing::Member, ..founder });
+        let is_second_round = self.previous.replace(answers).is_some();
+        if is_second_round || empty >= self.majority() {
+            let identity = Identity { group, ..self.record.identity };
+            self.unsaved = Some(Record { standing: Standing::Founder, identity });
+        }
+    }
+
+    /// Goes on if all servers are founders with the same id. Otherwise asks those that are not again.
+    fn become_member(&mut self) {
+        let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group());
+        if let Some(id) = first_server.filter(|id| Some(*id) != self.record.identity.group) {
+            self.unsaved = Some(self.record.in_group(id));
+            return;
+        }
+        for peer in &mut self.peers {
+            peer.answer.take_if(|answer| answer.record != self.record);
+        }
+        if self.is_round_complete() {
+            self.unsaved = Some(Record { standing: Standing::Member, ..self.record });
+            self.next_round();
         }
     }
 }

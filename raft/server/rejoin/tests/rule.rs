@@ -114,6 +114,18 @@ fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
     assert!(server.recovery.may_stand());
 }
 
+/// `TestCount2B` counts these questions when it runs with `DISK=1`.
+#[test]
+fn a_new_group_begins_after_two_rounds() {
+    let answer =
+        |standing| Some(Answer { record: Record::new(standing, 3).in_group(1), ..member(0, (0, 0)) });
+    let mut server = Server::after(Standing::Empty, 1, [answer(Standing::Empty); 2]);
+    server.round([answer(Standing::Founder), answer(Standing::Empty)]);
+    assert_eq!((server.recovery.follows(), server.recovery.unanswered()), (false, vec![2]));
+    server.round([None, answer(Standing::Founder)]);
+    assert!(server.recovery.may_stand());
+}
+
 #[test]
 fn no_server_votes_when_a_majority_has_forgotten() {
     let empty = Answer { record: Record::new(Standing::Empty, 3), ..member(0, (0, 0)) };
