@@ -27,6 +27,15 @@ use crate::{
 /// The labs' tests are cargo tests too. `lab test` runs them afterwards, with better reports.
 const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
 
+/// Returns `cargo test` for all packages that compile on this system.
+fn workspace_tests(build: &Build) -> Command {
+    let mut cargo = build.cargo("test");
+    cargo.args(["--workspace", "--no-fail-fast"]);
+    // The programs behind ISOLATE=1 use seccomp.
+    cargo.args((!cfg!(target_os = "linux")).then_some("--exclude=*host"));
+    cargo
+}
+
 /// Runs the tests that need no optional tool and no network except crates.io.
 pub(crate) fn test(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
@@ -36,19 +45,14 @@ pub(crate) fn test(request: &Request) -> Result {
     };
     let of_labs = build.metadata.integration_tests.iter().filter(|test| !is_tool(&test.source));
     let selected: BTreeSet<_> = of_labs.map(|test| option("test", &test.name)).collect();
-    let mut cargo = build.cargo("test");
-    cargo
-        .args(["--workspace", "--no-fail-fast", "--lib", "--bins"])
-        .args(selected)
-        .args(SKIP_LAB_TESTS)
-        .arg("--quiet")
-        .run()?;
+    let mut cargo = workspace_tests(&build);
+    cargo.args(["--lib", "--bins"]).args(selected).args(SKIP_LAB_TESTS).arg("--quiet").run()?;
     test_all_labs(&build, request)
 }
 
 pub(crate) fn check_workspace(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
-    build.cargo("test").args(["--workspace", "--no-fail-fast"]).args(SKIP_LAB_TESTS).run()?;
+    workspace_tests(&build).args(SKIP_LAB_TESTS).run()?;
     let mut request = request.clone();
     if !request.has_arg("--extra") {
         request.args.push("--extra".into());
