@@ -46,6 +46,7 @@ pub(crate) fn answers(
     } else if term > asked {
         group.kept.note(Rule::AnswerTerm);
     } else {
+        group.kept.note(Rule::RisingTerm);
         if known < asked {
             group.kept.note(Rule::AdoptTerm);
         }

@@ -39,7 +39,8 @@ macro_rules! rules {
 }
 
 rules! {
-    StoredTerm = 2 "Persistent state", "§5.1", "a server's term never decreases, and its term and vote survive a restart";
+    RisingTerm = 2 "State, current_term", "§5.1", "a server's term never decreases";
+    StoredTerm = 2 "Persistent state", "§5.1", "a server remembers its term and its vote when it starts again";
     StoredLog = 2 "Persistent state", "§5.3", "a server still has the entries that it has accepted when it starts again";
     Apply = 2 "All Servers 1", "§5.3", "what is committed is applied";
     AdoptTerm = 2 "All Servers 2", "§5.1", "a higher term is adopted";
@@ -66,6 +67,7 @@ rules! {
     OldSnapshot = 13 "InstallSnapshot 1", "§5.1", "a snapshot from a leader of an older term is ignored";
     Ahead = 13 "InstallSnapshot 5 and 8", "§7", "a snapshot never sets the service back";
     KeepBehindSnapshot = 13 "InstallSnapshot 6", "§7", "entries behind a snapshot that agrees with the log stay";
+    DiscardLog = 13 "InstallSnapshot 7", "§7", "a log that conflicts with a snapshot is discarded";
 }
 
 /// How often each rule has been met and kept. A rule that no server has met says nothing of them.

@@ -63,15 +63,17 @@ pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Pla
 
 /// A candidate's log ends with `last`: has it kept entries behind a snapshot that conflicts with them?
 pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: Place, at: Duration) {
-    let is_kept = |snapshot: &Place| last.term < snapshot.term && last.index > snapshot.index;
-    let Some(snapshot) = group.servers[candidate].conflicting_snapshot.filter(is_kept) else { return };
+    let Some(snapshot) = group.servers[candidate].conflicting_snapshot else { return };
+    if last.term >= snapshot.term || last.index <= snapshot.index {
+        return group.kept.note(Rule::DiscardLog);
+    }
     let (name, snapshot, last) = (group.name(candidate).to_owned(), entry(snapshot), entry(last));
     let why = || {
         format!(
             "server {name} has got a snapshot up to {snapshot}, and its log still ends with {last}: a log that conflicts with a snapshot is discarded"
         )
     };
-    group.suspicions.note(candidate, at, Rule::Conflict, why);
+    group.suspicions.note(candidate, at, Rule::DiscardLog, why);
 }
 
 /// A server has given its service a snapshot up to there; the first entry ever is 1.

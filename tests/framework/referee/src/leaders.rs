@@ -25,7 +25,9 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
     // A request of another kind may have been its candidacy.
     if campaign.leads && term > campaign.term && server.other_request.is_zero() {
         let (name, led) = (&server.name, campaign.term);
-        let why = format!("server {name} has led term {led}, and leads term {term} without an election");
+        let why = format!(
+            "server {name} has led term {led}, and acts as the leader of term {term} without an election in that term"
+        );
         return Some(Broken::new(Rule::StepDown, why));
     }
     if campaign.term != term || campaign.leads {

@@ -90,14 +90,37 @@ pub(crate) struct Rest {
     pub(crate) has_conflict: bool,
     /// It looks like a reply.
     pub(crate) is_reply: bool,
+    /// It has an index or a term of a log position, so the rest of that position must be there too.
+    pub(crate) has_position: bool,
+    /// It has a list that was not recognised.
+    pub(crate) has_other_list: bool,
 }
+
+/// The fields that describe a position in the log.
+const POSITIONS: [Field; 6] = [
+    Field::LastLogIndex,
+    Field::LastLogTerm,
+    Field::PrevLogIndex,
+    Field::PrevLogTerm,
+    Field::LastIncludedIndex,
+    Field::LastIncludedTerm,
+];
 
 /// Reads a message once more, for what could not be read.
 pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Rest {
     let read = Reading::of(contents, names);
     let is_reply = read.is_reply();
-    let Reading { method, unknown, has_conflict, count, entries, .. } = read;
-    Rest { method, unknown, lacks_entry_terms: count.is_some() && entries.is_none(), has_conflict, is_reply }
+    let has_position = POSITIONS.iter().any(|field| read.known(*field).is_some());
+    let Reading { method, unknown, has_conflict, has_other_list, count, entries, .. } = read;
+    Rest {
+        method,
+        unknown,
+        lacks_entry_terms: count.is_some() && entries.is_none(),
+        has_conflict,
+        is_reply,
+        has_position,
+        has_other_list,
+    }
 }
 
 /// Reads a reply.
@@ -134,6 +157,7 @@ struct Reading<'n> {
     /// See [`Rest`].
     unknown: usize,
     has_conflict: bool,
+    has_other_list: bool,
     /// The depth at which another list than that of entries stands, while it is read. Nothing in it is the message's own.
     other_list: Option<usize>,
     entries: Option<Vec<Entry>>,
@@ -166,6 +190,7 @@ impl<'n> Reading<'n> {
             is_marked: false,
             unknown: 0,
             has_conflict: false,
+            has_other_list: false,
             other_list: None,
             entries: None,
             count: None,
@@ -348,7 +373,7 @@ impl Reader for Reading<'_> {
             (self.entries, self.count) = (Some(Vec::new()), Some(0));
             self.list = Some(self.depth + 1);
         } else if is_outer_list {
-            self.other_list = Some(self.depth);
+            (self.other_list, self.has_other_list) = (Some(self.depth), true);
             self.unknown += 1;
         } else if self.list.is_some_and(|list| self.depth > list)
             && field == Some(Field::Command)

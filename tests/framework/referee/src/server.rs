@@ -253,11 +253,13 @@ impl Server {
         }
     }
 
-    /// Returns the rule about persistent state if the server may have lost the term `known` rather than
-    /// ignored it: it has crashed since, or its reply has a lower term.
+    /// Returns the rule that is broken if the server has lost the term `known` rather than ignored
+    /// it. That is possible if it has crashed since, or if its reply has a lower term.
     pub(crate) fn may_have_lost(&self, known: Moment, replied: Option<u64>) -> Option<Rule> {
-        let has_crashed = known.incarnation != self.incarnation;
-        (has_crashed || replied.is_some_and(|term| term < known.term)).then_some(Rule::StoredTerm)
+        if known.incarnation != self.incarnation {
+            return Some(Rule::StoredTerm);
+        }
+        replied.is_some_and(|term| term < known.term).then_some(Rule::RisingTerm)
     }
 
     /// It is or was in this term.

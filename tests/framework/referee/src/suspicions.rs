@@ -11,7 +11,7 @@ const RECENT: Duration = Duration::from_secs(5);
 /// What explains a failure best comes first; and how often it must have been seen.
 const RANKS: [(Rule, usize); 12] = [
     (Rule::EntryBefore, 1),
-    (Rule::Conflict, 1),
+    (Rule::DiscardLog, 1),
     (Rule::FreeVote, 2),
     (Rule::AdoptTerm, 1),
     (Rule::AnswerTerm, 1),

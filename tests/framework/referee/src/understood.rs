@@ -79,8 +79,14 @@ impl Understood {
             Some(_) => return,
         };
         let rest = messages::rest(contents, names);
-        // In Lab 2A a request has only its term and its sender.
-        self.unread.extend(absent.filter(|_| rest.unknown > 1).map(|absent| (rest.method, absent)));
+        // In Lab 2A a request may have only its term and its sender, and then nothing is misnamed.
+        let is_misnamed = rest.unknown > 1
+            || match read {
+                Some(Request::Append { prev: Some(_), count: None, .. }) => rest.has_other_list,
+                Some(Request::Append { prev: Some(_), count: Some(count), .. }) => *count > 0,
+                _ => rest.has_position,
+            };
+        self.unread.extend(absent.filter(|_| is_misnamed).map(|absent| (rest.method, absent)));
         self.unread.extend(rest.lacks_entry_terms.then_some((rest.method, "term of an entry")));
     }
 
@@ -104,6 +110,8 @@ impl Understood {
             Request::Vote { .. } if reply.term.is_none() => ("the reply to RequestVote", "term"),
             Request::Vote { .. } if reply.vote.is_none() => ("the reply to RequestVote", "vote_granted"),
             Request::Append { .. } if reply.term.is_none() => ("the reply to AppendEntries", "term"),
+            // A bare heartbeat cannot be rejected, so its reply needs no verdict.
+            Request::Append { prev: None, count: None, .. } => return,
             Request::Append { .. } if reply.success.is_none() => {
                 let rest = messages::rest(contents, names);
                 if rest.has_conflict || rest.unknown == 0 {

@@ -160,7 +160,7 @@ fn a_wrong_previous_term_is_reported_as_what_was_sent() {
 #[test]
 fn obeying_an_old_leader_may_mean_that_the_term_was_lost() {
     for (crashes, replied, alternative) in
-        [(false, 2, None), (true, 2, Some(Rule::StoredTerm)), (false, 1, Some(Rule::StoredTerm))]
+        [(false, 2, None), (true, 2, Some(Rule::StoredTerm)), (false, 1, Some(Rule::RisingTerm))]
     {
         let mut run = Watched::new();
         run.elect(0, 1, (0, 0));

@@ -136,6 +136,26 @@ fn a_field_under_another_name_is_reported() {
         ("push", &PUSH.replace(entry, "entries[(born=1)]"), yes, Some("term of an entry in push")),
         ("push", &PUSH.replace(entry, "items[(term=1)]"), yes, Some("entries in push")),
         ("push", &PUSH.replace("leader_commit", "safe"), yes, Some("leader_commit in push")),
+        ("heartbeat", "term=1 boss=0", "term=1 id=2", None),
+        (
+            "append",
+            "term=1 before=0 prev_log_term=0 entries[] leader_commit=0",
+            yes,
+            Some("prev_log_index, prev_log_term in append"),
+        ),
+        (
+            "append",
+            "term=1 last_index=0 last_term=0 entries[] leader_commit=0",
+            yes,
+            Some("prev_log_index, prev_log_term in append"),
+        ),
+        ("append", "term=1 prev_index=0 prev_term=0 items[] leader_commit=0", yes, Some("entries in append")),
+        (
+            "append",
+            "term=1 prev_index=0 prev_term=0 entries[(term=1)] safe=0",
+            yes,
+            Some("leader_commit in append"),
+        ),
         ("vote", "term=1 who=0", "term=1 yes=true", Some("vote_granted in the reply to RequestVote")),
         (
             "vote",

@@ -47,7 +47,7 @@ const RUNS: &[Failed] = &[
     (Some(Rule::BackUp), 500, |run| refusals(run, 1)),
     (None, 500, |run| refusals(run, 2)),
     (Some(Rule::EntryBefore), 500, |run| conflicting_snapshot(run, 7)),
-    (Some(Rule::Conflict), 500, |run| {
+    (Some(Rule::DiscardLog), 500, |run| {
         conflicting_snapshot(run, 2);
         stands(run, (3, 1));
     }),

@@ -100,7 +100,7 @@ fn legal_habits_cause_no_warning() {
 fn one_way_messages_pass_with_a_note() {
     let raft = Solution::patched(&["one-way-messages"]);
     let output = raft.passes("test-2A SEED=1 RUNS=10 ARGS=--strict");
-    contains(&output, &["note: the rules of Figure 2 were not checked", "request_vote_reply"]);
+    contains(&output, &["note: the rules of Figure 2 were not checked", "the request RequestVoteReply"]);
     contains(&raft.passes("test-2A SEED=1"), &["extra tests pass too"]);
 }
 
