@@ -24,8 +24,14 @@ impl History<'_> {
                 alike.max_by_key(|other| (other.unanswered(), other.attempts(), other.is_duplicated()))?;
             let (count, operation) = (count.max(2), table::operation(call.op, key, value));
             let how = repetition(call).unwrap_or_default();
+            // Other writes may contain the same text, so the count alone says little.
+            let written = if 1 < others && others < count {
+                format!(" instead of at most {others}")
+            } else {
+                String::new()
+            };
             let fact = format!(
-                "'{value}' is in the value {count} times: {operation} is call {} of {}{how}",
+                "'{value}' is in the value {count} times{written}: {operation} is call {} of {}{how}",
                 call.number, call.client
             );
             Some([vec![fact], alternatives(self.why_doubled(call, read.event))].concat().join("\n"))

@@ -17,15 +17,12 @@ impl History<'_> {
             format!("'{}' is missing, {how} {} at {}", lost.value, lost.client, seconds(answer.micros));
         let between =
             |call| self.uncommitted(call).or_else(|| self.deposed(call)).or_else(|| self.outdated(call));
-        let empty = (read.text.is_empty() && get.attempts() > 1).then(|| {
-            format!("the read was sent {} times, and its answer is empty: is a repeated Get answered with the value?", get.attempts())
-        });
         let why = match between(lost).or_else(|| between(get)) {
             _ if !why => Vec::new(),
             Some(between) => vec![between],
             None => self.why_lost(lost, answer.event, read.event),
         };
-        Some([vec![missing], alternatives(why.into_iter().chain(empty).collect())].concat())
+        Some([vec![missing], alternatives(why)].concat())
     }
 
     /// Returns the first write that is missing from a read but must be in it. The read was called

@@ -78,6 +78,18 @@ impl<'a> Shards<'a> {
         shards
     }
 
+    /// Returns the number of the newest configuration that a server of this group has received.
+    pub(super) fn newest_heard(&self, gid: u64) -> Option<u64> {
+        self.heard.range((gid, 0)..=(gid, u64::MAX)).next_back().map(|((_, num), _)| *num)
+    }
+
+    /// Returns the number of the configuration since which the shard has had its present owner.
+    pub(super) fn owned_since(&self, shard: u64) -> u64 {
+        let owner = self.owner(u64::MAX, shard);
+        let unchanged = self.configurations.keys().rev().take_while(|&&num| self.owner(num, shard) == owner);
+        unchanged.last().copied().unwrap_or(0)
+    }
+
     pub(super) fn are_there(&self) -> bool {
         !self.configurations.is_empty()
     }

@@ -2,7 +2,7 @@
 //! group that should serve it.
 
 use crate::{
-    What, gid_of,
+    Event, What, gid_of,
     history::{
         History,
         calls::Call,
@@ -34,9 +34,15 @@ impl History<'_> {
         sentences.extend(self.shards.newest(shard));
         if let Some((missing, step)) = self.shards.missing(shard) {
             sentences.push(missing);
-            sentences.extend(self.kept_back(shard, step));
+            let behind: Vec<_> =
+                [step.from, step.to].into_iter().filter_map(|gid| self.behind(gid, step.num)).collect();
+            if behind.is_empty() {
+                sentences.extend(self.kept_back(shard, step));
+            }
+            sentences.extend(behind);
         } else if let Some((owner, since)) = self.shards.holder(shard).filter(|_| is_asked) {
-            sentences.push(self.refused(shard, owner, since.as_ref()));
+            let behind = self.behind(owner, self.shards.owned_since(shard));
+            sentences.push(behind.unwrap_or_else(|| self.refused(shard, owner, since.as_ref())));
         }
         sentences
     }
@@ -70,12 +76,35 @@ impl History<'_> {
         ))
     }
 
+    /// Reports a group that has not received configuration `num` from the controller, and when it
+    /// last asked. Returns `None` if it has received it, or if the trace does not show that.
+    fn behind(&self, gid: u64, num: u64) -> Option<String> {
+        let events = &self.trace.events;
+        events.iter().find(|event| event.what() == What::Starts && gid_of(event.server()) == Some(gid))?;
+        // A server that belongs to no group is one of the controller's.
+        let is_controller = |server: &str| server != "nobody" && gid_of(server).is_none();
+        let asks = |event: &&Event| match event.what() {
+            What::Sends { from, to, .. } => gid_of(from) == Some(gid) && is_controller(to),
+            _ => false,
+        };
+        let Some(last) = events.iter().rfind(asks) else {
+            return Some(format!(
+                "group {gid} has never taken configuration {num}: none of its requests has reached the controller"
+            ));
+        };
+        let newest = self.shards.newest_heard(gid).filter(|newest| *newest < num)?;
+        Some(format!(
+            "group {gid} has received no configuration after {newest} from the controller, and needs {num}; it last asked at {}",
+            seconds(last.micros())
+        ))
+    }
+
     /// Suggests why a group has not sent a shard: it never fully received the shard, or it has
     /// forgotten it.
     fn kept_back(&self, shard: u64, Move { num, from, .. }: Move) -> Option<String> {
         let arrival = self.shards.received(shard, from);
         if let Some(arrival) = arrival.filter(|arrival| self.served(shard, from, arrival.event).is_none()) {
-            return Some(unserved(from, &sent(Some(&arrival))));
+            return Some(format!("{} has never served the shard", receiver(from, Some(&arrival))));
         }
         let crashed = self.crashed(Some(from), self.shards.made(num)?, self.trace.events.len())?;
         Some(format!("{crashed}: is what it still has to send in the log or the snapshot?"))
@@ -83,19 +112,19 @@ impl History<'_> {
 
     /// Suggests why a group that has the shard's data does not serve it.
     fn refused(&self, shard: u64, owner: u64, arrival: Option<&Passage>) -> String {
-        let sent = sent(arrival);
+        let group = receiver(owner, arrival);
         let written = |other: u64| {
             other != shard && self.of(other).any(|call| call.op != "Get" && call.answer.is_some())
         };
         if let Some((other, from)) = self.shards.awaited(owner).into_iter().find(|(other, _)| written(*other))
         {
             return format!(
-                "group {owner}{sent} and shard {other} has not come from group {from}: each shard is served as soon as it is there, whatever else is missing"
+                "{group} is still waiting for shard {other} from group {from}; it must serve each shard as soon as it has it, even if others are missing"
             );
         }
         let begin = arrival.map_or(0, |arrival| arrival.event);
         let Some(((last, micros), server)) = self.served(shard, owner, begin) else {
-            return unserved(owner, &sent);
+            return format!("{group} has never served the shard");
         };
         let until = format!("group {owner} has served it until {}", seconds(micros));
         if let Some(crashed) = self.crashed(Some(owner), last, self.trace.events.len()) {
@@ -130,14 +159,12 @@ impl History<'_> {
     }
 }
 
-fn sent(arrival: Option<&Passage>) -> String {
-    arrival.map_or_else(String::new, |Passage { micros, .. }| {
-        format!(" was sent its contents at {},", seconds(*micros))
-    })
-}
-
-fn unserved(gid: u64, sent: &str) -> String {
-    format!(
-        "group {gid}{sent} and has never served it: they may be forgotten elsewhere only when they are in the log there"
-    )
+/// Names a group as the subject of a sentence, with the time at which it was sent the shard.
+fn receiver(gid: u64, arrival: Option<&Passage>) -> String {
+    match arrival {
+        Some(arrival) => {
+            format!("group {gid}, which was sent the shard's contents at {},", seconds(arrival.micros))
+        }
+        None => format!("group {gid}"),
+    }
 }

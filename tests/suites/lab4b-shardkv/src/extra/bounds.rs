@@ -18,6 +18,7 @@ use crate::{client::Values, config::Config};
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestLatencyStrict4B" latency "Test: operations on unaffected shards during a change";
     "4B" Extra "TestIdleStorageStrict4B" idle_storage "Test: storage after shards have moved to and fro";
+    "4B" Extra "TestWaitingClientsStrict4B" waiting_clients "Test: log size while clients wait for a shard";
 };
 
 /// The longest round trip to a group. The request, the entry, the acknowledgement and the reply
@@ -116,6 +117,40 @@ async fn idle_storage(sim: Sim) {
     }
     let total = cfg.storage_size();
     sim.check(total <= most, format!("{total} bytes are stored; {most} are allowed"));
+    values.verify(&mut ck).await;
+    cfg.end();
+}
+
+/// Goal: a log stays short even if every new entry in it is rejected. Method: a dead group leaves,
+/// and clients keep asking the new owner for shards that cannot arrive. Error: a server checks the
+/// size of its log only after entries that change its state.
+async fn waiting_clients(sim: Sim) {
+    const RAFT_STATE_BYTES_MAX: usize = 1000;
+    let cfg = Config::make(&sim, false, Some(RAFT_STATE_BYTES_MAX)).begun();
+    let mut ck = cfg.make_client();
+    cfg.join(&[0]).await;
+    let values = Values::fill(&cfg, &mut ck, 10, 10).await;
+    cfg.shutdown_group(0);
+    cfg.join(&[1]).await;
+    cfg.leave(&[0]).await;
+    let wait = |key: usize| {
+        let mut client = cfg.make_client();
+        tokio::spawn(async move { client.put(&format!("{key}-new"), &"x".repeat(100)).await })
+    };
+    let clients: Vec<_> = (0..5).map(wait).collect();
+    sleep(Duration::from_secs(4)).await;
+    let size =
+        cfg.group(1).cluster.persisters().iter().map(raft::Persister::raft_state_size).max().unwrap_or(0);
+    let message = format!(
+        "a log of group 101 has grown to {size} bytes while it could only reject requests, but maxraftstate is \
+         {RAFT_STATE_BYTES_MAX}: a rejected entry takes up space too, so check the size after every entry"
+    );
+    // The official tests allow the same factor.
+    sim.check(size <= 8 * RAFT_STATE_BYTES_MAX, message);
+    cfg.start_group(0);
+    for client in clients {
+        client.await.expect("the client ends well");
+    }
     values.verify(&mut ck).await;
     cfg.end();
 }

@@ -134,7 +134,7 @@ fn of_equal_changes_the_repeated_one_is_named() {
     contains(
         &verdict(&events),
         &[
-            "'b' is in the value 3 times: append('0', 'b') is call 1 of client 4, which was sent 2 times",
+            "'b' is in the value 3 times instead of at most 2: append('0', 'b') is call 1 of client 4, which was sent 2 times",
             "\nhas each attempt the same number? ",
             "has got a snapshot from the leader at 0.032 s: does its session table replace that of the service?",
             "\nor: all servers have crashed by 0.035 s: does the session table come back, from the log or the snapshot?",
@@ -176,20 +176,6 @@ fn a_text_that_was_written_twice_marks_no_place() {
     assert_eq!(said("Get(0): expected:\nabcdefab\nreceived:\n…ab\n"), "");
     let lacks = "Linearizability (Lab 3, §8): a read of key \"0\" has returned a value without \"ef\", which";
     assert!(said(lacks).starts_with("'ef' is missing"), "{}", said(lacks));
-}
-
-/// The diagnosis considers a retried read that is answered without a value. Here its first reply is
-/// lost.
-#[test]
-fn an_empty_answer_to_a_repeated_read_is_named() {
-    let mut events = done(10, "client 3", APPEND, "0");
-    events.push(call(20, "client 4", "Get", ""));
-    events.extend([asks(21, 2, "client 4", "0", false), asks(27, 3, "client 4", "0", true)].concat());
-    events.push(answer(33, "client 4", "Get", ""));
-    events.push(
-        json!({"t": 33, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nb\nreceived:\n\n"}),
-    );
-    contains(&verdict(&events), &["'b' is missing", "the read was sent 2 times, and its answer is empty"]);
 }
 
 /// The wrong read is the one that was answered last. Here it starts before an append, and a correct

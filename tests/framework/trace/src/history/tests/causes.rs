@@ -74,7 +74,7 @@ fn a_group_that_has_the_shard_and_refuses_is_explained() {
     partly.extend([carried(40, "server-100-1", "server-101-0"), call(50, "client 3", "Get", "")]);
     partly.extend(asks(51, 2, "client 3", "server-101-0", true));
     partly.push(failure(9_000, "test took longer than 120 seconds"));
-    let other = "and shard 9 has not come from group 100: each shard is served as soon as it is there";
+    let other = "is still waiting for shard 9 from group 100; it must serve each shard";
     contains(&verdict(&partly), &[other]);
 }
 
@@ -324,7 +324,7 @@ fn a_shard_that_was_sent_and_never_served_is_detected() {
         call(60, "client 3", "Get", ""),
     ]);
     events.push(failure(9_000, "test took longer than 120 seconds"));
-    let unserved = "group 101 was sent its contents at 0.040 s, and has never served it: they may be forgotten elsewhere only when";
+    let unserved = "group 101, which was sent the shard's contents at 0.040 s, has never served the shard";
     contains(&verdict(&events), &["configuration 3 moves it from group 101 to group 102", unserved]);
 }
 

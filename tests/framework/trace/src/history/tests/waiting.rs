@@ -78,7 +78,7 @@ fn a_way_that_is_gone_twice_needs_two_messages() {
     events.extend([carried(40, "server-100-1", "server-101-0"), carried(50, "server-101-0", "server-100-0")]);
     contains(&waiting(&events), &["configuration 4 moves it from group 100 to group 101, and no message"]);
     events.remove(9);
-    let unserved = "group 100 was sent its contents at 0.050 s, and has never served it";
+    let unserved = "group 100, which was sent the shard's contents at 0.050 s, has never served";
     contains(&waiting(&events), &["configuration 3 gives shard 8 to group 100, and is the newest", unserved]);
 }
 
@@ -109,7 +109,10 @@ fn a_shard_of_another_group_holds_up_nobody() {
     let owners: Vec<u64> = (0..10).map(|shard| if shard == 9 { 102 } else { 101 }).collect();
     events[8]["shards"] = json!(format!("{owners:?}"));
     events.push(carried(40, "server-100-1", "server-101-0"));
-    contains(&waiting(&events), &["group 101 was sent its contents at 0.040 s, and has never served it"]);
+    contains(
+        &waiting(&events),
+        &["group 101, which was sent the shard's contents at 0.040 s, has never served"],
+    );
 }
 
 /// A group is not blamed for requests that it never received. Here its shard has arrived, but the
@@ -127,4 +130,18 @@ fn who_is_not_asked_is_not_blamed() {
     let astray = "client 3 still asks group 100, and by configuration 2 the shard is group 101's: who is refused must ask the controller again\n";
     let newest = "configuration 2 gives shard 8 to group 101, and is the newest\n";
     assert_eq!(verdict(&events), [WAITS, astray, newest].concat());
+}
+
+#[test]
+fn a_group_that_lacks_the_configuration_is_named() {
+    let start = |server: &str| json!({"t": 0, "topic": "CRASH", "event": "start", "server": server});
+    let mut events = vec![start("server-100-0"), start("server-101-0"), configuration(1, 1, 100)];
+    contains(&waiting(&events), &["group 100 has never taken configuration 1"]);
+    events.extend(asks(2, 7, "server-100-0", "ctrler0", true));
+    events.extend([hears(9, "server-100-0", 1), configuration(30, 2, 101)]);
+    events.extend(asks(31, 8, "server-101-0", "ctrler0", true));
+    events.push(hears(40, "server-101-0", 2));
+    let said = waiting(&events);
+    contains(&said, &["group 100 has received no configuration after 1", "it last asked at 0.002 s"]);
+    assert!(!said.contains("group 101 has"), "{said}");
 }
