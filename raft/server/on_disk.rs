@@ -138,7 +138,7 @@ impl Shared {
         self.handle_reply(|core, now| match reply {
             // A server that is still rejoining refuses with term 0, and has installed nothing.
             Ok(Reply::Snapshot(reply)) if reply.term >= term => {
-                core.install_snapshot_reply(to, sent, reply, now)
+                core.install_snapshot_reply(to, sent, reply, now);
             }
             _ => core.no_answer(to, sent.seq, sent.term),
         });
