@@ -1,26 +1,27 @@
-//! What a student writes: an [`Application`], that is a map function and a reduce function.
+//! The [`Application`] trait: the map and reduce functions that a student writes.
 
 use crate::Values;
 
-/// Where a map function puts its pairs: `emit(key, value)`.
+/// The callback through which a map function emits its pairs: `emit(key, value)`.
 pub type Emit<'e> = dyn FnMut(&str, &str) + 'e;
 
-/// Merges a value that came so many times into those of the same key that came before: `combine(so_far, value, times)`.
+/// Merges `times` occurrences of a value into the earlier values of the same key:
+/// `combine(so_far, value, times)`.
 pub type Combiner = fn(&mut String, &str, u64);
 
 /// Where a large input file may be cut into several map tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Border {
-    /// Nowhere: the map function wants to see whole files.
+    /// Nowhere, because the map function needs whole files.
     Whole,
-    /// Behind any ASCII white space.
+    /// After any ASCII whitespace.
     Space,
-    /// Behind a line break.
+    /// After a line break.
     Line,
 }
 
-/// A MapReduce application. Both functions must depend on nothing but their arguments: a task may be done twice, by
-/// two workers at once, and either result is taken.
+/// A MapReduce application. Both functions must depend only on their arguments, because a task may
+/// run twice, even on two workers at once, and either result may be used.
 ///
 /// ```
 /// use mapreduce::{Application, Emit, Values};
@@ -39,25 +40,26 @@ pub enum Border {
 /// }
 /// ```
 pub trait Application: Send + Sync {
-    /// Emits pairs for one input file. `file` is its name as the coordinator was given it.
+    /// Emits pairs for one input file. `file` is the name that was passed to the coordinator.
     fn map(&self, file: &str, contents: &[u8], emit: &mut Emit<'_>);
 
-    /// Makes one result of all values of `key`, which come in no particular order.
+    /// Reduces all values of `key` to one result. The values are in no particular order.
     fn reduce(&self, key: &str, values: &Values) -> String;
 
-    /// How values of one key may be merged before they are written, if at all (§4.3 of the paper). The reduce function
-    /// then gets merged and unmerged values, and must make the same of them.
+    /// Returns the function, if any, that may merge values of one key before they are written (§4.3
+    /// of the paper). The reduce function then receives both merged and unmerged values, and must
+    /// produce the same result either way.
     fn combiner(&self) -> Option<Combiner> {
         None
     }
 
-    /// Where `--split-bytes` may cut an input file.
+    /// Returns where `--split-bytes` may cut an input file.
     fn border(&self) -> Border {
         Border::Whole
     }
 
-    /// Whether input must be text: then a compressed file or a picture ends the job. Others get the bytes of such a
-    /// file as they are.
+    /// Returns whether the input must be text. If so, a compressed file or an image makes the job
+    /// fail. Other applications receive the bytes of such a file unchanged.
     fn needs_text(&self) -> bool {
         false
     }

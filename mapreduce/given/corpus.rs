@@ -1,4 +1,4 @@
-//! Eight books that nobody wrote, for machines that do not have the course's.
+//! Generates eight random books, for machines that do not have the course's books.
 
 use std::{fs, io, path::Path};
 
@@ -37,7 +37,7 @@ pub fn generate(folder: &Path, seed: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// The word of this rank: short ones first, as in a language.
+/// Returns the word with this frequency rank. As in natural language, frequent words are short.
 fn word(rank: usize) -> String {
     let mut word = SYLLABLES[rank % SYLLABLES.len()].to_owned();
     let mut rest = rank / SYLLABLES.len();
@@ -48,8 +48,8 @@ fn word(rank: usize) -> String {
     word
 }
 
-/// Zipf's law: the word of rank r comes 1/r times as often as the first. So does a rank whose logarithm is evenly
-/// distributed.
+/// Generates a text that follows Zipf's law: the word of rank r occurs 1/r times as often as the
+/// first. Drawing the logarithm of the rank uniformly gives this distribution.
 fn book(words: &[String], bytes: usize, rng: &mut SmallRng) -> String {
     let mut text = String::with_capacity(bytes + LINE_CHARS);
     let mut line = 0;

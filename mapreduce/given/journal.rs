@@ -1,4 +1,4 @@
-//! Who was given what, and what became of it: for people, and for tests that tell of failures.
+//! A log of task assignments and their outcomes, for users and for the tests' failure reports.
 
 use std::{
     fs::{File, OpenOptions},
@@ -15,41 +15,41 @@ use crate::Task;
 /// A line of the journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
-    /// When, in seconds since 1970.
+    /// The time of the event, in seconds since 1970.
     pub at: f64,
-    /// The number of the worker's process, on its machine; `None` for what concerns no worker.
+    /// The worker's process ID on its own machine, or `None` if the event involves no worker.
     pub worker: Option<u32>,
     /// What happened.
     pub event: Event,
 }
 
-/// What can happen.
+/// An event in a job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
-    /// The coordinator began.
+    /// The coordinator started.
     Began {
         /// How many map tasks there are.
         maps: u32,
         /// How many reduce tasks there are.
         reduces: u32,
-        /// What an earlier coordinator had done.
+        /// The tasks that were completed under an earlier coordinator.
         done: Vec<Task>,
     },
     /// The worker was given this task.
     Given(Task),
-    /// It has done it.
+    /// The worker completed this task.
     Reported(Task),
-    /// It says that it cannot be done, and why.
+    /// The worker reported that this task cannot be done, with the reason.
     Failed(Task, String),
-    /// The worker has gone, with all its threads.
+    /// All of the worker's threads have disconnected.
     Left,
 }
 
-/// The file, if there is one.
+/// The journal file, if one was requested.
 pub(crate) struct Journal(Option<File>);
 
 impl Journal {
-    /// Goes on at the end of the file.
+    /// Opens the file for appending.
     pub(crate) fn open(path: Option<&Path>) -> Result<Self> {
         let open = |path: &Path| {
             let file = OpenOptions::new().create(true).append(true).open(path);
@@ -58,19 +58,20 @@ impl Journal {
         path.map(open).transpose().map(Self)
     }
 
-    /// Notes that this happens now.
+    /// Appends an event with the current time.
     pub(crate) fn note(&self, worker: Option<u32>, event: Event) {
         let Some(mut file) = self.0.as_ref() else { return };
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         let line = serde_json::to_string(&Entry { at, worker, event }).expect("an entry is plain data");
-        // In one piece: another may be reading.
+        // Write the line in one call, because another process may be reading the file.
         if let Err(error) = file.write_all(format!("{line}\n").as_bytes()) {
             eprintln!("cannot write the journal: {error}");
         }
     }
 }
 
-/// All entries of a journal; none if there is no such file. A line that is being written does not count yet.
+/// Returns all entries of a journal, or none if the file does not exist. A partly written line is
+/// skipped.
 pub fn read(path: &Path) -> Vec<Entry> {
     let Ok(file) = File::open(path) else { return Vec::new() };
     let lines = BufReader::new(file).lines().map_while(Result::ok);
@@ -81,8 +82,8 @@ pub fn read(path: &Path) -> Vec<Entry> {
 mod tests {
     use super::*;
 
-    /// Goal: a coordinator that goes on with a job goes on with its journal. Method: two, one after the other; then
-    /// half a line, as who reads meanwhile finds it.
+    /// Goal: a coordinator that resumes a job appends to its journal. Method: open the journal
+    /// twice in turn, then append half a line, as a concurrent reader might see it.
     #[test]
     fn a_successor_writes_behind_what_is_there() {
         let file = tempfile::NamedTempFile::new().expect("a file");

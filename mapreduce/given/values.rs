@@ -1,4 +1,4 @@
-//! All values of one key, in two allocations however many they are.
+//! Stores any number of values for one key in two allocations.
 
 /// The values of one key, in the order in which they were pushed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -8,17 +8,17 @@ pub struct Values {
 }
 
 impl Values {
-    /// How many there are.
+    /// Returns the number of values.
     pub fn len(&self) -> usize {
         self.lengths.len()
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no values.
     pub fn is_empty(&self) -> bool {
         self.lengths.is_empty()
     }
 
-    /// The values, oldest first.
+    /// Iterates over the values, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &str> {
         let mut end = 0;
         self.lengths.iter().map(move |length| {
@@ -28,7 +28,7 @@ impl Values {
         })
     }
 
-    /// The values in byte order.
+    /// Returns the values in byte order.
     pub fn sorted(&self) -> Vec<&str> {
         let mut values: Vec<&str> = self.iter().collect();
         values.sort_unstable();
@@ -38,14 +38,15 @@ impl Values {
     /// Adds a value.
     ///
     /// # Panics
-    /// If the value has 4 GiB or more; files with such values could not be written either.
+    /// Panics if the value is 4 GiB or larger. Intermediate files could not store it either.
     pub fn push(&mut self, value: &str) {
         self.text.push_str(value);
         self.lengths.push(length(value));
     }
 
-    /// Merges `value`, which came `times` times, into the only value there is, or makes it that. `combine` is the
-    /// application's `Combiner`, but values know nothing of applications.
+    /// Merges `times` occurrences of `value` into the single stored value, creating that value if
+    /// there is none. `combine` is the application's `Combiner`, whose type is spelled out so that
+    /// this module does not depend on applications.
     pub(crate) fn merge(
         &mut self,
         value: &str,
@@ -68,7 +69,7 @@ impl Values {
     }
 }
 
-/// The length of a key or a value, as it is stored.
+/// Returns the length of a key or a value in its stored form.
 pub(crate) fn length(text: &str) -> u32 {
     u32::try_from(text.len()).expect("keys and values are smaller than 4 GiB")
 }

@@ -1,15 +1,15 @@
-//! What a word is: letters in a row.
+//! Splits text into words, which are runs of letters.
 
 use std::sync::LazyLock;
 
-/// Bytes that are looked at together, with one bit of a number for each: where a word ends, a loop over single bytes
-/// has to guess, and mostly guesses wrong.
+/// The number of bytes classified at once, with one bit of a mask for each. A loop over single
+/// bytes would usually mispredict the branch at the end of a word.
 const BLOCK: usize = u64::BITS as usize;
-/// Bytes that are tested together, as one number.
+/// The number of bytes that are tested together as one integer.
 const LANE: usize = size_of::<u64>();
-/// The highest bit of each of them.
+/// The highest bit of each byte in a lane.
 const HIGHS: u64 = repeated(0x80);
-/// To multiply by this moves these eight bits into the highest byte.
+/// Multiplying by this gathers those eight bits in the highest byte.
 const GATHER: u64 = 0x0002_0408_1020_4081;
 
 const fn repeated(byte: u8) -> u64 {
@@ -18,8 +18,8 @@ const fn repeated(byte: u8) -> u64 {
 
 /// All letters.
 ///
-/// The course means Unicode's general category L. `char::is_alphabetic` is wider: it has letter-like numbers and some
-/// marks.
+/// The course uses Unicode's general category L. `char::is_alphabetic` is broader, because it
+/// includes letter-like numbers and some marks.
 static LETTERS: LazyLock<Category> = LazyLock::new(|| Category::new("L"));
 
 /// A general category of Unicode, as ranges in ascending order.
@@ -49,7 +49,7 @@ pub(crate) fn is_letter(letter: char) -> bool {
 pub fn for_each_word(contents: &[u8], mut each: impl FnMut(&str)) {
     let mut rest = contents;
     loop {
-        // Not `utf8_chunks`, which looks at each byte by itself even where all are ASCII.
+        // `utf8_chunks` is slower, because it examines bytes one by one even in ASCII text.
         let error = match str::from_utf8(rest) {
             Ok(text) => return for_each_word_of(text, &mut each),
             Err(error) => error,
@@ -62,7 +62,7 @@ pub fn for_each_word(contents: &[u8], mut each: impl FnMut(&str)) {
 
 fn for_each_word_of(text: &str, each: &mut impl FnMut(&str)) {
     let (blocks, rest) = text.as_bytes().as_chunks();
-    // Its zeros end the last word.
+    // The zero padding ends the last word.
     let mut last = [0; BLOCK];
     last[..rest.len()].copy_from_slice(rest);
     let (mut start, mut ascii_from) = (None, 0);
@@ -71,7 +71,7 @@ fn for_each_word_of(text: &str, each: &mut impl FnMut(&str)) {
             ascii_from = (number + 1) * BLOCK;
         }
         let inside = possible_letters(block);
-        // A bit for each byte at which a word begins or is over.
+        // One bit for each byte at which a word starts or has just ended.
         let mut edges = inside ^ (inside << 1 | u64::from(start.is_some()));
         while edges != 0 {
             let at = number * BLOCK + edges.trailing_zeros() as usize;
@@ -85,13 +85,14 @@ fn for_each_word_of(text: &str, each: &mut impl FnMut(&str)) {
     }
 }
 
-/// Rare in the books, so kept out of the loop over the others.
+/// Splits text that may contain non-ASCII characters. This is rare in the books, so it is kept out
+/// of the hot loop.
 #[cold]
 fn for_each_word_of_any_script(text: &str, each: &mut impl FnMut(&str)) {
     text.split(|letter| !is_letter(letter)).filter(|word| !word.is_empty()).for_each(each);
 }
 
-/// A bit for each byte: whether it is an ASCII letter, or not ASCII at all.
+/// Returns a mask with a bit set for each byte that is an ASCII letter or is not ASCII.
 #[inline]
 fn possible_letters(block: &[u8; BLOCK]) -> u64 {
     block.as_chunks::<LANE>().0.iter().rfold(0, |bits, lane| {
@@ -100,10 +101,10 @@ fn possible_letters(block: &[u8; BLOCK]) -> u64 {
     })
 }
 
-/// The highest bit of each byte that is an ASCII letter; the other bits mean nothing.
+/// Sets the highest bit of each byte that is an ASCII letter. The other bits are meaningless.
 #[inline]
 fn letters(bytes: u64) -> u64 {
-    // As lower case, and without the highest bit: so no sum goes beyond its byte.
+    // Convert to lower case and clear the highest bit, so that no sum carries into the next byte.
     let lower = (bytes | repeated(0x20)) & !HIGHS;
     let from_a = lower + repeated(0x80 - b'a');
     let beyond_z = lower + repeated(0x7F - b'z');
@@ -151,7 +152,7 @@ mod tests {
     }
 
     proptest! {
-        /// However long words and gaps are, and wherever they begin.
+        /// The result is correct for words and gaps of any length and alignment.
         #[test]
         fn the_same_as_looking_at_each_character(contents in "([a-z]{0,20}|[a-z]{60,140}|[ .@{]{0,20}|[éⅧ]|日){0,20}", cut in 0..3_usize) {
             let contents = &contents.as_bytes()[cut.min(contents.len())..];

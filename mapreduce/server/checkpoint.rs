@@ -1,4 +1,4 @@
-//! What a coordinator writes down, so that its successor can go on.
+//! The checkpoint file, from which a restarted coordinator resumes its job.
 
 use std::{
     fs,
@@ -14,17 +14,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Input, Task, files::Pending, workplace::Workplace};
 
-/// The first word of each checkpoint. Another format gets another one, in which more than a bit is different.
+/// The first item in every checkpoint. A new format needs a new string that differs in more than
+/// one bit.
 const MAGIC: &str = "6.824 MapReduce checkpoint 4";
-/// The same format, by a release whose jobs had no folder of their own.
+/// Marks the same format as written by a release whose jobs had no directory of their own.
 const MAGIC_WITHOUT_FOLDER: &str = "6.824 MapReduce checkpoint 2";
 
-/// What the parts of a checkpoint begin with, in their order: these names never change.
+/// The tags of a checkpoint's parts, in order. They must never change.
 const TAGS: [Tag; 3] = [Tag::new("alloc::string::String"), Tag::new("u64"), Tag::new("bytes::bytes::Bytes")];
-/// The same for the last part's content.
+/// The tag of the last part's contents, which must never change either.
 const SAVED: Tag = Tag::new("mapreduce::checkpoint::Saved");
 
-/// What makes a job this job. Every field decides which task does what.
+/// Identifies a job. Every field affects what the tasks do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) inputs: Vec<Input>,
@@ -32,18 +33,18 @@ pub(crate) struct Plan {
     pub(crate) split_bytes: Option<u64>,
 }
 
-/// A job and how far it has come.
+/// A job and its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Saved {
     pub(crate) job: u64,
     pub(crate) plan: Plan,
     pub(crate) done: Vec<Task>,
-    /// Whether the job has a folder of its own.
+    /// Whether the job has a directory of its own.
     #[serde(skip)]
     pub(crate) has_folder: bool,
 }
 
-/// The file.
+/// A checkpoint file.
 #[derive(Clone, Debug)]
 pub(crate) struct Checkpoint {
     path: PathBuf,
@@ -54,7 +55,7 @@ impl Checkpoint {
         Self { path }
     }
 
-    /// What an earlier coordinator left, if it left anything, and if it is for this job.
+    /// Loads an earlier coordinator's checkpoint, if there is one. Fails if it is for another job.
     pub(crate) fn load(&self, plan: &Plan) -> Result<Option<Saved>> {
         let shown = self.path.display();
         let bytes = match fs::read(&self.path) {
@@ -71,7 +72,7 @@ impl Checkpoint {
         Ok(Some(saved))
     }
 
-    /// Replaces the file, whole, and makes sure it is on the disk.
+    /// Replaces the file atomically, after flushing the new contents to disk.
     pub(crate) fn save(&self, saved: &Saved, place: &Workplace) -> Result<()> {
         let shown = self.path.display();
         ensure!(self.path.file_name().is_some(), "{shown} is no name for a checkpoint");
@@ -97,7 +98,7 @@ fn bytes_of(saved: &Saved) -> Result<Vec<u8>> {
     Ok(out)
 }
 
-/// labgob knows what fits together; a flipped bit in a number it cannot know.
+/// labgob detects structural damage but not a flipped bit in a number, so a checksum is needed.
 fn checksum(body: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
     hasher.write(body);
@@ -139,7 +140,8 @@ mod tests {
         Saved { job: 9, plan, done: vec![Task::Map(0), Task::Reduce(2)], has_folder: true }
     }
 
-    /// Goal: a job that an earlier release has begun goes on. Method: what that one wrote.
+    /// Goal: a job started by an earlier release can be resumed. Method: compare the tags with
+    /// those that the release wrote.
     #[test]
     fn checkpoints_have_their_old_names() {
         let [magic, sum, content] = TAGS;
@@ -168,8 +170,8 @@ mod tests {
         assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
     }
 
-    /// Goal: a checkpoint that cannot be read is not replaced by one of a new job. Method: a folder in its place,
-    /// which not even root can read.
+    /// Goal: an unreadable checkpoint is not replaced by that of a new job. Method: put a directory
+    /// at its path, which even root cannot read as a file.
     #[test]
     fn what_cannot_be_read_is_not_nothing() {
         let folder = tempfile::tempdir().unwrap();

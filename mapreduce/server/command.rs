@@ -1,4 +1,4 @@
-//! What the three programs have in common.
+//! Code shared by the three programs.
 
 use std::{
     ffi::OsStr,
@@ -16,13 +16,14 @@ use clap::{
 
 use crate::{Address, Application, apps};
 
-/// Reads the command line and runs. Whatever goes wrong is said in a line, and ends with exit code 1, as in the course.
+/// Parses the command line and calls `run`. On any error, prints it and exits with status 1, as the
+/// course's programs do.
 pub fn main<A: Parser>(run: impl FnOnce(A) -> Result<()>) -> ExitCode {
     let arguments = match A::try_parse() {
         Ok(arguments) => arguments,
         Err(error) => {
             let asked = matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion);
-            // Where should one say that nothing can be said?
+            // If printing the error fails, there is nowhere to report that.
             error.print().ok();
             return if asked { ExitCode::SUCCESS } else { ExitCode::FAILURE };
         }
@@ -36,10 +37,10 @@ pub fn main<A: Parser>(run: impl FnOnce(A) -> Result<()>) -> ExitCode {
     }
 }
 
-/// The application of this name; see [`apps::application`].
+/// Returns the application with this name; see [`apps::application`].
 ///
 /// # Errors
-/// If there is none.
+/// Fails if there is no such application.
 pub fn application(name: &OsStr) -> Result<Box<dyn Application>> {
     match name.to_str() {
         Some(name) => apps::application(name),
@@ -47,13 +48,13 @@ pub fn application(name: &OsStr) -> Result<Box<dyn Application>> {
     }
 }
 
-/// How addresses are read from the command line.
+/// Returns the parser for addresses on the command line.
 pub fn address() -> impl TypedValueParser<Value = Address> {
     OsStringValueParser::new().try_map(Address::parse)
 }
 
-/// From now on a panic in any task ends the program, with exit code 101. Otherwise it would end that task alone, and
-/// a worker would wait for an answer that never comes.
+/// Makes a panic in any task exit the program with status 101. Otherwise only that task would end,
+/// and a worker would wait forever for an answer.
 pub fn end_on_panic() {
     let tell = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {
@@ -62,18 +63,19 @@ pub fn end_on_panic() {
     }));
 }
 
-/// The runtime of coordinator and workers: one thread for messages; tasks have threads of their own.
+/// Creates the runtime for the coordinator or a worker. It has one thread for messages; map and
+/// reduce tasks run on separate threads.
 ///
 /// # Errors
-/// If the system cannot give what a runtime needs.
+/// Fails if the operating system cannot provide the runtime's resources.
 pub fn runtime() -> io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()
 }
 
-/// Seconds as people write them: `10`, `0.5`.
+/// Parses a number of seconds, such as `10` or `0.5`.
 ///
 /// # Errors
-/// If that is no number, or a negative one, or more than a century.
+/// Fails if the text is not a number, is negative, or exceeds a century.
 pub fn seconds(text: &str) -> Result<Duration, String> {
     const CENTURY: f64 = 3.2e9;
     let seconds: f64 = text.parse().map_err(|_| "not a number".to_owned())?;

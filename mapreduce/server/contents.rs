@@ -1,7 +1,7 @@
-//! What a map task reads: a file or a piece of it, as text in UTF-8 whatever the file is in.
+//! Reads the input of a map task, a file or a piece of one, and converts it to UTF-8.
 //!
-//! A byte order mark says how a file is to be read, and is no part of the text. Without one it is UTF-8. Bytes that
-//! are not stay as they are, stand between words, and are reported.
+//! A byte order mark determines the file's encoding and is not part of the text. Without one, the
+//! encoding is UTF-8. Invalid bytes are left unchanged, separate words, and are reported.
 
 use std::{
     fs::File,
@@ -19,20 +19,21 @@ use crate::{
     words::{Category, is_letter},
 };
 
-/// How much is read at once when looking for a border: whole characters, in any encoding.
+/// The number of bytes read at a time when searching for a border. It is a whole number of code
+/// units in every encoding.
 const LOOK_BYTES: u64 = 4 << 10;
-/// From the first bytes of a file one knows how to read it.
+/// The number of leading bytes needed to detect a file's type and encoding.
 const FIRST_BYTES: u64 = 16;
 
-/// What an application is given, and what is to be said of it.
+/// The input for an application, with an optional note for the user.
 pub(crate) struct Contents {
     pub(crate) text: Vec<u8>,
-    /// Why this is not all text, and what becomes of it.
+    /// Explains why the input is not entirely text, and how it is treated.
     pub(crate) note: Option<String>,
 }
 
-/// Reads what `split` stands for, from the file that is at `path` here. Both ends of a range move on to the next
-/// border, so that the pieces of a file make the file, and no word or line is cut.
+/// Reads `split` from the file at the local path `path`. Both ends of a range advance to the next
+/// border, so that the pieces cover the file exactly and no word or line is cut.
 pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<Contents> {
     let name = shown(&split.file);
     let cannot = || format!("cannot read {name}");
@@ -85,7 +86,7 @@ fn first_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
 fn decoded(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
     let decoded = plain_text::decode_part(encoding, &bytes);
     let unit = match encoding {
-        // Most files: nothing is copied.
+        // This is the common case, and it needs no copy.
         Encoding::Utf8 => {
             let error = decoded.err();
             return (bytes, error);
@@ -105,7 +106,7 @@ fn decoded(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
 /// A file that is to be cut at borders.
 struct Text {
     file: File,
-    /// Bytes in front of the text.
+    /// The length of the byte order mark.
     mark: u64,
     encoding: Encoding,
     border: Border,
@@ -129,14 +130,14 @@ impl Text {
         Ok(contents)
     }
 
-    /// The first position from `from` on with a border in front of it.
+    /// Returns the first position at or after `from` that directly follows a border.
     fn next_border(&mut self, from: u64) -> Result<u64> {
         let unit_bytes = if self.encoding == Encoding::Utf8 { 1 } else { 2 };
         let from = from.next_multiple_of(unit_bytes);
         if from <= self.mark {
             return Ok(self.mark);
         }
-        // From the character in front: a border that ends exactly here counts.
+        // Start one code unit earlier, because a border that ends exactly at `from` counts.
         let mut position = from - unit_bytes;
         self.file.seek(SeekFrom::Start(position))?;
         let mut buffer = Vec::new();
@@ -176,7 +177,7 @@ mod tests {
     use super::*;
     use crate::{Emit, Input, Values};
 
-    /// Reads anything, and lets it be cut there.
+    /// An application that accepts any input and allows cuts at the given border.
     struct Reader(Border);
 
     impl Application for Reader {
@@ -209,7 +210,8 @@ mod tests {
     }
 
     proptest! {
-        /// However a text is saved and cut, the pieces make the text, and end behind a border.
+        /// For any encoding and piece size, the pieces add up to the text and each ends after a
+        /// border.
         #[test]
         fn pieces_make_the_file(text in "[ab\\n é日🦀Ċ]{0,60}", way in 0_usize..4, step in 1_u64..140, lines: bool) {
             let border = if lines { Border::Line } else { Border::Space };
@@ -224,8 +226,8 @@ mod tests {
         }
     }
 
-    /// Goal: a word is not cut if it is longer than what is looked at at once. Method: two such words, and borders of
-    /// pieces within both.
+    /// Goal: a word is not cut even if it is longer than the search buffer. Method: use two such
+    /// words, with piece boundaries inside both.
     #[test]
     fn long_words_stay_whole() {
         let text = format!("{} {}\n", "a".repeat(9000), "b".repeat(5000));

@@ -1,38 +1,39 @@
-//! How many files may be open at the same time, and who gets how many of them.
+//! Divides the limit on open file descriptors among tasks and connections.
 
 use std::num::NonZeroUsize;
 
 use nix::sys::resource::{Resource, getrlimit};
 
-/// Kept back for standard streams, the runtime, and what the program was started with.
+/// Reserved for the standard streams, the runtime, and inherited descriptors.
 const OWN: usize = 16;
-/// Kept back for each task: its connection, the file that it writes, and what an application opens.
+/// Reserved for each task: its connection, its output file, and files that the application opens.
 const OF_A_TASK: usize = 6;
-/// A merge reads two files at least.
+/// A merge reads at least two files.
 const READ_MIN: usize = 2;
-/// And no more than so many, because each costs some 200 KB of memory.
+/// A merge reads at most this many files, because each needs about 200 KB of memory.
 const READ_MAX: usize = 128;
 
-/// What the limit allows.
+/// The parallelism that the descriptor limit allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Budget {
-    /// Tasks at the same time.
+    /// The number of tasks that may run at the same time.
     pub(crate) tasks: NonZeroUsize,
-    /// Files that each of them reads at the same time.
+    /// The number of files that each task may read at the same time.
     pub(crate) read_max: usize,
 }
 
-/// The share of each task, if there are to be so many at the same time. The limit is taken as it is (`ulimit -n`).
+/// Returns the budget for running up to `tasks` tasks in parallel. The limit (`ulimit -n`) is not
+/// raised.
 pub(crate) fn budget(tasks: NonZeroUsize) -> Budget {
     shares(limit(), tasks)
 }
 
-/// How many connections a coordinator may have and still be able to write.
+/// Returns how many connections a coordinator can accept while still being able to write files.
 pub(crate) fn connections_max() -> usize {
     limit().saturating_sub(OWN).max(1)
 }
 
-/// How many files this process may have open; without a limit, more than it will want.
+/// Returns how many files this process may have open, or a huge number if there is no limit.
 fn limit() -> usize {
     let (soft, _) = getrlimit(Resource::RLIMIT_NOFILE).unwrap_or((u64::MAX, u64::MAX));
     usize::try_from(soft).unwrap_or(usize::MAX)

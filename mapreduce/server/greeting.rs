@@ -1,4 +1,5 @@
-//! The first bytes on a connection, in both directions: a program that begins in another way is dropped.
+//! The handshake that both sides send first on a connection. A peer that sends anything else is
+//! disconnected.
 
 use std::{
     io::{self, ErrorKind},
@@ -11,37 +12,39 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::transport::Wire;
 
-/// What both say first. Another protocol gets another number, in the same place.
+/// The first bytes that each side sends. A new protocol gets a new version number in the same
+/// position.
 const GREETING: &[u8; 24] = b"6.824 MapReduce talk 03\n";
-/// Before the number.
+/// The length of the greeting before the version number.
 const NAME_BYTES: usize = 21;
-/// Then comes who it is.
+/// The length of the process ID that follows the greeting.
 const ID_BYTES: usize = 8;
-/// A process that is silent for so long is taken for another program, or for dead.
+/// A peer that is silent for this long is presumed to be another program, or dead.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 
-/// A process, as the other side knows it. Two of one number may be on two machines: so there is a random half.
+/// Identifies a process to its peer. Half of the ID is random, because processes on different
+/// machines may have the same PID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct ProcessId(u64);
 
 impl ProcessId {
-    /// This process.
+    /// Returns the ID of this process.
     fn own() -> Self {
         static OWN: OnceLock<u64> = OnceLock::new();
         Self(*OWN.get_or_init(|| u64::from(process::id()) << 32 | u64::from(rand::random::<u32>())))
     }
 
-    /// Its number on its machine.
+    /// Returns the process's PID on its own machine.
     pub(crate) fn number(self) -> u32 {
         (self.0 >> 32) as u32
     }
 }
 
-/// Greets, waits for the other's greeting, and says who it is.
+/// Sends the greeting, waits for the peer's greeting, and returns the peer's ID.
 ///
 /// # Errors
-/// `InvalidData` if it is a program of another kind or version; `TimedOut` if it is silent; and whatever ends
-/// connections.
+/// Fails with `InvalidData` if the peer is another program or version, with `TimedOut` if it is
+/// silent, and with the I/O error if the connection breaks.
 pub(crate) async fn exchange(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
     let both = async {
         wire.write_all(GREETING).await?;
@@ -67,7 +70,8 @@ async fn listen(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
         let more = wire.read(&mut heard[count..]).await?;
         count += more;
         let said = &heard[..count];
-        // At the first wrong byte: somebody who says something short, and waits, would never say it all.
+        // Fail at the first wrong byte, because a peer that sends a short message and then waits
+        // would never fill the buffer.
         if !GREETING[..NAME_BYTES].starts_with(&said[..count.min(NAME_BYTES)]) {
             return Err(io::Error::new(ErrorKind::InvalidData, stranger(said)));
         }
@@ -106,7 +110,8 @@ fn other_version(said: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: programs of two versions do not misunderstand each other. Method: the greeting of the version before.
+    /// Goal: programs with different protocol versions do not misunderstand each other. Method:
+    /// send the previous version's greeting.
     #[tokio::test]
     async fn another_version_is_named() {
         let (ours, mut theirs) = tokio::io::duplex(100);

@@ -1,4 +1,4 @@
-//! Input files: which there are, and how they are cut into map tasks.
+//! Input files, and how they are cut into map tasks.
 
 use std::{
     fs::{self, File},
@@ -10,14 +10,14 @@ use std::{
 use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
-/// A file of more bytes than this is large enough to be worth cutting, and a piece of it has no more.
+/// The size above which a file is worth cutting, and the largest piece size that is suggested.
 const PIECE_BYTES: u64 = 16_000_000;
-/// So many pieces, or twice as many and so on, are shared out evenly among 2, 3, 4 or 6 workers.
+/// A multiple of this many pieces divides evenly among 2, 3, 4 or 6 workers.
 const EVEN: u64 = 12;
-/// What a map task can take: it has its input in memory.
+/// The maximum input size of a map task, which holds its input in memory.
 pub(crate) const TASK_BYTES_MAX: u64 = 4_000_000_000;
 
-/// A file's name as bytes, on its way through messages and checkpoints: it may be no UTF-8.
+/// Serializes a file name as bytes in messages and checkpoints, because it may not be UTF-8.
 mod name {
     use std::{
         ffi::OsString,
@@ -37,8 +37,8 @@ mod name {
     }
 }
 
-/// The name of an input file as applications are given it: as it is, but with `\xFF` for a byte that is no part of
-/// any character, so that names that differ still differ.
+/// Returns the name of an input file as applications see it. Invalid UTF-8 bytes are escaped like
+/// `\xFF`, so that different names stay different.
 pub(crate) fn shown(file: &Path) -> String {
     let mut text = String::new();
     for chunk in file.as_os_str().as_bytes().utf8_chunks() {
@@ -48,13 +48,13 @@ pub(crate) fn shown(file: &Path) -> String {
     text
 }
 
-/// A piece of an input file: what one map task works on.
+/// The input of one map task: a file or a piece of it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Split {
     /// The file, as named on the command line.
     #[serde(with = "name")]
     pub file: PathBuf,
-    /// Bytes from here, or `None` if the task has the whole file.
+    /// The start and end offsets in bytes, or `None` for the whole file.
     pub range: Option<(u64, u64)>,
 }
 
@@ -66,15 +66,15 @@ pub struct Input {
     pub file: PathBuf,
     /// Its size.
     pub bytes: u64,
-    /// When it was last changed, in nanoseconds since 1970.
+    /// Its modification time, in nanoseconds since 1970.
     pub changed: u128,
 }
 
 impl Input {
-    /// Looks at `file`.
+    /// Reads the size and modification time of `file`.
     ///
     /// # Errors
-    /// If it cannot be read, or is not a file.
+    /// Fails if it cannot be read or is not a regular file.
     pub fn look(file: &Path) -> Result<Self> {
         let name = shown(file);
         let cannot = || format!("cannot read {name}");
@@ -112,10 +112,10 @@ impl Input {
         Ok(())
     }
 
-    /// How many map tasks this file is.
+    /// Returns the number of map tasks for this file.
     ///
     /// # Errors
-    /// If one of them would be too large.
+    /// Fails if a task would be too large.
     pub(crate) fn count(&self, split_bytes: Option<NonZeroU64>) -> Result<u64> {
         let largest = split_bytes.map_or(self.bytes, |step| self.bytes.min(step.get()));
         ensure!(
@@ -129,13 +129,14 @@ impl Input {
         Ok(split_bytes.map_or(1, |step| self.bytes.div_ceil(step.get()).max(1)))
     }
 
-    /// The map tasks of this file: one, unless `split_bytes` is smaller than it. Then as few as can be, of the same
-    /// size: a small rest at the end would leave others waiting for a large one.
+    /// Returns the file's splits. There is one unless the file is larger than `split_bytes`. A
+    /// larger file is cut into as few equal pieces as possible, because with a small remainder one
+    /// worker would finish early and wait for the large pieces.
     pub(crate) fn splits(&self, split_bytes: Option<NonZeroU64>) -> Vec<Split> {
         let file = &self.file;
         let Some(step) = split_bytes else { return vec![Split { file: file.clone(), range: None }] };
         let count = self.bytes.div_ceil(step.get()).max(1);
-        // Wider, because of the product.
+        // Use `u128` so that the product cannot overflow.
         let border = |number: u64| (u128::from(self.bytes) * u128::from(number) / u128::from(count)) as u64;
         let range = |number| Some((border(number), border(number + 1)));
         (0..count).map(|number| Split { file: file.clone(), range: range(number) }).collect()
@@ -157,8 +158,8 @@ fn depends_on_process(path: &Path) -> bool {
     is_per_process(path) || path.ancestors().any(|link| link_depends(link) == Some(true))
 }
 
-/// What `--split-bytes` would bring, if much: if one of `inputs` is large, and no more than a few tasks of its size
-/// would make all.
+/// Suggests `--split-bytes` if it would help substantially, that is, if one input is large and a
+/// few tasks of its size would cover all the input.
 pub(crate) fn advice(inputs: &[Input]) -> Option<String> {
     let total: u64 = inputs.iter().map(|input| input.bytes).sum();
     let largest = inputs.iter().max_by_key(|input| input.bytes)?;

@@ -1,4 +1,4 @@
-//! What is to be done: the plan, the map tasks that come of it, and what of it is done already.
+//! A job's plan, the map tasks that follow from it, and the tasks that are already done.
 
 use std::{fs, num::NonZeroU64, path::Path};
 
@@ -15,14 +15,15 @@ use crate::{
     workplace::{self, Held, Workplace},
 };
 
-/// Of so many intermediate files, one from each map task to each reduce task, a directory can still be listed.
+/// The maximum number of intermediate files (map tasks times reduce tasks), chosen so that their
+/// directory can still be listed.
 const INTERMEDIATE_MAX: u64 = 1_000_000;
 
-/// What is to be done.
+/// A planned job.
 pub(crate) struct Job {
     pub(crate) number: u64,
     pub(crate) plan: Plan,
-    /// The input of each map task, and how many bytes it has.
+    /// The input of each map task, and its size in bytes.
     splits: Vec<(Split, u64)>,
     checkpoint: Option<Checkpoint>,
     saved: Option<Saved>,
@@ -51,19 +52,19 @@ impl Job {
         Ok(Self { number, plan, splits, checkpoint, saved })
     }
 
-    /// Removes what earlier jobs have left, unless this job goes on with it. Returns the tasks that need not be done
-    /// again.
+    /// Removes the files of earlier jobs, except those from which this job resumes. Returns the
+    /// tasks that do not have to run again.
     ///
     /// # Errors
-    /// If the checkpoint cannot be written: then nothing is removed.
+    /// Fails without removing anything if the checkpoint cannot be written.
     pub(crate) fn begin(&self, place: &Workplace) -> Result<Vec<Task>> {
         if self.saved.is_none() {
-            // The job's number must be known to a successor before any file bears it.
+            // Save the job's ID before any file uses it, so that a restarted coordinator knows it.
             self.save(Vec::new, place)?;
         }
         place.record_inputs(&self.plan.inputs)?;
         let done = self.saved.as_ref().map_or(&[][..], |saved| &saved.done);
-        // Also what our own coordinator may have begun to remove when it was killed.
+        // This includes files that this job's previous coordinator was removing when it was killed.
         workplace::remove_dead(place)?;
         if done.is_empty() {
             ownership::make_room()?;
@@ -72,7 +73,8 @@ impl Job {
         Ok(still_done(done, self.plan.reduces, place, Path::exists))
     }
 
-    /// Takes over what an earlier release has done: its intermediate files were next to the results, which had no mark.
+    /// Takes over the files of a job that an earlier release started. That release kept
+    /// intermediate files next to the results and did not mark the results.
     fn adopt(&self, done: &[Task], place: &Workplace) -> Result<()> {
         let adopt = |map, reduce| {
             let (theirs, ours) = (intermediate_name(map, reduce), place.intermediate(map, reduce));
@@ -89,27 +91,29 @@ impl Job {
         Ok(())
     }
 
-    /// Removes what nobody needs any more. What a successor can go on with stays.
+    /// Removes the files that are no longer needed, but keeps those from which the job can be
+    /// resumed.
     pub(crate) fn clean_up(&self, mut held: Held, is_done: bool, keep: bool) -> Result<()> {
         let stays = !is_done && self.checkpoint.is_some();
         held.stays = stays;
         if is_done && keep {
             self.keep_intermediate(&held.place)?;
         }
-        // Before the rest: now a worker that is late cannot publish anything.
+        // Release the job's directory first, so that a late worker cannot publish anything.
         drop(held);
         if stays {
             return Ok(());
         }
         if !is_done {
-            // Complete files of an incomplete job would look like its result.
+            // The finished output files of an unfinished job would look like its result.
             ownership::make_room()?;
         }
-        // Last: if this process dies before it, its successor ends the job, and does not start it again.
+        // Remove the checkpoint last. If this process dies earlier, a restarted coordinator then
+        // finishes the job instead of starting it again.
         self.checkpoint.as_ref().map_or(Ok(()), Checkpoint::remove)
     }
 
-    /// Moves intermediate files to where people find them.
+    /// Moves the intermediate files to the working directory, where users can find them.
     fn keep_intermediate(&self, place: &Workplace) -> Result<()> {
         for map in 0..self.maps() {
             for reduce in 0..self.plan.reduces {
@@ -127,12 +131,12 @@ impl Job {
         u32::try_from(self.splits.len()).expect("checked when it was planned")
     }
 
-    /// Bytes of all input files.
+    /// Returns the total size of the input files in bytes.
     pub(crate) fn input_bytes(&self) -> u64 {
         self.plan.inputs.iter().map(|input| input.bytes).sum()
     }
 
-    /// Bytes of those input files, or pieces of them, whose map tasks are in `done`.
+    /// Returns the total input size of the map tasks in `done`.
     pub(crate) fn mapped_bytes(&self, done: &[Task]) -> u64 {
         done.iter().filter_map(|task| self.split(*task)).map(|(_, bytes)| bytes).sum()
     }
@@ -146,7 +150,7 @@ impl Job {
         TaskOrder { job, task, split, maps: self.maps(), reduces: self.plan.reduces }
     }
 
-    /// Writes down what is done, if anybody wants that.
+    /// Saves the finished tasks to the checkpoint, if there is one.
     pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &Workplace) -> Result<()> {
         let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
         let saved = Saved { job: self.number, plan: self.plan.clone(), done: done(), has_folder: true };
@@ -154,7 +158,7 @@ impl Job {
     }
 }
 
-/// Refuses a job that could not end, before anything is made for it.
+/// Rejects a job that is too large to finish, before any file is created for it.
 fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     let mut maps = 0_u64;
     for input in &plan.inputs {
@@ -169,18 +173,19 @@ fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     Ok(())
 }
 
-/// Whether what is done of a job is still there. Another one may have been at work here meanwhile: then files of the
-/// right names are its own.
+/// Returns whether a saved job can be resumed because its files still exist. If another job has run
+/// here in the meantime, files with the expected names belong to that job.
 fn is_to_go_on(saved: &Saved) -> bool {
     let reduced = saved.done.iter().filter(|task| matches!(task, Task::Reduce(_))).count();
-    // Of a job that is done, no more than the checkpoint may be left to remove.
+    // A finished job may have nothing left to clean up but its checkpoint.
     !saved.has_folder
         || reduced == saved.plan.reduces as usize
         || Workplace::of(Path::new(""), saved.job).exists()
 }
 
-/// Those tasks whose files are all there. Nobody needs intermediate files when all is reduced: a coordinator may have
-/// died while it removed them, and there may be no worker left to make them again.
+/// Returns the tasks in `done` whose files all exist. Intermediate files are not required once all
+/// reduce tasks are done, because a coordinator may have died while removing them and there may be
+/// no worker left to recreate them.
 fn still_done(done: &[Task], reduces: u32, place: &Workplace, exists: impl Fn(&Path) -> bool) -> Vec<Task> {
     let is_reduced =
         |task: &&Task| matches!(task, Task::Reduce(reduce) if exists(output_name(*reduce).as_ref()));
@@ -201,8 +206,8 @@ mod tests {
         still_done(&ALL, 2, &place, |path| !lost.iter().any(|lost| path.ends_with(lost)))
     }
 
-    /// Goal: files of another job are never taken for ours. Method: checkpoints of a job whose folder has gone, with
-    /// some tasks done, and with all.
+    /// Goal: another job's files are never mistaken for this job's. Method: use checkpoints of a
+    /// job whose directory is gone, with some or all tasks done.
     #[test]
     fn a_job_is_gone_on_with_if_its_files_are_its_own() {
         let saved = |done: &[Task], has_folder| {
@@ -219,7 +224,7 @@ mod tests {
         assert_eq!(without(&[]), ALL);
         assert_eq!(without(&["mr-out-1"]), [Task::Map(0), Task::Map(1), Task::Reduce(0)]);
         assert_eq!(without(&["mr-out-1", "mr-0-0"]), [Task::Map(1), Task::Reduce(0)]);
-        // Cleaning up had begun.
+        // Cleanup had already started.
         assert_eq!(without(&["mr-0-0", "mr-0-1", "mr-1-0"]), ALL);
     }
 }

@@ -1,5 +1,5 @@
-//! Whose files are whose in the working directory: a job replaces and removes what jobs have written there, and
-//! nothing else.
+//! Tells a job's files from the user's files in the working directory. A job replaces and removes
+//! only files that jobs have written there.
 
 use std::{
     ffi::OsString,
@@ -17,39 +17,42 @@ use crate::{
     input::shown,
 };
 
-/// Gives a result its name, in place of what a job has written there before. What no job has written is set aside.
+/// Gives a result its final name, replacing an earlier job's file. Any other file of that name is
+/// renamed first.
 pub(crate) fn publish(pending: Pending) -> Result<()> {
     claim(pending.path(), pending.target())?;
     pending.publish()
 }
 
-/// Prepares for `file` to be renamed to `target`.
+/// Prepares to rename `file` to `target`.
 pub(crate) fn claim(file: &Path, target: &Path) -> Result<()> {
     mark(file, target);
     set_aside(target)
 }
 
-/// Marks a file as written by a job, without a word in it or next to it: its time is true to the millisecond, and
-/// what is left of the second is a checksum of name, size, time, and the inode numbers of file and folder. A file
-/// that people have written to, copied or moved is theirs.
+/// Marks a file as written by a job, without changing its contents or adding another file. The
+/// modification time stays accurate to the millisecond, and its remaining digits hold a checksum of
+/// the name, size, time, and the inode numbers of the file and its directory. A file that a user
+/// has modified, copied or moved therefore counts as the user's.
 pub(crate) fn mark(file: &Path, target: &Path) {
     let marked = File::options().write(true).open(file).and_then(|file| {
         let found = file.metadata()?;
         file.set_modified(marked(target, &found, SystemTime::now(), &place(target, &found)))
     });
-    // Where this cannot be done, files of earlier jobs are set aside like those of people.
+    // If marking fails, later jobs rename the file as if it were the user's.
     marked.ok();
 }
 
-/// Whether a job has written this file here, and nobody has touched it since.
+/// Returns whether a job wrote this file at this path and it has not been changed since.
 pub(crate) fn is_of_a_job(path: &Path) -> bool {
     let Ok(found) = fs::symlink_metadata(path) else { return false };
     let Ok(time) = found.modified() else { return false };
-    // A copy keeps the time, and on another disk or from a backup perhaps the inode number. But it was born later.
+    // A copy can keep the modification time and, on another disk or from a backup, even the inode
+    // number. Its creation time is later, however.
     let is_copy = found.created().is_ok_and(|born| millis(born) > millis(time));
     let has_mark = |place: &str| marked(path, &found, time, place) == time;
-    // Earlier releases did not note the place. With their marks, an inode that has changed long after the contents
-    // was moved.
+    // The marks of earlier releases omit the inode numbers. Such a file is assumed to have been
+    // moved if its inode changed long after its contents.
     let is_older = || has_mark("") && found.ctime() <= found.mtime() + 1;
     found.is_file() && !is_copy && (has_mark(&place(path, &found)) || is_older())
 }
@@ -70,7 +73,7 @@ fn millis(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64
 }
 
-/// Gives a file another name, and says so, unless a job has written it.
+/// Renames a file and prints a note, unless a job wrote the file.
 fn set_aside(path: &Path) -> Result<()> {
     if is_of_a_job(path) || fs::symlink_metadata(path).is_err() {
         return Ok(());
@@ -91,7 +94,7 @@ fn set_aside(path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// What a job calls its files.
+/// The kinds of file name that a job uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Name {
     /// `mr-out-7`
@@ -100,7 +103,8 @@ enum Name {
     Intermediate,
 }
 
-/// None for `mr-out-final`, `mr-out-07`, `mr-2024-12-notes`.
+/// Classifies a file name. Returns `None` for names such as `mr-out-final`, `mr-out-07` and
+/// `mr-2024-12-notes`.
 fn parse(name: &str) -> Option<Name> {
     let is_number = |text: &str| text.parse::<u32>().is_ok_and(|number| number.to_string() == text);
     match name.strip_prefix("mr-")?.split_once('-')? {
@@ -110,7 +114,7 @@ fn parse(name: &str) -> Option<Name> {
     }
 }
 
-/// All files here whose names a job could have given them.
+/// Returns the files in the working directory whose names a job could have chosen.
 fn find() -> Result<Vec<(PathBuf, Name)>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(".").context("cannot list the working directory")? {
@@ -120,11 +124,11 @@ fn find() -> Result<Vec<(PathBuf, Name)>> {
     Ok(found)
 }
 
-/// Refuses inputs that this job would remove, or replace with its results: of an earlier job (§3.1), in the directory
-/// where its own results belong.
+/// Rejects inputs that this job would remove or overwrite, such as the results of an earlier job
+/// (§3.1) in the same directory.
 pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
     let in_danger = find()?.into_iter().filter(|(path, name)| *name == Name::Result || is_of_a_job(path));
-    // By their true names, because an input may be a link, or be called `./mr-out-0`.
+    // Compare canonical paths, because an input may be a link or be written as `./mr-out-0`.
     let in_danger: Vec<PathBuf> = in_danger.filter_map(|(path, _)| path.canonicalize().ok()).collect();
     for Input { file, .. } in inputs {
         let is_safe = in_danger.is_empty() || !in_danger.contains(&file.canonicalize()?);
@@ -140,8 +144,8 @@ pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
     Ok(())
 }
 
-/// Removes the files of earlier jobs, and sets aside what else is called like a result: a reader of `mr-out*` would
-/// take them for ours.
+/// Removes the files of earlier jobs and renames other files that are named like results, because
+/// anything that reads `mr-out*` would mistake them for this job's output.
 pub(crate) fn make_room() -> Result<()> {
     for (path, name) in find()? {
         if is_of_a_job(&path) {
@@ -176,7 +180,7 @@ mod tests {
         }
     }
 
-    /// Two folders for jobs and copies.
+    /// Two directories, one for jobs and one for copies.
     struct Place([tempfile::TempDir; 2]);
 
     impl Place {
@@ -184,12 +188,12 @@ mod tests {
             Self([(); 2].map(|()| tempfile::tempdir().unwrap()))
         }
 
-        /// A path in the first folder.
+        /// Returns a path in the first directory.
         fn path(&self, name: &str) -> PathBuf {
             self.0[0].path().join(name)
         }
 
-        /// The same name in the second one.
+        /// Returns a path in the second directory.
         fn elsewhere(&self, name: &str) -> PathBuf {
             self.0[1].path().join(name)
         }
@@ -208,7 +212,7 @@ mod tests {
         }
     }
 
-    /// Copies a file with its time, as `cp -a`, `rsync -a` and `tar` do.
+    /// Copies a file and its modification time, as `cp -a`, `rsync -a` and `tar` do.
     fn copy(from: &Path, to: &Path) {
         let time = from.metadata().unwrap().modified().unwrap();
         fs::copy(from, to).unwrap();
@@ -230,15 +234,15 @@ mod tests {
         assert!(!is_of_a_job(&result), "written to, and dated back");
         fs::remove_file(result).unwrap();
         fs::write(place.path("old-mr-out-1"), "older").unwrap();
-        // What is not a job's makes way, and is not lost.
+        // The user's file is renamed rather than overwritten.
         place.publish("mr-out-1");
         place.publish("mr-out-1");
         assert_eq!(place.names(), ["mr-out-1", "mr-out-2", "old-2-mr-out-1", "old-mr-out-1"]);
         assert_eq!(fs::read(place.path("old-2-mr-out-1")).unwrap(), b"a note");
     }
 
-    /// Goal: results that are copied or moved are kept for good. Method: each way to do that, with all that it leaves
-    /// of a file.
+    /// Goal: results that a user has copied or moved are never removed. Method: try each way of
+    /// doing so, preserving as much metadata as it can.
     #[test]
     fn copies_are_their_owners() {
         let place = Place::new();
@@ -250,11 +254,11 @@ mod tests {
         assert!(!is_of_a_job(&copied), "linked");
         fs::rename(place.publish("mr-out-1"), place.elsewhere("mr-out-1")).unwrap();
         assert!(!is_of_a_job(&place.elsewhere("mr-out-1")), "moved");
-        // The same name in the same folder, and perhaps the same inode number.
+        // A restored file has the same name and directory, and perhaps the same inode number.
         let (result, backup) = (place.publish("mr-out-2"), place.elsewhere("backup"));
         copy(&result, &backup);
         let time = millis(result.metadata().unwrap().modified().unwrap());
-        // Until the file system's clock has gone on.
+        // Repeat until the file system's clock has advanced.
         while result.metadata().unwrap().created().is_ok_and(|born| millis(born) <= time) {
             fs::remove_file(&result).unwrap();
             copy(&backup, &result);
@@ -269,8 +273,8 @@ mod tests {
         assert!(!is_of_a_job(&place.elsewhere("mr-out-1")));
     }
 
-    /// Goal: a link is somebody's file, wherever it points. Method: two that point nowhere: one has the name of a
-    /// result, the other the name that the first would get.
+    /// Goal: a symbolic link belongs to the user, wherever it points. Method: create two dangling
+    /// links, one named like a result and one with the name to which the first would be renamed.
     #[test]
     fn links_to_nowhere_are_not_replaced() {
         let place = Place::new();

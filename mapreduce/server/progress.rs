@@ -1,4 +1,4 @@
-//! What a person sees of a running job: bars on a terminal, a line per phase elsewhere.
+//! Displays a job's progress: progress bars on a terminal, and one line per phase otherwise.
 
 use std::io::{self, IsTerminal};
 
@@ -7,46 +7,48 @@ use serde::Serialize;
 
 use crate::Counts;
 
-/// How far a job has come.
+/// A job's progress at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Snapshot {
-    /// Done and running; and all.
+    /// The number of tasks, as `((done, running), total)`.
     pub(crate) maps: ((usize, usize), usize),
     pub(crate) reduces: ((usize, usize), usize),
-    /// Processes.
+    /// The number of worker processes.
     pub(crate) workers: usize,
-    /// How many tasks all of them can do at the same time.
+    /// The number of tasks that all workers together can run at the same time.
     pub(crate) threads: usize,
     pub(crate) counts: Counts,
-    /// Bytes of input whose map tasks are done; of these, by workers of this coordinator; and all.
+    /// Bytes of input whose map tasks are done. `mapped_now` is the part done under this
+    /// coordinator, and `input` is the total input size.
     pub(crate) mapped: u64,
     pub(crate) mapped_now: u64,
     pub(crate) input: u64,
-    /// Since the first worker came.
+    /// The time since the first worker connected.
     pub(crate) seconds: f64,
 }
 
 impl Snapshot {
-    /// Bytes of input per second, once a map task is done.
+    /// Returns the bytes of input mapped per second, once a map task is done.
     fn speed(&self) -> Option<f64> {
         (self.mapped_now > 0 && self.seconds > 0.0).then(|| self.mapped_now as f64 / self.seconds)
     }
 
-    /// How fast the map phase is, and what is left of it: `, 312 MB/s, 120 MB left (0.4 s)`; nothing as long as
-    /// nobody can say.
+    /// Formats the speed and the remainder of the map phase, such as
+    /// `, 312 MB/s, 120 MB left (0.4 s)`. The text is empty until the speed is known.
     fn pace(&self) -> String {
         let Some(speed) = self.speed() else { return String::new() };
         let left = self.input.saturating_sub(self.mapped) as f64;
         format!(", {} MB/s, {} MB left ({:.1} s)", megabytes(speed), megabytes(left), left / speed)
     }
 
-    /// What was mapped, and how fast: ` (198 MB at 312 MB/s)`.
+    /// Formats the input size and the mapping speed, such as ` (198 MB at 312 MB/s)`.
     fn mapped(&self) -> String {
         let speed = self.speed().map_or(String::new(), |speed| format!(" at {} MB/s", megabytes(speed)));
         format!(" ({} MB{speed})", megabytes(self.input as f64))
     }
 
-    /// `1 worker (2 threads)`; without threads if each has one.
+    /// Formats the worker count, such as `1 worker (2 threads)`. Threads are omitted if each worker
+    /// has one.
     fn crew(&self) -> String {
         let Self { workers, threads, .. } = self;
         let crew = if *workers == 1 { "1 worker".into() } else { format!("{workers} workers") };
@@ -54,30 +56,30 @@ impl Snapshot {
     }
 }
 
-/// Two or three figures: `0.52`, `3.3`, `198`.
+/// Formats bytes as megabytes with two or three digits: `0.52`, `3.3`, `198`.
 fn megabytes(bytes: f64) -> String {
     let megabytes = bytes / 1e6;
     let places = if megabytes < 1.0 { 2 } else { usize::from(megabytes < 100.0) };
     format!("{megabytes:.places$}")
 }
 
-/// The last word on a job that is done.
+/// The summary of a finished job.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Summary {
-    /// Map tasks.
+    /// The number of map tasks.
     pub maps: usize,
-    /// Reduce tasks.
+    /// The number of reduce tasks.
     pub reduces: usize,
-    /// How often tasks were given out.
+    /// Statistics about task assignments.
     #[serde(flatten)]
     pub counts: Counts,
-    /// From the first listening to the last task, in seconds.
+    /// The seconds from when the coordinator started listening until the last task finished.
     pub seconds: f64,
     /// Bytes of all input files.
     pub input_bytes: u64,
     /// Bytes written by map tasks, as far as workers have reported them to this coordinator.
     pub intermediate_bytes: u64,
-    /// Bytes written by reduce tasks, likewise.
+    /// Bytes written by reduce tasks, as far as workers have reported them to this coordinator.
     pub output_bytes: u64,
 }
 

@@ -1,4 +1,5 @@
-//! The whole job in one process: what every other way of doing it must agree with.
+//! Runs a whole job in one process. Every other way of running the job must produce the same
+//! results.
 
 use std::{
     io::{BufWriter, Write},
@@ -19,9 +20,10 @@ use crate::{
 /// Runs `app` over `files`, in their order, and writes `mr-out-0`.
 ///
 /// # Errors
-/// If a file cannot be read, or is where the result belongs, or the result cannot be written.
+/// Fails if an input cannot be read or would be overwritten by the result, or if the result cannot
+/// be written.
 pub fn run(app: &dyn Application, files: &[PathBuf]) -> Result<()> {
-    // One pair per `emit`, not combined: this is the reference.
+    // Do not use the combiner, because this is the reference implementation.
     let mut collector = Collector::new(app, false);
     let inputs = files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
     inputs.iter().try_for_each(|input| input.count(None).map(drop))?;

@@ -1,4 +1,4 @@
-//! Signals that ask a coordinator to end.
+//! Signals that ask a coordinator to exit.
 
 use std::{fs, future::poll_fn, process::Command, task::Poll};
 
@@ -17,7 +17,7 @@ impl Interruption {
         Self(kinds.into_iter().filter_map(|kind| signal(kind).ok()).collect())
     }
 
-    /// Waits for one of them.
+    /// Waits for any of the signals.
     pub(crate) async fn comes(mut self) {
         poll_fn(|context| {
             let has_come = self.0.iter_mut().any(|signal| signal.poll_recv(context).is_ready());

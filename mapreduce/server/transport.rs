@@ -1,4 +1,4 @@
-//! Where coordinator and workers meet: a Unix socket, or a port.
+//! Connections between the coordinator and its workers, over a Unix socket or TCP.
 
 use std::{
     ffi::OsString,
@@ -17,23 +17,25 @@ use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
 use crate::{greeting, workplace::Workplace};
 
-/// The socket's name if none is given: in the working directory, so that each job has its own.
+/// The default socket path. It is relative to the working directory, so that each job has its own
+/// socket.
 pub const SOCKET_DEFAULT: &str = "mr-socket";
 
-/// Where the coordinator is to be found.
+/// The address of a coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Address {
-    /// A Unix socket: on this machine only.
+    /// A Unix socket, which is reachable only from the same machine.
     Unix(PathBuf),
-    /// Host and port. Every program that can connect can take tasks: for trusted networks.
+    /// A host and port. Any program that can connect can take tasks, so use this only on trusted
+    /// networks.
     Tcp(String),
 }
 
 impl Address {
-    /// Reads an address of the command line. Paths may have any bytes.
+    /// Parses an address from the command line. Paths may contain any bytes.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// Returns an explanation if the address is invalid.
     pub fn parse(text: OsString) -> Result<Self, String> {
         match text.to_str() {
             Some(text) => text.parse(),
@@ -76,15 +78,16 @@ impl fmt::Display for Address {
     }
 }
 
-/// What messages to the coordinator begin with, and those to a worker. A change of one of them makes a new protocol:
-/// see `greeting.rs`.
+/// The tags of messages to the coordinator and to a worker. Changing either makes a new protocol
+/// version; see `greeting.rs`.
 pub(crate) const REQUEST: Tag = Tag::new("tarpc::ClientMessage<mapreduce::rpc::CoordinatorRequest>");
 pub(crate) const REPLY: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
 
-/// More than any message has. Room for a message is reserved by the length that it announces.
+/// A limit that no real message reaches. It is needed because memory is reserved according to the
+/// length that a message announces.
 const MESSAGE_BYTES_MAX: usize = 8 << 20;
 
-/// Frames the messages on `wire`, which begin with these tags.
+/// Frames the messages on `wire`, using these tags for incoming and outgoing messages.
 pub(crate) fn transport<In, Out>(wire: Box<dyn Wire>, tag_in: Tag, tag_out: Tag) -> Transport<In, Out>
 where
     In: DeserializeOwned,
@@ -93,10 +96,11 @@ where
     frames::transport(wire, tag_in, tag_out, MESSAGE_BYTES_MAX, frames::Moved::default())
 }
 
-/// Connects to a coordinator, and makes sure that it is one.
+/// Connects to `address` and checks that the peer is a coordinator.
 ///
 /// # Errors
-/// `InvalidData` if something else is there; any other error may pass, if somebody starts a coordinator.
+/// Fails with `InvalidData` if something else is at that address. Any other error may go away when
+/// a coordinator starts.
 pub(crate) async fn connect(address: &Address) -> io::Result<Box<dyn Wire>> {
     let mut wire: Box<dyn Wire> = match address {
         Address::Unix(path) => {
@@ -115,7 +119,7 @@ pub(crate) async fn connect(address: &Address) -> io::Result<Box<dyn Wire>> {
     Ok(wire)
 }
 
-/// Where workers come in. A Unix socket's file is removed when this is dropped.
+/// Accepts connections from workers. Dropping it removes a Unix socket's file.
 pub(crate) struct Listener {
     socket: Socket,
     address: Address,
@@ -141,7 +145,7 @@ impl Listener {
             }),
         };
         let address = match &socket {
-            // Port 0 means any port, and somebody will want to know which.
+            // Port 0 means any free port, so look up which port was chosen.
             Socket::Tcp(listener) => Address::Tcp(listener.local_addr()?.to_string()),
             Socket::Unix(_) => address.clone(),
         };
@@ -152,7 +156,8 @@ impl Listener {
         &self.address
     }
 
-    /// The next one to connect. A system that has no more files now has some when somebody leaves.
+    /// Waits for the next connection. Errors are retried, because a shortage of file descriptors
+    /// ends when a worker disconnects.
     pub(crate) async fn next_worker(&self) -> Box<dyn Wire> {
         frames::accepted(|| self.accept(), |error| eprintln!("a worker could not connect: {error}")).await
     }
@@ -172,13 +177,14 @@ impl Listener {
 impl Drop for Listener {
     fn drop(&mut self) {
         if let Address::Unix(path) = &self.address {
-            // If somebody was faster there is nothing left to do.
+            // If the file has already been removed, there is nothing to do.
             fs::remove_file(path).ok();
         }
     }
 }
 
-/// Refuses a path that belongs to somebody; a socket that nobody answers is what a killed coordinator leaves.
+/// Rejects a path that is in use. A socket without a listener is accepted, because a killed
+/// coordinator leaves one behind.
 async fn check_free(path: &Path) -> Result<()> {
     let Ok(metadata) = fs::symlink_metadata(path) else { return Ok(()) };
     if !metadata.file_type().is_socket() {
@@ -190,8 +196,8 @@ async fn check_free(path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Listens on `path`, in place of what was there. By rename: workers who wait for us take a missing file for the end
-/// of the job.
+/// Listens on `path`, replacing any existing socket. This uses a rename because waiting workers
+/// take a missing socket to mean that the job has ended.
 fn bind_over(path: &Path, place: &Workplace) -> io::Result<UnixListener> {
     let temporary = place.on_the_way_to(path).join(format!("mr-socket-{}", std::process::id()));
     let listener = UnixListener::bind(&temporary)?;
@@ -206,8 +212,8 @@ fn bind_over(path: &Path, place: &Workplace) -> io::Result<UnixListener> {
 mod tests {
     use super::*;
 
-    /// Goal: workers and coordinators of releases with the same greeting work together. Method: what the first of
-    /// them sent.
+    /// Goal: workers and coordinators from releases with the same greeting work together. Method:
+    /// compare the tags with those that the first such release sent.
     #[test]
     fn messages_have_their_old_names() {
         let tags = [REQUEST, REPLY].map(|tag| u32::from_le_bytes(tag.bytes()));
@@ -233,9 +239,9 @@ mod tests {
         assert!("localhost:70000".parse::<Address>().unwrap_err().contains("above 65535"));
     }
 
-    /// Goal: a worker that waits for the next coordinator never finds the socket missing, which would mean the end of
-    /// the job. Method: a socket that was left behind. The new one knows the name under which it was made: another
-    /// one, so it got this one by rename.
+    /// Goal: a worker that waits for a restarted coordinator never finds the socket missing, which
+    /// would mean that the job has ended. Method: replace a stale socket. The new socket remembers
+    /// the path to which it was bound; if that path differs, the socket was renamed into place.
     #[tokio::test]
     async fn a_socket_takes_the_place_of_a_dead_one_at_once() {
         let folder = tempfile::tempdir().unwrap();

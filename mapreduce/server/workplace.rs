@@ -1,8 +1,9 @@
-//! The folder `mr-job-…` of a job: files are there until they are complete, and what is there was written by this job
-//! and nobody else.
+//! A job's private directory `mr-job-…`, which holds files until they are complete. Only this job
+//! writes there.
 //!
-//! It is made before anything else and removed before everything else. So a job that was killed is known by it, and a
-//! worker that is late cannot publish files of a job that is over: what it would rename has gone.
+//! The directory is created first and removed first. A killed job can therefore be recognized by
+//! its leftover directory. A late worker cannot publish files for a job that is over, because the
+//! files it would rename are gone.
 
 use std::{
     collections::HashMap,
@@ -21,47 +22,47 @@ use crate::{
     input::shown,
 };
 
-/// Then comes the job's number.
+/// The start of the directory's name, which is followed by the job's ID.
 const PREFIX: &str = "mr-job-";
 const NUMBER_DIGITS: usize = 16;
-/// A file in the folder, which its job has locked as long as it lives.
+/// A file in the directory that the job keeps locked while it runs.
 const LOCK: &str = "lock";
-/// What it says, to people and to the next job.
+/// The contents of the lock file, which identify the directory to users and to the next job.
 const PURPOSE: &str =
     "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
-/// A folder in it.
+/// The subdirectory for intermediate files.
 const INTERMEDIATE: &str = "intermediate";
-/// A file in it with the size and modification time of each input, as the coordinator saw them.
+/// The file that records the size and modification time of each input, as the coordinator saw them.
 const INPUTS: &str = "inputs";
 const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
-/// A file in it with the name and argument of the job's application.
+/// The file that records the name and argument of the job's application.
 const APPLICATION: &str = "application";
 
 /// Where the files of a job are.
 #[derive(Clone, Debug)]
 pub(crate) struct Workplace {
-    /// The working directory of the coordinator; nothing for our own.
+    /// The coordinator's working directory. The path is empty if that is also this process's.
     folder: PathBuf,
     own: PathBuf,
     intermediate: PathBuf,
 }
 
 impl Workplace {
-    /// The workplace of this job in `folder`.
+    /// Returns the workplace of `job` in `folder`.
     pub(crate) fn of(folder: &Path, job: u64) -> Self {
         let own = folder.join(folder_name(job));
         let apart = own.join(INTERMEDIATE);
-        // A coordinator of an earlier release may have them next to the results.
+        // A coordinator of an earlier release may keep intermediate files next to the results.
         let intermediate = if apart.is_dir() { apart } else { folder.to_owned() };
         Self { folder: folder.to_owned(), own, intermediate }
     }
 
-    /// Whether the job is still under way, or can be gone on with.
+    /// Returns whether the job is still running or can be resumed.
     pub(crate) fn exists(&self) -> bool {
         self.own.is_dir()
     }
 
-    /// An input file, named as its coordinator was given it.
+    /// Resolves the name of an input file that was passed to the coordinator.
     pub(crate) fn input(&self, file: &Path) -> PathBuf {
         self.folder.join(file)
     }
@@ -76,28 +77,28 @@ impl Workplace {
         pending.publish()
     }
 
-    /// What map task `map` hands to reduce task `reduce`.
+    /// Returns the path of the file that map task `map` writes for reduce task `reduce`.
     pub(crate) fn intermediate(&self, map: u32, reduce: u32) -> PathBuf {
         self.intermediate.join(intermediate_name(map, reduce))
     }
 
-    /// Begins a file that will be `target`.
+    /// Creates a temporary file that will become `target`.
     pub(crate) fn begin(&self, target: PathBuf) -> Result<Pending> {
         Pending::create(&self.own, target)
     }
 
-    /// What reduce task `reduce` leaves.
+    /// Returns the path of the output file of reduce task `reduce`.
     pub(crate) fn result(&self, reduce: u32) -> PathBuf {
         self.folder.join(output_name(reduce))
     }
 
-    /// For files that nobody else will see.
+    /// Returns the job's private directory.
     pub(crate) fn own(&self) -> &Path {
         &self.own
     }
 
-    /// Where a file can be written that is to be renamed to `target`: here, or next to it if that is another file
-    /// system.
+    /// Returns the directory for a temporary file that will be renamed to `target`. This is the
+    /// job's directory, or the target's directory if that is on another file system.
     pub(crate) fn on_the_way_to<'p>(&'p self, target: &'p Path) -> &'p Path {
         let parent = parent_of(target);
         let device = |folder: &Path| fs::metadata(folder).map(|found| found.dev()).ok();
@@ -108,7 +109,7 @@ impl Workplace {
 /// The inputs of a job as its coordinator saw them.
 pub(crate) struct RecordedInputs(HashMap<PathBuf, Input>);
 
-/// The checks of a worker.
+/// The checks that a worker performs.
 #[allow(dead_code, reason = "the `src` of an earlier handout is built with this file, and has no checks")]
 impl Workplace {
     /// Returns the job's application. The first worker to call this makes `proposed` the
@@ -156,8 +157,9 @@ impl Workplace {
     }
 }
 
-/// Two coordinators in one directory would write over each other's files. The lock is the directory's own, so it
-/// leaves no file, and it goes with the process.
+/// Locks the working directory, because two coordinators there would overwrite each other's files.
+/// The lock is on the directory itself, so it leaves no file behind, and it is released when the
+/// process exits.
 pub(crate) fn lock_directory() -> Result<File> {
     let lock = File::open(".").context("cannot open the working directory")?;
     match lock.try_lock() {
@@ -167,20 +169,21 @@ pub(crate) fn lock_directory() -> Result<File> {
     }
 }
 
-/// A workplace whose job is alive. Dropped, it goes with all that is in it, unless it is to stay.
+/// The workplace of a running job. Dropping it removes the directory and its contents, unless
+/// `stays` is set.
 pub(crate) struct Held {
     pub(crate) place: Workplace,
     _lock: File,
-    /// Whether there will be a successor who wants all this.
+    /// Whether to keep the directory for a restarted coordinator.
     pub(crate) stays: bool,
 }
 
 impl Held {
-    /// Makes the workplace of `job` in the working directory, or takes over what a killed coordinator of this job has
-    /// left.
+    /// Creates the workplace of `job` in the working directory, or takes over the one that a killed
+    /// coordinator of this job left.
     ///
     /// # Errors
-    /// If nothing can be written here.
+    /// Fails if the working directory is not writable.
     pub(crate) fn begin(job: u64) -> Result<Self> {
         let mut place = Workplace::of(Path::new(""), job);
         let stays = place.exists();
@@ -202,13 +205,13 @@ impl Drop for Held {
     }
 }
 
-/// Makes the folder, if need be, and locks it.
+/// Creates the directory if necessary, and locks it.
 fn hold(own: &Path) -> std::io::Result<File> {
     let path = own.join(LOCK);
     loop {
         fs::create_dir_all(own)?;
         let mut lock = match OpenOptions::new().create(true).append(true).open(&path) {
-            // Another job has taken it for a dead one's, which it was until we held the lock.
+            // Another job removed the directory, which looks abandoned until the lock is held.
             Err(error) if error.kind() == ErrorKind::NotFound => continue,
             lock => lock?,
         };
@@ -222,7 +225,7 @@ fn hold(own: &Path) -> std::io::Result<File> {
     }
 }
 
-/// Removes the workplaces of jobs that were killed; not that of `ours`.
+/// Removes the workplaces of killed jobs, except `ours`.
 pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
     for entry in fs::read_dir(".")? {
         let entry = entry?;
@@ -240,19 +243,21 @@ pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
 
 fn remove_if_dead(own: &Path) -> std::io::Result<()> {
     let Ok(mut lock) = OpenOptions::new().read(true).append(true).open(own.join(LOCK)) else {
-        // Its job died before it had written anything; or there are files of somebody else's in it, and then it stays.
+        // Either its job died before writing anything, or the directory contains unrelated files.
+        // In the second case, the removal fails as intended.
         fs::remove_dir(own).ok();
         return Ok(());
     };
     let mut said = String::new();
-    // A job may have died while it wrote that.
+    // Accept a prefix, because the job may have died while writing the text.
     let is_ours = std::io::Read::read_to_string(&mut lock, &mut said).is_ok() && PURPOSE.starts_with(&said);
     if is_ours && lock.try_lock().is_ok() { remove(own) } else { Ok(()) }
 }
 
-/// Removes the folder, and last in it the file by which it is known.
+/// Removes the directory. The lock file, which identifies it as a job's, is removed last.
 fn remove(own: &Path) -> std::io::Result<()> {
-    // At one moment and for all workers, however busy they are: from now on none of them finds what it would rename.
+    // The rename is atomic, so from this moment on no worker can publish a file, however busy it
+    // is.
     let gone = own.with_file_name(folder_name(rand::random()));
     fs::rename(own, &gone)?;
     for entry in fs::read_dir(&gone)? {
@@ -275,8 +280,8 @@ fn folder_name(job: u64) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: a folder that only looks like a job's is its owner's. Method: the lock of one that was killed, and a
-    /// file of the same name with other words.
+    /// Goal: a directory that only looks like a job's is left alone. Method: use the lock file of a
+    /// killed job, and a file of the same name with other contents.
     #[test]
     fn only_a_jobs_folder_is_removed() {
         let folder = tempfile::tempdir().expect("a folder");
@@ -289,8 +294,8 @@ mod tests {
         }
     }
 
-    /// Goal: two jobs can be at work in one directory, as `mrsequential` next to a coordinator. Method: a folder that
-    /// its job still holds, by a second coordinator after the first one has died.
+    /// Goal: two jobs can run in one directory, such as `mrsequential` next to a coordinator.
+    /// Method: try to remove a directory that a second coordinator holds after the first has died.
     #[test]
     fn the_folder_of_a_living_job_stays() {
         let folder = tempfile::tempdir().expect("a folder");
@@ -304,8 +309,9 @@ mod tests {
         assert!(!own.exists(), "its job is dead");
     }
 
-    /// Goal: a process that dies while it writes leaves nothing next to people's files. Method: a target in the same
-    /// directory, and one on another file system, from where nothing could be renamed.
+    /// Goal: a process that dies while writing leaves nothing next to the user's files. Method: use
+    /// a target in the same directory, and a target on another file system, to which a rename is
+    /// impossible.
     #[test]
     fn half_files_are_in_the_jobs_folder_if_they_can_be() {
         let folder = tempfile::tempdir().expect("a folder");

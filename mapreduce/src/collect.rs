@@ -1,4 +1,4 @@
-//! The pairs of one map task, brought together by key.
+//! Groups the key/value pairs of one map task by key.
 
 use std::collections::HashMap;
 
@@ -6,26 +6,26 @@ use rustc_hash::FxBuildHasher;
 
 use crate::{Application, Combiner, Values, files::partition};
 
-/// Takes pairs in, and gives them back sorted and by partition.
+/// Collects pairs and returns them partitioned and sorted.
 ///
-/// A table and not a list: of the words of a book nine in ten are repetitions, so only one in ten takes part in the
-/// sorting, and a key is stored once.
+/// This uses a hash table rather than a list because nine in ten words of a book are repetitions.
+/// Each key is stored once, so only one word in ten has to be sorted.
 pub(crate) struct Collector {
     groups: Vec<(Box<str>, Values)>,
-    /// Where the group of a key is. Keys of up to 15 bytes are numbers here, so that finding one needs no look at its
-    /// text.
+    /// Finds the group of a key. Keys of up to 15 bytes are packed into integers, so that a lookup
+    /// does not have to compare strings.
     short: HashMap<Packed, Place, FxBuildHasher>,
     long: HashMap<Box<str>, Place, FxBuildHasher>,
     combiner: Option<Combiner>,
-    /// The value that came first, if it is a short one and values are merged. As "1" when words are counted, it may
-    /// be the usual one: so its repetitions are only counted.
+    /// The first value emitted, if it is short and a combiner is in use. It may be the most common
+    /// value, like "1" in a word count, so its repetitions are counted now and merged later.
     usual: Option<(Packed, String)>,
 }
 
-/// What is known of a key without a look at its group.
+/// The table entry for a key, which can be updated without touching the key's group.
 struct Place {
     group: u32,
-    /// How often the usual value is still to be merged.
+    /// The number of occurrences of the usual value that have not been merged yet.
     usual: u64,
 }
 
@@ -33,7 +33,8 @@ struct Place {
 pub(crate) type Group<'a> = (&'a str, &'a Values);
 
 impl Collector {
-    /// `combine`: whether values may be merged at once, if the application allows it.
+    /// Creates a collector. If `combine` is true and the application has a combiner, values are
+    /// merged as they arrive.
     pub(crate) fn new(app: &dyn Application, combine: bool) -> Self {
         let combiner = app.combiner().filter(|_| combine);
         Self {
@@ -69,7 +70,7 @@ impl Collector {
         }
     }
 
-    /// Merges what has only been counted. To be called when all pairs are in.
+    /// Merges the values that have only been counted. Call this after the last pair is emitted.
     fn settle(&mut self) {
         let (Some(combine), Some((_, usual))) = (self.combiner, &self.usual) else { return };
         for place in self.short.values_mut().chain(self.long.values_mut()).filter(|place| place.usual > 0) {
@@ -78,7 +79,7 @@ impl Collector {
         }
     }
 
-    /// The groups of each of `count` partitions, sorted by key.
+    /// Returns the groups of each of `count` partitions, sorted by key.
     pub(crate) fn partitions(&mut self, count: u32) -> Vec<Vec<Group<'_>>> {
         self.settle();
         let mut partitions = vec![Vec::new(); count as usize];
@@ -92,7 +93,7 @@ impl Collector {
     }
 }
 
-/// A key is copied when it is new, and never again.
+/// Adds a group for a new key. The group copies the key only this once.
 #[cold]
 fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Place {
     let group = u32::try_from(groups.len()).expect("a map task has less than 4 billion keys");
@@ -100,7 +101,8 @@ fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Place {
     Place { group, usual: 0 }
 }
 
-/// The place of a key that cannot be packed. Not by `entry`, which wants a copy of the key even if it is there.
+/// Returns the entry for a key that is too long to pack. This avoids `entry`, which requires a copy
+/// of the key even if it is already in the table.
 fn long_place<'p>(
     long: &'p mut HashMap<Box<str>, Place, FxBuildHasher>,
     groups: &mut Vec<(Box<str>, Values)>,
@@ -112,10 +114,12 @@ fn long_place<'p>(
     long.get_mut(key).expect("it is there")
 }
 
-/// Up to 15 bytes and their number, in two words: equal exactly if the bytes are.
+/// Up to 15 bytes and their count, packed into two integers. Two packed values are equal if and
+/// only if their bytes are.
 type Packed = (u64, u64);
 
-/// The bytes as such, if they are so few. Two loads that overlap, instead of a loop.
+/// Packs `bytes`, or returns `None` if there are more than 15. Uses two overlapping loads instead
+/// of a loop.
 #[inline]
 fn packed(bytes: &[u8]) -> Option<Packed> {
     let length = bytes.len();
@@ -145,7 +149,7 @@ mod tests {
 
     use super::*;
 
-    /// Joins values, to see all of them in any number.
+    /// Concatenates values, so that a test can see every value and how often it occurred.
     struct Joiner;
 
     impl Application for Joiner {
@@ -166,7 +170,7 @@ mod tests {
             prop_assert_eq!(one.is_some() && one == two, a.len() < 16 && a == b);
         }
 
-        /// Nothing is lost, whether values are merged or not.
+        /// No value is lost, with or without the combiner.
         #[test]
         fn all_values_arrive(pairs in prop::collection::vec(("[ab]{0,3}|[ab]{15,17}", "[xy]"), 0..50), combine: bool) {
             let mut collector = Collector::new(&Joiner, combine);

@@ -1,4 +1,4 @@
-//! The coordinator: the scheduler with a clock, a lock and a socket around it.
+//! The coordinator, which wraps the scheduler with a clock, a lock and a socket.
 
 use std::{
     collections::BTreeMap,
@@ -32,38 +32,40 @@ use crate::{
 #[path = "coordinator_tests.rs"]
 mod tests;
 
-/// A coordinator stays for so long after the end, if there is a worker that does not know of it yet.
+/// How long the coordinator waits after the job has ended for workers that do not know it yet.
 const GRACE_MAX: Duration = Duration::from_secs(1);
-/// A worker that waits for a task gets an answer after this time at the latest.
+/// The longest time that a worker's request for a task goes unanswered.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// The coordinator's command line.
+/// The coordinator's command-line options.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The input files.
     pub files: Vec<PathBuf>,
-    /// How many reduce tasks.
+    /// The number of reduce tasks.
     pub reduces: NonZeroU32,
     /// Where to listen.
     pub listen: Address,
-    /// The largest piece of a file that is one map task; `None` for whole files.
+    /// The maximum input size of one map task, or `None` to map whole files.
     pub split_bytes: Option<NonZeroU64>,
-    /// Where to write down how far the job has come.
+    /// The file in which to save the job's progress.
     pub checkpoint: Option<PathBuf>,
     /// When to give a task to another worker.
     pub settings: Settings,
-    /// Whether intermediate files stay when the job is done.
+    /// Whether to keep the intermediate files when the job is done.
     pub keep: bool,
-    /// Where to write down who was given what.
+    /// The file in which to log which worker was given which task.
     pub journal: Option<PathBuf>,
-    /// How many workers must learn of the end, though some may come late.
+    /// The number of workers to tell about the end of the job, including any that connect late.
     pub workers: usize,
 }
 
-/// Does the job, and returns when it is done and all workers know, or have had a second to hear of it.
+/// Runs the job. Returns when it is done and all workers have been told, or have had a second to
+/// find out.
 ///
 /// # Errors
-/// If it cannot begin, or a worker says that a task cannot be done. No results are left then.
+/// Fails if the job cannot start, or if a worker reports that a task cannot be done. No results are
+/// left in that case.
 pub async fn run(options: Options) -> Result<Summary> {
     let interruption = Interruption::expected();
     let _lock = workplace::lock_directory()?;
@@ -71,8 +73,8 @@ pub async fn run(options: Options) -> Result<Summary> {
     let held = Held::begin(job.number)?;
     let listener = Listener::bind(&options.listen, &held.place).await?;
     let journal = Journal::open(options.journal.as_deref())?;
-    // Refuses a checkpoint that cannot be written. Whatever else could be refused has been: only then is anything
-    // removed.
+    // This fails if the checkpoint cannot be written. It comes after all other checks, so that no
+    // file is removed for a job that is then refused.
     let done = job.begin(&held.place)?;
     if options.listen != *listener.address() {
         eprintln!("listening on {}", listener.address());
@@ -89,7 +91,7 @@ pub async fn run(options: Options) -> Result<Summary> {
             () = interruption.comes() => service.end(End::Failed("interrupted".into())),
         }
         tokio::select! {
-            // First, so that no worker that has already connected is overlooked.
+            // Accept connections first, so that no worker that has already connected is missed.
             biased;
             never = &mut workers => match never {},
             _ = tokio::time::timeout(GRACE_MAX, service.until_all_know(options.workers)) => {}
@@ -112,13 +114,14 @@ enum End {
     Failed(String),
 }
 
-/// What workers share. The lock is held for moments only, never over an await.
+/// The state shared by all worker connections. The lock is held only briefly, and never across an
+/// await.
 struct Service {
     job: Job,
     place: Workplace,
     start: Instant,
     state: Mutex<State>,
-    /// Every change that someone may wait for.
+    /// Signals every change that a task may be waiting for.
     changes: watch::Sender<u64>,
     journal: Journal,
 }
@@ -126,15 +129,16 @@ struct Service {
 struct State {
     scheduler: Scheduler,
     end: End,
-    /// One for each connection that is open.
+    /// The number of open connections.
     connections: usize,
-    /// All workers that have come, each with the number of its connections: one for each of its threads, and none if
+    /// Every worker process seen so far, with its number of connections: one per thread, or zero if
     /// it has left.
     workers: BTreeMap<ProcessId, usize>,
     next_worker: WorkerId,
-    /// When the first one came.
+    /// When the first worker connected.
     first_seen: Option<Instant>,
-    /// Bytes of input whose map tasks are done; and of those that an earlier coordinator had done.
+    /// Bytes of input whose map tasks are done. `mapped_before` is the part that was done under an
+    /// earlier coordinator.
     mapped: u64,
     mapped_before: u64,
     seconds: f64,
@@ -177,7 +181,8 @@ impl Service {
     async fn accept_workers(self: &Arc<Self>, listener: &Listener, connections_max: usize) -> Infallible {
         let mut changes = self.changes.subscribe();
         loop {
-            // With all descriptors given to workers, nothing could be written down. Who comes then has to wait.
+            // If workers took all file descriptors, the checkpoint could not be written, so
+            // additional workers have to wait.
             while self.state().connections >= connections_max {
                 changes.changed().await.ok();
             }
@@ -187,7 +192,7 @@ impl Service {
         }
     }
 
-    /// Serves a connection, if it is a worker's.
+    /// Serves a connection if the peer identifies itself as a worker.
     async fn receive(self: Arc<Self>, mut wire: Box<dyn Wire>) {
         if let Ok(process) = greeting::exchange(&mut wire).await {
             self.attend(process, wire).await;
@@ -196,8 +201,8 @@ impl Service {
         self.changed();
     }
 
-    /// Serves one worker as long as it is there. The end of its connection is the end of the worker: nobody need wait
-    /// ten seconds to be sure.
+    /// Serves one worker until it disconnects. A closed connection means that the worker is gone,
+    /// so there is no need to wait for the ten-second timeout.
     async fn attend(self: &Arc<Self>, process: ProcessId, wire: Box<dyn Wire>) {
         let worker = {
             let mut state = self.state();
@@ -217,7 +222,7 @@ impl Service {
         if *threads == 0 {
             self.journal.note(Some(process.number()), Event::Left);
         }
-        // Who has never asked has no task.
+        // A worker that has never sent a request has no task.
         if has_asked {
             state.scheduler.forget(worker);
         }
@@ -234,7 +239,7 @@ impl Service {
         self.changed();
     }
 
-    /// Shows how far the job is, until it is over.
+    /// Shows the job's progress until the job is over.
     async fn until_over(&self) {
         let mut changes = self.changes.subscribe();
         let mut progress = Progress::new();
@@ -250,12 +255,12 @@ impl Service {
         }
     }
 
-    /// Waits until `expected` workers have been there, and nobody is there any more: a worker that knows of the end
-    /// leaves.
+    /// Waits until `expected` workers have connected and all workers have disconnected. A worker
+    /// disconnects when it learns that the job is over.
     async fn until_all_know(&self, expected: usize) {
         let mut changes = self.changes.subscribe();
         loop {
-            // Workers that have connected in the meantime are let in.
+            // Let the accept loop admit workers that have connected in the meantime.
             tokio::task::yield_now().await;
             let all_know = {
                 let state = self.state();
@@ -295,10 +300,11 @@ impl Service {
     }
 
     // lab: 1
-    /// What `worker` is to do: a task, as the [`Scheduler`] assigns it, or to exit, once the job has
-    /// ended. As long as there is nothing to do, this waits for a change, or for the next deadline; after `WAIT_MAX`
-    /// the answer is to wait, and the worker will ask again. Others are to know of the change (`Service::changed`).
-    /// The scheduler's time is what has passed since `start`.
+    /// Returns the next order for `worker`: a task that the [`Scheduler`] assigns, or the order to
+    /// exit once the job has ended. While there is nothing to do, this waits for a change or for
+    /// the next deadline. After `WAIT_MAX` it tells the worker to wait, and the worker asks again.
+    /// Others must be notified of the change (`Service::changed`). The scheduler's time is the time
+    /// elapsed since `start`.
     async fn order(&self, worker: WorkerId) -> Order {
         let latest = Instant::now() + WAIT_MAX;
         loop {
@@ -327,9 +333,10 @@ impl Service {
     }
 
     // lab: 1
-    /// Takes a worker's report in. One for another job is passed over. What is news to the [`Scheduler`]
-    /// adds to the bytes written, and is saved (`Job::save`); when all is done, the job ends (`Service::end`). A task
-    /// that cannot be done ends it too, with the reason, unless somebody else has done it.
+    /// Handles a worker's report, ignoring reports for other jobs. A report that is new to the
+    /// [`Scheduler`] adds to the bytes written and is saved (`Job::save`). When all tasks are done,
+    /// the job ends (`Service::end`). A failed task also ends the job, with the reason, unless
+    /// another worker has already completed it.
     fn take_report(&self, report: Report) {
         if report.job != self.job.number {
             return;
@@ -349,7 +356,7 @@ impl Service {
                 }
             }
             Err(reason) if !state.scheduler.done().contains(&report.task) => End::Failed(reason),
-            // Somebody else has done it.
+            // Another worker has already completed the task.
             _ => return,
         };
         drop(state);
@@ -357,7 +364,7 @@ impl Service {
     }
 }
 
-/// The service as one worker sees it. All that is said is written down, in the journal.
+/// The RPC handler for one worker. It logs assignments and reports in the journal.
 #[derive(Clone)]
 struct Desk {
     service: Arc<Service>,
@@ -381,7 +388,7 @@ impl Coordinator for Desk {
     }
 
     async fn report(self, _: tarpc::context::Context, report: Report) {
-        // First, so that its consequences come later in the journal.
+        // Log the report first, so that its consequences follow it in the journal.
         self.note(match &report.result {
             Ok(_) => Event::Reported(report.task),
             Err(reason) => Event::Failed(report.task, reason.clone()),

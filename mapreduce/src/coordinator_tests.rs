@@ -1,4 +1,4 @@
-//! What a coordinator makes of what its workers say.
+//! Tests of how the coordinator handles its workers' requests and reports.
 
 use tarpc::client::{self, NewClient};
 use tempfile::TempDir;
@@ -12,7 +12,7 @@ use crate::{
     transport::connect,
 };
 
-/// The service of a job with one map task and one reduce task, in a folder of its own.
+/// Creates the service for a job with one map task and one reduce task, in its own directory.
 fn service() -> (Arc<Service>, TempDir) {
     let folder = tempfile::tempdir().expect("a folder");
     let input = folder.path().join("input");
@@ -35,7 +35,7 @@ fn service() -> (Arc<Service>, TempDir) {
     (Arc::new(Service::new(job, Vec::new(), place, options.settings, journal)), folder)
 }
 
-/// What the job has come to when this is reported.
+/// Reports a result and returns the state of the job afterwards.
 fn report(service: &Service, task: Task, result: Result<u64, &str>) -> End {
     let result = result.map_err(str::to_owned);
     service.take_report(Report { job: service.job.number, task, result });
@@ -45,7 +45,8 @@ fn report(service: &Service, task: Task, result: Result<u64, &str>) -> End {
 const MAP: Task = Task::Map(0);
 const FULL: Result<u64, &str> = Err("the disk is full");
 
-/// A worker that comes, says this, and leaves. When this returns, the service has noticed.
+/// Connects a worker, runs `say`, and disconnects. Returns after the service has noticed the
+/// disconnection.
 async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)) {
     let (ours, theirs) = tokio::io::duplex(1000);
     service.state().connections += 1;
@@ -60,7 +61,7 @@ async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)
     tokio::join!(service.clone().receive(Box::new(ours)), worker);
 }
 
-/// Goal: a worker that fails late does not end a job whose task another one has done.
+/// Goal: a late failure does not end the job if another worker has completed the task.
 #[tokio::test]
 async fn a_late_failure_of_what_is_done_is_none() {
     let (service, _folder) = service();
@@ -68,7 +69,7 @@ async fn a_late_failure_of_what_is_done_is_none() {
     assert_eq!(report(&service, MAP, FULL), End::Running, "another one has done it");
 }
 
-/// Goal: what a worker has done for a coordinator that was killed is not taken for this job's.
+/// Goal: work done for a coordinator that was killed does not count towards this job.
 #[tokio::test]
 async fn a_report_for_another_job_says_nothing_of_this_one() {
     let (service, _folder) = service();
@@ -79,8 +80,8 @@ async fn a_report_for_another_job_says_nothing_of_this_one() {
     assert!(!service.state().scheduler.done().contains(&MAP) && service.state().end == End::Running);
 }
 
-/// Goal: nobody waits for an answer for longer than a few seconds, as networks end connections on which nothing is
-/// said. Method: a second worker, while the first one is at the only task.
+/// Goal: every request is answered within a few seconds, because networks close idle connections.
+/// Method: a second worker asks while the first is running the only task.
 #[tokio::test(start_paused = true)]
 async fn who_waits_for_a_task_is_answered_in_time() {
     let (service, _folder) = service();
@@ -90,8 +91,8 @@ async fn who_waits_for_a_task_is_answered_in_time() {
     assert_eq!(start.elapsed(), WAIT_MAX);
 }
 
-/// Goal: who waits gets the task of a silent worker when its time is up, and not when somebody happens to ask.
-/// Method: one who begins to wait two seconds before.
+/// Goal: a waiting worker gets a silent worker's task as soon as it times out, rather than at the
+/// next request. Method: a worker starts waiting two seconds before the timeout.
 #[tokio::test(start_paused = true)]
 async fn a_task_is_free_when_its_time_is_up() {
     let (service, _folder) = service();
@@ -101,8 +102,8 @@ async fn a_task_is_free_when_its_time_is_up() {
     assert_eq!(service.start.elapsed(), Settings::default().timeout);
 }
 
-/// Goal: nobody waits ten seconds for a worker that has gone. Method: one takes the task and leaves; another one asks
-/// in the same moment. The journal tells it all.
+/// Goal: the coordinator does not wait ten seconds for a worker that has disconnected. Method: one
+/// worker takes the task and leaves, and another asks at once. The journal must record every step.
 #[tokio::test(start_paused = true)]
 async fn who_leaves_gives_its_task_back() {
     let (service, folder) = service();
@@ -137,8 +138,8 @@ async fn who_leaves_gives_its_task_back() {
     assert_eq!(entries.into_iter().map(|entry| (entry.worker, entry.event)).collect::<Vec<_>>(), events);
 }
 
-/// Goal: a job that has failed is over, and people read why, and not what came of it. Method: two workers that fail,
-/// and one that asks for a task.
+/// Goal: a failed job is over, and users see the original cause rather than a consequence. Method:
+/// two workers fail, and then a worker asks for a task.
 #[tokio::test]
 async fn the_first_failure_is_the_reason() {
     let (service, _folder) = service();
@@ -149,8 +150,8 @@ async fn the_first_failure_is_the_reason() {
     assert!(matches!(&order, Order::Exit { failure: Some(why) } if why == "the disk is full"), "{order:?}");
 }
 
-/// Goal: a coordinator stays until all workers know of the end, and no longer. Method: one who is there, and one who
-/// is expected.
+/// Goal: the coordinator runs until all workers know that the job is over, and no longer. Method:
+/// one worker is connected, and another is expected.
 #[tokio::test(start_paused = true)]
 async fn the_last_worker_ends_the_waiting() {
     let (service, _folder) = service();
@@ -165,7 +166,8 @@ async fn the_last_worker_ends_the_waiting() {
     assert!(!know(2).await, "another one has not come");
 }
 
-/// Goal: a successor need not do again what is done. Method: a task of each kind; then the checkpoint.
+/// Goal: a restarted coordinator does not have to repeat finished tasks. Method: complete a task of
+/// each kind and read the checkpoint.
 #[tokio::test]
 async fn all_that_is_done_is_written_down() {
     let (service, folder) = service();
@@ -179,7 +181,8 @@ async fn all_that_is_done_is_written_down() {
     }
 }
 
-/// Goal: however many workers come, there are files left to write down what is done. Method: room for one.
+/// Goal: however many workers connect, file descriptors remain for the checkpoint. Method: allow
+/// only one connection.
 #[tokio::test(start_paused = true)]
 async fn one_worker_too_many_waits_outside() {
     let (service, folder) = service();
@@ -191,7 +194,7 @@ async fn one_worker_too_many_waits_outside() {
     let first = connect(&address).await.expect("there is room");
     let Address::Unix(path) = &address else { unreachable!("it was made here") };
     let mut second = tokio::net::UnixStream::connect(path).await.expect("it may knock");
-    // The task that would let it in has had many turns.
+    // Give the accept loop many chances to admit the second worker.
     for _ in 0..1000 {
         tokio::task::yield_now().await;
     }
@@ -202,7 +205,7 @@ async fn one_worker_too_many_waits_outside() {
     accepting.abort();
 }
 
-/// Goal: it is reported if a checkpoint cannot be written. Method: a folder in its place.
+/// Goal: a failure to write the checkpoint is reported. Method: put a directory at its path.
 #[tokio::test]
 async fn what_cannot_be_written_down_ends_the_job() {
     let (service, folder) = service();

@@ -1,7 +1,8 @@
 //! Intermediate files `mr-X-Y`: a header, then blocks of sorted records, all encoded by labgob.
 //!
-//! A block keeps its records in one text and one list of lengths. So a record costs its bytes and two small numbers,
-//! and a block is read with two allocations instead of two per record.
+//! A block stores its records as one string and one list of lengths. A record therefore costs its
+//! bytes plus two small integers, and reading takes two allocations per block instead of two per
+//! record.
 
 use std::{
     cmp::Reverse,
@@ -19,17 +20,18 @@ use crate::{Values, collect::Group, values::length};
 
 pub(crate) mod rounds;
 
-/// A block is written when it has so many bytes of text.
+/// A block is written when its text reaches this many bytes.
 const BLOCK_BYTES: usize = 64 << 10;
-/// No block is larger than labgob allows; a larger length in a file is damage.
+/// No block exceeds labgob's size limit, so a larger length means that the file is corrupt.
 const FRAME_BYTES_MAX: u32 = labgob::ENCODED_BYTES_MAX as u32;
 
-/// What header and blocks begin with: these names never change, or a job could not go on after an upgrade.
+/// The tags of the header and the blocks. They must never change, or a job could not be resumed
+/// after an upgrade.
 const HEADER: Tag = Tag::new("(mapreduce::intermediate::Header, u64)");
 const BLOCK: Tag = Tag::new("mapreduce::intermediate::Block");
 
-/// What an intermediate file says of itself, so that one of another job, left over or written late, is never taken
-/// for ours.
+/// Identifies an intermediate file, so that a file that another job left behind or wrote late is
+/// never mistaken for this job's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Header {
     pub(crate) job: u64,
@@ -37,7 +39,7 @@ pub(crate) struct Header {
     pub(crate) reduce: u32,
 }
 
-/// Records in a row: key, value, key, value, …
+/// Consecutive records: key, value, key, value, …
 #[derive(Default, Serialize, Deserialize)]
 struct Block {
     text: String,
@@ -45,8 +47,9 @@ struct Block {
 }
 
 // lab: 1
-/// Writes one file: header, and one record for every value, in the order given. Returns how many bytes. Any format will do
-/// that [`Reader`] can read (§3.1, steps 4 and 5): the fields of `Block` and `Reader` are made for ours, and may be others.
+/// Writes one file: the header, then one record per value, in the order given. Returns the number
+/// of bytes written. Any format that [`Reader`] can read will do (§3.1, steps 4 and 5). The fields
+/// of `Block` and `Reader` suit the reference format, and you may change them.
 pub(crate) fn write(file: &mut File, header: Header, groups: &[Group<'_>]) -> Result<u64> {
     let records = groups.iter().map(|(_, values)| values.len() as u64).sum();
     let mut out = Output::begin(file, header, records)?;
@@ -65,7 +68,7 @@ struct Output<'f> {
 
 impl<'f> Output<'f> {
     // lab: 1, helper
-    /// Begins a file that will have so many records.
+    /// Starts a file that will contain `records` records.
     fn begin(file: &'f mut File, header: Header, records: u64) -> Result<Self> {
         let file = BufWriter::with_capacity(2 * BLOCK_BYTES, file);
         let mut out = Self { file, block: Block::default(), bytes: 0 };
@@ -94,7 +97,7 @@ impl<'f> Output<'f> {
     }
 
     // lab: 1, helper
-    /// Writes what is left. Returns how many bytes the file has.
+    /// Writes the remaining records and returns the size of the file in bytes.
     fn finish(mut self) -> Result<u64> {
         if !self.block.lengths.is_empty() {
             self.end_block()?;
@@ -104,7 +107,7 @@ impl<'f> Output<'f> {
     }
 
     // lab: 1, helper
-    /// One frame: a length, and what labgob makes of a value.
+    /// Writes one frame: a length, followed by the labgob encoding of `value`.
     fn put<T: Serialize>(&mut self, tag: Tag, value: &T) -> Result<()> {
         let bytes = tag.encode(value)?;
         let length = u32::try_from(bytes.len())?;
@@ -115,14 +118,14 @@ impl<'f> Output<'f> {
     }
 }
 
-/// Reads one file record by record; no more than a block of it is in memory. Its fields are made for our format: who
-/// writes another one has others.
+/// Reads one file record by record, keeping at most one block in memory. The fields suit the
+/// reference format; another format needs other fields.
 pub(crate) struct Reader {
     path: PathBuf,
     file: BufReader<File>,
     frame: Vec<u8>,
     block: Block,
-    /// The next record's lengths in `block.lengths`.
+    /// The index of the next record's lengths in `block.lengths`.
     next: usize,
     /// Where the current record's key and value begin, and where the value ends.
     start: usize,
@@ -133,7 +136,7 @@ pub(crate) struct Reader {
 
 impl Reader {
     // lab: 1
-    /// Opens a file and makes sure that it is the one that `header` describes.
+    /// Opens a file and checks that it is the file that `header` describes.
     pub(crate) fn open(path: &Path, header: Header) -> Result<Self> {
         let file =
             File::open(path).with_context(|| format!("cannot open intermediate file {}", path.display()))?;
@@ -155,8 +158,8 @@ impl Reader {
     }
 
     // lab: 1
-    /// Goes on to the next record, whose text [`Reader::key`] and [`Reader::value`] show then; false if
-    /// there is none. A file that ends early is an error.
+    /// Moves to the next record, which [`Reader::key`] and [`Reader::value`] then return. Returns
+    /// false if there are no more records. A truncated file is an error.
     pub(crate) fn advance(&mut self) -> Result<bool> {
         if self.left == 0 {
             return Ok(false);
@@ -181,7 +184,7 @@ impl Reader {
     }
 
     // lab: 1, helper
-    /// Moves all values of `key` to `values`; false if nothing follows.
+    /// Appends all values of `key` to `values`. Returns false if no more records follow.
     fn take(&mut self, key: &str, values: &mut Values) -> Result<bool> {
         while self.key() == key {
             values.push(self.value());
@@ -201,7 +204,7 @@ impl Reader {
     }
 
     // lab: 1, helper
-    /// Reads what `put` has written.
+    /// Reads a frame that `put` wrote.
     fn frame<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T> {
         let mut read = || -> Result<T> {
             let mut length = [0; 4];
@@ -209,7 +212,8 @@ impl Reader {
             let length = u32::from_le_bytes(length);
             ensure!(length <= FRAME_BYTES_MAX, "a block of {length} bytes");
             self.frame.clear();
-            // By `take`, so that memory grows with what is there and not with what is claimed.
+            // Use `take`, so that memory grows with the actual data and not with the claimed
+            // length.
             self.file.by_ref().take(u64::from(length)).read_to_end(&mut self.frame)?;
             ensure!(self.frame.len() == length as usize, std::io::Error::from(ErrorKind::UnexpectedEof));
             Ok(tag.decode(&self.frame)?)

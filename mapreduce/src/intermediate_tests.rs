@@ -26,7 +26,8 @@ fn row(key: &str, values: &[&str]) -> (String, Vec<String>) {
     (key.to_owned(), values.iter().copied().map(str::to_owned).collect())
 }
 
-/// Goal: a job that an earlier release has begun goes on. Method: what that one wrote.
+/// Goal: a job started by an earlier release can be resumed. Method: compare the tags with those
+/// that the release wrote.
 #[test]
 fn files_have_their_old_names() {
     let tags = [super::HEADER, BLOCK].map(|tag| u32::from_le_bytes(tag.bytes()));
@@ -48,7 +49,7 @@ fn any_text_survives() {
 
 #[test]
 fn a_key_may_have_many_long_values_and_files_may_be_empty() {
-    // Together more than anybody would write in one piece.
+    // Together these values are too large for a single block.
     let value = "v".repeat(30_000);
     let values = vec![value.as_str(); 10];
     let large = file(&[("a", &["1"]), ("k", &values)]);
@@ -63,7 +64,7 @@ fn records_without_text_are_records() {
 
 #[test]
 fn what_cannot_be_written_is_an_error() {
-    // Less than any buffer holds, so that only the last write can fail.
+    // The data fits in any buffer, so only the final write can fail.
     let values = Values::from_iter(["1"]);
     let mut full = File::options().write(true).open("/dev/full").unwrap();
     assert!(write(&mut full, HEADER, &[("a", &values)]).is_err());

@@ -2,42 +2,47 @@
 //!
 //! # Figure 1 of the paper, in words
 //!
-//! A user has files, a map function and a reduce function. A **coordinator** ([`coordinator`]) makes a *map task* of
-//! each file, and as many *reduce tasks* as the user wants. **Workers** ([`worker`]) ask it for a task, do it, report
-//! it, and ask again.
+//! A user provides input files, a map function and a reduce function. A **coordinator**
+//! ([`coordinator`]) creates a *map task* for each file, and as many *reduce tasks* as the user
+//! requests. **Workers** ([`worker`]) ask it for a task, run the task, report the result, and ask
+//! again.
 //!
-//! 1. For a map task (`task.rs`), a worker reads the file and hands it to the map function, which emits pairs of a
-//!    key and a value. Pairs are brought together by key (`collect.rs`), shared out by a hash of the key
-//!    ([`partition`]), sorted, and written: one *intermediate file* `mr-X-Y` from map task X to each reduce task Y
-//!    (`intermediate.rs`).
-//! 2. When all map tasks are done, and not earlier, reduce tasks are given out. A worker merges the sorted files
-//!    `mr-0-Y`, `mr-1-Y`, … and calls the reduce function once for each key with all its values. The results are the
-//!    *output file* `mr-out-Y`.
-//! 3. When all reduce tasks are done, the coordinator answers that the job is over, and all processes end.
+//! 1. For a map task (`task.rs`), a worker reads the file and passes it to the map function, which
+//!    emits key/value pairs. The pairs are grouped by key (`collect.rs`), partitioned by a hash of
+//!    the key ([`partition`]), sorted, and written out. Map task X writes one *intermediate file*
+//!    `mr-X-Y` for each reduce task Y (`intermediate.rs`).
+//! 2. Reduce tasks are assigned only after all map tasks are done. A worker merges the sorted files
+//!    `mr-0-Y`, `mr-1-Y`, … and calls the reduce function once for each key with all its values. It
+//!    writes the results to the *output file* `mr-out-Y`.
+//! 3. When all reduce tasks are done, the coordinator tells the workers that the job is over, and
+//!    all processes exit.
 //!
 //! # Faults, and the code that handles them
 //!
-//! * **A worker dies or hangs** (§3.3). [`Scheduler`] gives its task to another: at once if its connection has ended,
-//!   otherwise after ten seconds.
-//! * **It was not dead after all.** Then a task is done twice. Files get their names by an atomic rename when they
-//!   are complete (`files.rs`), so either copy will do, and the second report changes nothing.
-//! * **A straggler** holds up the end of a phase (§3.6). An idle worker gets a copy of its task. With the ten-second
-//!   rule of the labs this only shows when `--timeout` is longer.
-//! * **The application panics, or the disk is full.** Another try would end the same way, so the job ends, with the
-//!   reason and without results.
+//! * **A worker dies or hangs** (§3.3). [`Scheduler`] gives its task to another worker: at once if
+//!   its connection has closed, otherwise after ten seconds.
+//! * **The worker was not dead after all.** The task then runs twice. Files get their names by an
+//!   atomic rename when they are complete (`files.rs`), so either copy will do, and the second
+//!   report changes nothing.
+//! * **A straggler** delays the end of a phase (§3.6). An idle worker gets a backup copy of its
+//!   task. Because of the lab's ten-second rule, this only happens when `--timeout` is longer.
+//! * **The application panics, or the disk is full.** A retry would fail in the same way, so the
+//!   job fails with the reason and leaves no results.
 //!
-//! # What costs nothing
+//! # Performance
 //!
-//! The word count never makes a string for an occurrence: a word is a slice of the input, looked up in a table as
-//! such, and copied when it is new. With a [`Combiner`] its count is the only value kept. Files are sorted once, by
-//! the map task, and only merged afterwards: a reduce task holds one block per open file and the values of one key.
+//! The word count does not allocate a string for each occurrence of a word. A word is a slice of
+//! the input, which is looked up in a table and copied only if it is new. With a [`Combiner`], its
+//! count is the only value kept. The map task sorts each file once, and afterwards files are only
+//! merged, so a reduce task holds just one block per open file and the values of one key.
 //!
 //! # What is left out
 //!
-//! *Locality* (§3.4): the paper's master prefers a worker near the data; here all share a file system in place of
-//! GFS. For the same reason a finished map task stays finished when its worker dies: its files are not on a disk that
-//! died with it. *Skipping bad records* (§4.6), and the order guarantee across output files (§4.2) beyond sorting
-//! within each.
+//! *Locality* (§3.4) is not implemented. The paper's master prefers a worker near the data, but
+//! here all workers share one file system in place of GFS. For the same reason, a finished map task
+//! stays finished when its worker dies, because its files are not lost with the worker's disk.
+//! *Skipping bad records* (§4.6) is not implemented either, and the ordering guarantee (§4.2) holds
+//! only within each output file.
 
 mod collect;
 pub mod coordinator;

@@ -1,4 +1,4 @@
-//! What coordinator and workers say to each other.
+//! The RPC messages between the coordinator and its workers.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,48 +7,48 @@ use crate::{Split, Task};
 /// The coordinator's answer to a worker that asks for work.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Order {
-    /// Do this task, and report.
+    /// Run this task and report the result.
     Run(TaskOrder),
     /// There is nothing to do yet. Ask again at once: the coordinator has already waited before it answered.
     Wait,
     /// The job is over.
     Exit {
-        /// Why the job cannot be done; `None` if it is done.
+        /// Why the job failed, or `None` if it succeeded.
         failure: Option<String>,
     },
 }
 
-/// All a worker must know of a task.
+/// Everything that a worker needs to run a task.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TaskOrder {
-    /// The job's number. A report for another job is passed over.
+    /// The job's ID. The coordinator ignores reports for other jobs.
     pub job: u64,
-    /// Which task.
+    /// The task to run.
     pub task: Task,
     /// For a map task, its input.
     pub split: Option<Split>,
-    /// How many map tasks the job has.
+    /// The number of map tasks in the job.
     pub maps: u32,
-    /// How many reduce tasks the job has.
+    /// The number of reduce tasks in the job.
     pub reduces: u32,
 }
 
-/// How a task ended.
+/// The outcome of a task.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Report {
-    /// The job's number.
+    /// The job's ID.
     pub job: u64,
-    /// Which task.
+    /// The task that was run.
     pub task: Task,
-    /// Bytes written; or why no worker can do it.
+    /// The number of bytes written, or the reason why no worker can complete the task.
     pub result: Result<u64, String>,
 }
 
-/// The coordinator, as workers see it.
+/// The RPC interface that the coordinator offers to workers.
 #[tarpc::service]
 pub trait Coordinator {
     /// Asks for work. The answer may take a few seconds if there is none.
     async fn ask() -> Order;
-    /// Reports how a task ended. A second report does no harm.
+    /// Reports the outcome of a task. Duplicate reports are harmless.
     async fn report(report: Report);
 }

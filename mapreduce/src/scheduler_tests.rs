@@ -14,7 +14,7 @@ fn scheduler(maps: u32, reduces: u32) -> Scheduler {
     Scheduler::new(maps, reduces, Settings::default())
 }
 
-/// Time-outs so long that only backups can give a task out twice.
+/// Creates a scheduler whose timeout is so long that a task is assigned twice only as a backup.
 fn patient(maps: u32) -> Scheduler {
     Scheduler::new(maps, 0, Settings { timeout: seconds(1000), ..Settings::default() })
 }
@@ -113,7 +113,8 @@ fn who_runs_for_longest_gets_company_first() {
     assert_eq!(job.assign(2, seconds(100)), Run(Map(3)));
 }
 
-/// Goal: the usual time is the middle one, in whichever order tasks end. Method: tasks that took 30, 12 and 20 seconds.
+/// Goal: the typical duration is the median, whatever the order in which tasks finish. Method:
+/// tasks take 30, 12 and 20 seconds.
 #[test]
 fn one_slow_task_does_not_make_slowness_usual() {
     let mut job = patient(4);
@@ -145,7 +146,7 @@ fn what_is_done_is_listed() {
     assert_eq!((job.map_progress(), job.reduce_progress()), ((2, 0), (1, 0)));
 }
 
-/// What may happen to a job.
+/// An event in a randomly generated job.
 #[derive(Clone, Debug)]
 enum Event {
     Ask(WorkerId),
@@ -166,7 +167,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
     prop::collection::vec(event, 0..200)
 }
 
-/// The same job, remembered in the simplest way.
+/// A minimal model of the job, against which the scheduler is checked.
 struct Model {
     job: Scheduler,
     maps: u32,
@@ -220,7 +221,7 @@ impl Model {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(512))]
 
-    /// Whatever happens, the rules hold; and one worker that keeps at it finishes the job.
+    /// The rules hold for any sequence of events, and one reliable worker can then finish the job.
     #[test]
     fn rules_hold_and_the_job_ends(maps in 0..6_u32, reduces in 1..5_u32, timeout in 10..60_u64, events in events()) {
         let settings = Settings { timeout: seconds(timeout), ..Settings::default() };

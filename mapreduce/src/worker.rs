@@ -1,4 +1,4 @@
-//! The worker: asks for a task, does it, reports it, asks again.
+//! The worker, which asks for a task, runs it, reports the result, and asks again.
 
 use std::{
     any::Any,
@@ -29,24 +29,25 @@ use crate::{
     workplace::Workplace,
 };
 
-/// How often a worker looks whether a coordinator has come (back).
+/// The interval between attempts to connect or reconnect to the coordinator.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
-/// A worker may be stopped for a while, and is no worse for it: calls end when they are answered, or when the
-/// connection does.
+/// A worker may be suspended for a while without harm, so calls have practically no deadline. A
+/// call ends when it is answered or when the connection closes.
 const CALL_TIME_MAX: Duration = Duration::from_secs(24 * 3600);
 
-/// The worker's command line.
+/// The worker's command-line options.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Where the coordinator is.
+    /// The coordinator's address.
     pub coordinator: Address,
-    /// How many tasks at the same time.
+    /// The number of tasks to run in parallel.
     pub threads: NonZeroUsize,
-    /// For how long to look for a coordinator that is not there.
+    /// How long to keep trying to connect to a coordinator that is not running.
     pub retry: Duration,
     /// Whether to merge values of a key before they are written, if the application allows it.
     pub combine: bool,
-    /// For tests: how many files get their name before the worker dies.
+    /// For tests: the worker kills itself just before it renames the file with this number, counted
+    /// from 1.
     pub die_before_rename: Option<u32>,
 }
 
@@ -62,7 +63,8 @@ pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
 /// The first named worker of a job chooses the application.
 ///
 /// # Errors
-/// As [`run`], and if the job runs another application. The job then goes on without this worker.
+/// Fails like [`run`], and also if the job runs another application. The job then continues without
+/// this worker.
 pub async fn run_named(name: &str, app: Box<dyn Application>, options: Options) -> Result<()> {
     run_as(Some(name.to_owned()), app, options).await
 }
@@ -92,8 +94,8 @@ async fn run_as(app_name: Option<String>, app: Box<dyn Application>, options: Op
 struct Worker {
     workshop: Workshop,
     options: Options,
-    /// Whether one of its hands knows that the job is over. Then the others need not find the coordinator, which may
-    /// have gone.
+    /// Whether any of the worker's connections has learned that the job is over. The others then
+    /// stop looking for the coordinator, which may have exited.
     over: AtomicBool,
     /// The last job whose files were not found.
     missed: AtomicU64,
@@ -108,10 +110,12 @@ enum End {
 }
 
 impl Worker {
-    /// One hand of the worker: one connection, one task at a time.
+    /// Runs one of the worker's task loops. Each loop has its own connection and runs one task at a
+    /// time.
     async fn work(self: Arc<Self>) -> Result<()> {
         let mut known = false;
-        // Done, but not reported yet: the coordinator may come back and would have it done again.
+        // The report of a finished task that has not been delivered yet. It is kept so that a
+        // restarted coordinator does not have the task run again.
         let mut unsent = None;
         while let Some(client) = self.find_coordinator(known).await? {
             known = true;
@@ -120,7 +124,8 @@ impl Worker {
                     self.over.store(true, Ordering::Relaxed);
                     return Ok(());
                 }
-                // The usual end: it goes when the job is done. Who wants to wait for a successor says so.
+                // Usually the coordinator has exited because the job is done. Only `--retry` makes
+                // the worker wait for a restart.
                 End::Lost if self.options.retry.is_zero() => return Ok(()),
                 End::Lost => {}
             }
@@ -128,7 +133,8 @@ impl Worker {
         Ok(())
     }
 
-    /// Connects; `None` if there has been a coordinator, for this hand or another, and it has ended its job.
+    /// Connects to the coordinator. Returns `None` if this loop or another one has reached a
+    /// coordinator before and its job has ended.
     async fn find_coordinator(&self, known: bool) -> Result<Option<CoordinatorClient>> {
         let address = &self.options.coordinator;
         let deadline = Instant::now() + self.options.retry;
@@ -140,11 +146,12 @@ impl Worker {
             if self.over.load(Ordering::Relaxed) {
                 return Ok(None);
             }
-            // However long one waits, it will not become one.
+            // The peer is not a coordinator, so retrying will not help.
             if error.kind() == ErrorKind::InvalidData {
                 bail!("no coordinator at {address}: {error}");
             }
-            // One that was killed leaves its socket behind; one that has ended removes it.
+            // A killed coordinator leaves its socket behind, but one that exits normally removes
+            // it.
             if known && error.kind() == ErrorKind::NotFound {
                 return Ok(None);
             }
@@ -155,7 +162,7 @@ impl Worker {
         }
     }
 
-    /// What to do if there is no coordinator.
+    /// Returns advice for the user when no coordinator is found.
     fn advice(&self) -> String {
         let begin = match self.options.coordinator {
             Address::Unix(_) => "start `mrcoordinator FILE...` in this directory",
@@ -168,9 +175,10 @@ impl Worker {
     }
 
     // lab: 1
-    /// Asks for work, does it, reports it, and asks again (§3.1), until the coordinator says that the job
-    /// is over, or its connection ends. A report that could not be handed in stays in `unsent`, and is what the next
-    /// connection begins with. A task that cannot be done, or a job that has failed, is an error with the reason.
+    /// Asks for a task, runs it, reports it, and asks again (§3.1), until the coordinator says that
+    /// the job is over or the connection closes. A report that could not be delivered stays in
+    /// `unsent` and is sent first on the next connection. If a task or the job fails, returns an
+    /// error with the reason.
     async fn serve(self: &Arc<Self>, client: &CoordinatorClient, unsent: &mut Option<Report>) -> Result<End> {
         loop {
             if let Some(report) = unsent.clone() {
@@ -192,9 +200,9 @@ impl Worker {
     }
 
     // lab: 1
-    /// Has the task done by `Workshop::run`, on a thread where it may block, and says how it ended; `None`
-    /// if its job is over, so that nobody wants to know. A panic of the application would come back on every worker,
-    /// so it is the report's error, like any other.
+    /// Runs the task with `Workshop::run` on a thread that may block, and returns its report.
+    /// Returns `None` if the job is over, because no report is needed then. A panic in the
+    /// application would recur on every worker, so it is reported like any other error.
     async fn do_task(self: &Arc<Self>, order: TaskOrder) -> Result<Option<Report>> {
         let worker = Arc::clone(self);
         let (job, task) = (order.job, order.task);
@@ -210,8 +218,8 @@ impl Worker {
         Ok(Some(Report { job, task, result: result.map_err(|error| format!("{task:?}: {error:#}")) }))
     }
 
-    /// Where the files of this job are: here, or next to its coordinator's socket. `None` if the job may have ended a
-    /// moment ago.
+    /// Finds the job's files, either in the working directory or next to the coordinator's socket.
+    /// Returns `None` if the job may have just ended.
     fn workplace(&self, job: u64) -> Result<Option<Workplace>> {
         let next_to_socket = match &self.options.coordinator {
             Address::Unix(socket) => socket.parent(),
@@ -232,10 +240,10 @@ impl Worker {
     }
 }
 
-/// Connects to a coordinator, to speak with it directly.
+/// Connects to a coordinator and returns a client for calling it directly.
 ///
 /// # Errors
-/// If there is none.
+/// Fails if there is no coordinator at `address`.
 pub async fn client(address: &Address) -> std::io::Result<CoordinatorClient> {
     connect(address).await.map(client_of)
 }
@@ -243,7 +251,7 @@ pub async fn client(address: &Address) -> std::io::Result<CoordinatorClient> {
 fn client_of(wire: Box<dyn Wire>) -> CoordinatorClient {
     let NewClient { client, dispatch } =
         CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
-    // It ends when the connection does, and the calls under way with it: they tell.
+    // The dispatcher ends when the connection closes. Pending calls then fail and report the error.
     drop(tokio::spawn(dispatch));
     client
 }
@@ -255,7 +263,7 @@ fn patient() -> context::Context {
 }
 
 // lab: 1, helper
-/// What a panic says.
+/// Returns the message of a panic.
 fn panic_text(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a message")

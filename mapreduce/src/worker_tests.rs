@@ -1,4 +1,5 @@
-//! What a worker says to a coordinator, and to the next one if that dies. Coordinators are played here.
+//! Tests of what a worker sends to a coordinator, and to its successor after a crash. The
+//! coordinators are mocks.
 
 use std::{fs, path::PathBuf};
 
@@ -15,14 +16,14 @@ use crate::{Emit, Functions, Split, Task, Values, greeting, rpc::Coordinator};
 
 const JOB: u64 = 7;
 
-/// What a worker says.
+/// A request from the worker.
 #[derive(Debug)]
 enum Said {
     Ask,
     Report(Report),
 }
 
-/// A coordinator that gives one order again and again, and dies at the first report.
+/// A mock coordinator that always gives the same order, and never answers a report.
 #[derive(Clone)]
 struct Played {
     order: Order,
@@ -45,11 +46,11 @@ impl Coordinator for Played {
     }
 }
 
-/// Where a job is at work, with a socket on which coordinators are played.
+/// A job directory with a socket on which mock coordinators listen.
 struct Scene {
     folder: TempDir,
     socket: UnixListener,
-    /// Before each answer.
+    /// The delay before each answer.
     silence: Duration,
 }
 
@@ -62,12 +63,13 @@ impl Scene {
         Scene { folder, socket, silence: Duration::ZERO }
     }
 
-    /// Starts a worker that waits for coordinators. `map` is its application's.
+    /// Starts a worker that waits for coordinators and uses `map` as its map function.
     fn start(&self, map: impl Fn() + Send + Sync + 'static) -> tokio::task::JoinHandle<Result<()>> {
         tokio::spawn(run(app(map), options(&self.folder, Duration::from_secs(60))))
     }
 
-    /// The next coordinator: it lives until it has heard so many words, or the worker leaves.
+    /// Runs the next mock coordinator until it has received `words` requests or the worker
+    /// disconnects.
     async fn hear(&self, order: Order, words: usize) -> Vec<Said> {
         let (heard, mut all) = unbounded_channel();
         let mut wire: Box<dyn Wire> = Box::new(self.socket.accept().await.expect("a worker").0);
@@ -83,7 +85,7 @@ impl Scene {
                 }
             } => {}
         }
-        // The worker may have left before anybody listened.
+        // The worker may have disconnected before its last requests were collected.
         while said.len() < words
             && let Ok(last) = all.try_recv()
         {
@@ -100,7 +102,7 @@ fn app(map: impl Fn() + Send + Sync + 'static) -> Box<dyn Application> {
     })
 }
 
-/// Of a worker that looks so long for a coordinator in this folder.
+/// Returns options for a worker that waits up to `retry` for a coordinator in `folder`.
 fn options(folder: &TempDir, retry: Duration) -> Options {
     Options {
         coordinator: Address::Unix(folder.path().join("socket")),
@@ -116,7 +118,8 @@ fn map_task() -> Order {
     Order::Run(TaskOrder { job: JOB, task: Task::Map(0), split, maps: 1, reduces: 1 })
 }
 
-/// Goal: who starts the worker first hears of it. Method: a place where no coordinator ever was.
+/// Goal: a user who starts the worker first gets an error. Method: use a directory in which no
+/// coordinator has ever run.
 #[tokio::test]
 async fn a_coordinator_that_never_was_is_missed() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -125,8 +128,8 @@ async fn a_coordinator_that_never_was_is_missed() {
     assert!(error.starts_with("no coordinator at "), "{error}");
 }
 
-/// Goal: work that is done is not done again because a coordinator dies. Method: one that dies before it answers the
-/// report.
+/// Goal: finished work is not repeated when a coordinator dies. Method: the coordinator dies before
+/// it answers the report.
 #[tokio::test]
 async fn the_next_coordinator_hears_the_report_first() {
     let scene = Scene::new();
@@ -138,8 +141,8 @@ async fn the_next_coordinator_hears_the_report_first() {
     worker.abort();
 }
 
-/// Goal: a worker that is late does no harm. Method: its job ends, and takes its folder along, while the worker is at
-/// a task of it.
+/// Goal: a late worker does no harm. Method: the job ends and its directory is removed while the
+/// worker is running one of its tasks.
 #[tokio::test]
 async fn nothing_is_said_of_a_job_that_is_over() {
     let scene = Scene::new();
@@ -150,8 +153,8 @@ async fn nothing_is_said_of_a_job_that_is_over() {
     worker.abort();
 }
 
-/// Goal: what would come back on every worker ends the job, with the reason. Method: an application that panics, in
-/// the way that says nothing on the terminal.
+/// Goal: a failure that would recur on every worker ends the job, with the reason. Method: the
+/// application panics without printing to the terminal.
 #[tokio::test]
 async fn a_panic_is_reported() {
     let scene = Scene::new();
@@ -162,8 +165,8 @@ async fn a_panic_is_reported() {
     worker.abort();
 }
 
-/// Goal: a worker that cannot see its job's files says so. But once may be chance: that job may have ended a moment
-/// ago. Method: a job without a folder.
+/// Goal: a worker that cannot find its job's files says so, but only the second time, because the
+/// job may have just ended. Method: the job has no directory.
 #[tokio::test]
 async fn a_worker_in_another_directory_says_so_the_second_time() {
     let scene = Scene::new();
@@ -175,8 +178,8 @@ async fn a_worker_in_another_directory_says_so_the_second_time() {
     assert!(error.contains("at work in another directory"), "{error}");
 }
 
-/// Goal: a worker ends well if one of its threads has heard that the job is over. Method: two threads, and a
-/// coordinator that ends without an answer to the other.
+/// Goal: a worker exits successfully if one of its threads has learned that the job is over.
+/// Method: the worker has two threads, and the coordinator exits without answering the second.
 #[tokio::test]
 async fn one_hand_hears_for_all() {
     let scene = Scene::new();
@@ -188,8 +191,8 @@ async fn one_hand_hears_for_all() {
     worker.await.expect("no panic").expect("the job is over");
 }
 
-/// Goal: a coordinator that stands still is waited for as long as its connection lives. Method: an answer after a
-/// minute, that nobody makes up.
+/// Goal: a worker waits for a stalled coordinator as long as the connection is open. Method: the
+/// coordinator answers after a minute, with a message that the worker could not invent.
 #[tokio::test(start_paused = true)]
 async fn late_answers_are_waited_for() {
     let scene = Scene { silence: Duration::from_secs(60), ..Scene::new() };

@@ -2,7 +2,7 @@ use std::{thread, time::Duration};
 
 use crate::{Application, Emit, Values};
 
-/// Two of its reduces take so long that other workers have nothing to do meanwhile.
+/// Makes two reduce calls so slow that the other workers are idle in the meantime.
 pub(super) struct EarlyExit;
 
 impl Application for EarlyExit {

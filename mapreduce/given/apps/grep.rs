@@ -3,8 +3,8 @@ use regex::bytes::Regex;
 
 use crate::{Application, Border, Emit, Values};
 
-/// Finds the lines that match an expression: `grep:EXPRESSION`. One output line per file and different line, with the
-/// number of times it occurs.
+/// Finds the lines that match a regular expression: `grep:EXPRESSION`. Writes one output line for
+/// each file and distinct line, with the number of occurrences.
 struct Grep {
     expression: Regex,
 }
@@ -16,7 +16,8 @@ pub(super) fn make(argument: Option<&str>) -> Result<Box<dyn Application>> {
     Ok(Box::new(Grep { expression }))
 }
 
-/// Lines without their ends, `\n` or `\r\n`. Behind the last end there is no line, unless there is text.
+/// Returns the lines without their `\n` or `\r\n` endings. A final line ending does not start an
+/// empty line.
 fn lines(contents: &[u8]) -> impl Iterator<Item = &[u8]> {
     let lines = contents.split_inclusive(|byte| *byte == b'\n');
     lines.map(|line| line.strip_suffix(b"\n").map_or(line, |line| line.strip_suffix(b"\r").unwrap_or(line)))

@@ -10,7 +10,7 @@ use crate::{Application, Emit, Values};
 
 const PREFIX: &str = "mr-worker-jobcount";
 
-/// Counts how many map calls there were, all workers together.
+/// Counts the map calls of all workers together.
 #[derive(Default)]
 pub(super) struct JobCount {
     calls: AtomicU64,

@@ -1,4 +1,4 @@
-//! The applications: a table of names. A new one is a file here, and a line in [`APPLICATIONS`].
+//! The table of applications. To add one, add a file here and a line to [`APPLICATIONS`].
 
 mod crash;
 mod early_exit;
@@ -14,10 +14,10 @@ use anyhow::{Result, bail};
 
 use crate::Application;
 
-/// An application by name, with what comes behind the colon in `name:argument`.
+/// Constructs an application from the part after the colon in `name:argument`.
 pub type Make = fn(argument: Option<&str>) -> Result<Box<dyn Application>>;
 
-/// All applications: name, what it does, and how it is made.
+/// The name, description and constructor of every application.
 pub const APPLICATIONS: &[(&str, &str, Make)] = &[
     ("wc", "counts words", |argument| plain(argument, wc::WordCount)),
     ("indexer", "lists the files in which a word occurs", |argument| plain(argument, indexer::Indexer)),
@@ -33,7 +33,7 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
     }),
 ];
 
-/// Names less alike than this are not worth suggesting.
+/// The minimum similarity at which a name is suggested as a correction.
 const LIKENESS_MIN: f64 = 0.5;
 
 fn plain(argument: Option<&str>, app: impl Application + 'static) -> Result<Box<dyn Application>> {
@@ -46,7 +46,7 @@ fn plain(argument: Option<&str>, app: impl Application + 'static) -> Result<Box<
 /// Makes the application called `name`, or `name:argument`.
 ///
 /// # Errors
-/// If there is none of that name, or it does not like its argument.
+/// Fails if there is no application of that name, or if its argument is invalid.
 pub fn application(name: &str) -> Result<Box<dyn Application>> {
     let (name, argument) =
         name.split_once(':').map_or((name, None), |(name, argument)| (name, Some(argument)));
@@ -67,7 +67,7 @@ fn unknown(name: &str) -> String {
     text + &format!(" There are: {}", names.collect::<Vec<_>>().join(", "))
 }
 
-/// The table as text, for `--help`.
+/// Formats the table for `--help`.
 pub fn list() -> String {
     let mut text = "Applications:\n".to_owned();
     for (name, what, _) in APPLICATIONS {
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
     use crate::Values;
 
-    /// What an application makes of two files.
+    /// Returns the application's output for two small files.
     fn results(name: &str) -> Vec<String> {
         let app = application(name).expect("it is known");
         let mut pairs: BTreeMap<String, Values> = BTreeMap::new();
@@ -95,8 +95,8 @@ mod tests {
         pairs.iter().map(|(key, values)| format!("{key} {}", app.reduce(key, values))).collect()
     }
 
-    /// Goal: applications find what the course's find. Where all ways of doing a job are compared with each other,
-    /// they use the same application.
+    /// Goal: the applications produce the same results as the course's. Tests that compare ways of
+    /// running a job cannot check this, because both sides use the same application.
     #[test]
     fn applications_are_the_courses() {
         assert_eq!(results("wc"), ["two 2", "words 2"]);

@@ -1,10 +1,11 @@
-//! How many workers are in the same phase right now? They show it by files.
+//! Counts the workers that are currently in the same phase, using marker files.
 
 use std::{fs, thread, time::Duration};
 
 use nix::{sys::signal::kill, unistd::Pid};
 
-/// Shows for a second that this process is in `phase`, and returns how many do.
+/// Marks this process as being in `phase` for one second, and returns how many live processes have
+/// such a marker.
 pub(super) fn running_now(phase: &str) -> usize {
     let prefix = format!("mr-worker-{phase}-");
     let own = format!("{prefix}{}", std::process::id());
@@ -16,13 +17,13 @@ pub(super) fn running_now(phase: &str) -> usize {
     count
 }
 
-/// The names of all files in the working directory.
+/// Returns the names of all files in the working directory.
 pub(super) fn names() -> Vec<String> {
     let entries = fs::read_dir(".").expect("the working directory can be listed");
     entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok()).collect()
 }
 
-/// Whether `pid` is a number, and a process has it.
+/// Returns whether `pid` is the ID of an existing process.
 fn is_alive(pid: &str) -> bool {
     pid.parse().is_ok_and(|pid: i32| kill(Pid::from_raw(pid), None).is_ok())
 }
@@ -31,7 +32,8 @@ fn is_alive(pid: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// Goal: a worker that was killed while it ran does not count. Method: a process that has ended, and this one.
+    /// Goal: a worker that was killed during a task is not counted. Method: check a process that
+    /// has exited, and this process.
     #[test]
     fn the_dead_do_not_run() {
         let mut ended = std::process::Command::new("true").spawn().expect("a program that every system has");

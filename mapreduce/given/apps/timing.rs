@@ -3,7 +3,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use super::parallel::running_now;
 use crate::{Application, Emit, Values};
 
-/// Which workers ran maps when, and how many at the same time.
+/// Records when each worker ran a map task, and how many ran at the same time.
 pub(super) struct MapTiming;
 
 impl Application for MapTiming {
@@ -20,7 +20,7 @@ impl Application for MapTiming {
     }
 }
 
-/// How many workers run reduces at the same time.
+/// Records how many workers run reduce tasks at the same time.
 pub(super) struct ReduceTiming;
 
 impl Application for ReduceTiming {

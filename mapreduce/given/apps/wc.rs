@@ -34,7 +34,7 @@ fn number(count: &str) -> u64 {
     if count == "1" { 1 } else { count.parse().expect("counts are numbers") }
 }
 
-/// Adds to a decimal number.
+/// Adds `count` to the decimal number in `total`, `times` times.
 fn add(total: &mut String, count: &str, times: u64) {
     *total = (number(total) + number(count) * times).to_string();
 }

@@ -1,4 +1,4 @@
-//! The whole job in one process, as a reference.
+//! Runs a whole job in one process, to produce reference output.
 
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 

@@ -8,24 +8,25 @@ use tempfile::{NamedTempFile, TempPath};
 use super::{Header, Output, Reader, merge};
 use crate::{Values, workplace::Workplace};
 
-/// A sorted file that waits to be merged. One that a round of merging has made goes when this is dropped.
+/// A sorted file that is waiting to be merged. If an earlier round of merging created the file,
+/// dropping this value removes it.
 pub(crate) struct Source {
     path: PathBuf,
     header: Header,
-    /// Kept for its drop.
+    /// Removes the temporary file when dropped.
     _made: Option<TempPath>,
 }
 
 impl Source {
-    /// What map task `header.map` has written for reduce task `header.reduce`.
+    /// Refers to the file that map task `header.map` wrote for reduce task `header.reduce`.
     pub(crate) fn new(header: Header, place: &Workplace) -> Self {
         Self { path: place.intermediate(header.map, header.reduce), header, _made: None }
     }
 }
 
 // lab: 1, helper
-/// Like [`merge`], with no more than `open_max` files open at a time, and one that is written: if
-/// there are more, it goes in rounds, in which some sorted files are made one.
+/// Works like [`merge`], but reads at most `open_max` files at a time and writes one more. If there
+/// are more files, it works in rounds, each of which merges several sorted files into one.
 pub(crate) fn merge_in_rounds(
     mut sources: VecDeque<Source>,
     open_max: usize,
@@ -39,8 +40,8 @@ pub(crate) fn merge_in_rounds(
 }
 
 // lab: 1, helper
-/// One round: no more files than must be, and those that have waited longest. So no record is
-/// copied much more often than another.
+/// Runs one round. It merges no more files than necessary and takes the oldest first, so that no
+/// record is copied much more often than another.
 fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace) -> Result<()> {
     let count = open_max.min(sources.len() - open_max + 1);
     let batch = sources.drain(..count).collect();
@@ -49,7 +50,7 @@ fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace
 }
 
 // lab: 1, helper
-/// Merges sorted files into one of the same kind.
+/// Merges sorted files into one file of the same format.
 fn made_one(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     let header = sources[0].header;
     let readers = open(&sources)?;
@@ -62,7 +63,7 @@ fn made_one(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
 }
 
 // lab: 1, helper
-/// Opens all of them.
+/// Opens a reader for each source.
 fn open(sources: &[Source]) -> Result<Vec<Reader>> {
     sources.iter().map(|source| Reader::open(&source.path, source.header)).collect()
 }
