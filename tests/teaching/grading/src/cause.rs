@@ -1,8 +1,10 @@
-//! The smallest cause of a lost point: what `lab shrink` makes of the first failed run.
+//! Finds the smallest cause of a lost point by running `lab shrink` on the first failed run.
 //!
-//! The points are settled by then, and nothing here can change them. Shrinking plays the run again and again, in one confinement like that of a run; its words
-//! are as little to be trusted as what a run prints, and are cut and cleaned like that. Where there is no such cause (a hidden seed, the real clock, no time
-//! left, no `lab-search` next to this program), the reports do without.
+//! The points are final by then, and nothing here can change them. Shrinking replays the run many
+//! times inside one sandbox like that of a run. Its output is as untrusted as a run's, so it is
+//! truncated and sanitized in the same way. The reports omit the cause if none can be found: for a
+//! hidden seed, on the real clock, if no time is left, or if `lab-search` is not next to this
+//! program.
 
 use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
@@ -26,20 +28,20 @@ use super::{
     text::{Keep, shorten},
 };
 
-/// The program that shrinks, where it is built: next to this one.
+/// The shrinking program, which is expected next to this executable.
 const SHRINKS: &str = "lab-search";
-/// For one test. Half of all causes are found in little more than a second.
+/// The time limit per test. Half of all causes are found in little more than a second.
 const SECONDS: u64 = 10;
-/// For all tests of a submission.
+/// The time limit for all tests of a submission together.
 const SECONDS_MAX: u64 = 30;
 const LINE_BYTES_MAX: usize = 1 << 10;
 const LINES_MAX: usize = 50;
 const BYTES_MAX: u64 = 1 << 20;
-/// Of the events of the run that is left. Few have a hundredth of it.
+/// The size limit of the shrunk run's trace. Few traces reach a hundredth of it.
 const TRACE_BYTES_MAX: u64 = 16 << 20;
 
 impl Conductor {
-    /// Adds the smallest cause to every test that has lost points, as far as the time goes.
+    /// Adds the smallest cause to every test that has lost points, as time permits.
     pub(super) async fn add_causes(&self, sheet: &RefCell<Sheet>, deadline: Instant) {
         let program = self.programs().join(SHRINKS);
         let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKS));
@@ -50,7 +52,7 @@ impl Conductor {
         let causes = stream::iter(failed).for_each_concurrent(self.jobs, async |(index, seed)| {
             let planned = sheet.borrow().planned(index);
             if let Ok((lines, page)) = self.cause(&program, &planned, seed).await {
-                // A page that cannot be written takes nothing from the points.
+                // Failing to write the page does not affect the points.
                 sheet.borrow_mut().add_cause(index, lines, page).ok();
             }
         });
@@ -58,7 +60,7 @@ impl Conductor {
         timeout_at(until, causes).await.ok();
     }
 
-    /// In words, and as a page.
+    /// Returns the cause as lines of text and as an HTML page.
     async fn cause(
         &self,
         program: &Path,
@@ -83,13 +85,13 @@ impl Conductor {
         Ok((found?, page))
     }
 
-    /// Which server waits for which, where a run did not come to its end: the same run again, with its events.
+    /// Repeats a stuck run with tracing, and reports which server was waiting for which.
     async fn waited(&self, own: &Path, planned: &Planned, seed: u64, slot: usize) -> io::Result<Vec<String>> {
         let name = Path::new("waited.jsonl");
         let spec =
             order(&planned.case, seed, planned.clock, TraceMode::File(own.join(name)), Some(planned.wall));
         child::run(self.command(own, planned, slot, Way::Shared)?, &spec, None).await;
-        // The code under test could write here too.
+        // Check the file first, because the code under test can write to this folder.
         if file_in(own, name, TRACE_BYTES_MAX).is_none() {
             return Ok(Vec::new());
         }
@@ -98,7 +100,8 @@ impl Conductor {
     }
 }
 
-/// What `lab view` draws of the smallest cause. The code under test could write into this folder too, so no link in it is followed.
+/// Renders the smallest cause as `lab view` does. Symbolic links are not followed, because the code
+/// under test can write to this folder.
 fn drawn(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
     let name = trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK);
     let file = Path::new("lab").join(name);
@@ -106,7 +109,8 @@ fn drawn(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
     trace::diagram::page(&Trace::read(&own.join(file)).ok()?, None).ok()
 }
 
-/// The tests that have lost points by a run that can be shown, with its seed, and whether it was stuck waiting.
+/// Returns the tests that lost points in a run that students may see, each with the run's seed and
+/// whether the run was stuck waiting.
 fn failed(sheet: &Sheet) -> Vec<(usize, (u64, bool))> {
     let tests = sheet.grade.tests.iter().enumerate();
     let lost = tests.filter(|(_, test)| test.points < test.points_max && test.clock == Clock::Virtual);
@@ -124,7 +128,7 @@ fn failed(sheet: &Sheet) -> Vec<(usize, (u64, bool))> {
     .collect()
 }
 
-/// What the program says, as JSON.
+/// Runs the shrinking program and returns its JSON output.
 async fn shrink(mut command: Command, suites: &Path, planned: &Planned, seed: u64) -> io::Result<Value> {
     let test = format!("{}/{}", planned.case.part, planned.case.name);
     command.args(["shrink", "--json", "--jobs=1", "--seconds", &SECONDS.to_string()]);
@@ -139,7 +143,8 @@ async fn shrink(mut command: Command, suites: &Path, planned: &Planned, seed: u6
     Ok(serde_json::from_slice(&said)?)
 }
 
-/// The faults, and the summary of events. Nothing if that is only the failure once more, or if the time has ended before the cause was small.
+/// Returns the faults and the summary of events. Returns nothing if they only repeat the failure,
+/// or if time ran out before the cause was small.
 fn lines(said: &Value) -> Vec<String> {
     let found = &said["found"];
     let lines_of = |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);

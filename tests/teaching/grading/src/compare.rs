@@ -1,4 +1,4 @@
-//! `lab grade-compare`: what has become different between two gradings, of one submission or of a class.
+//! `lab grade-compare`: shows the differences between two gradings of a submission or a class.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +19,7 @@ use super::{
     text::{clean, first_line},
 };
 
-/// Below the options.
+/// Help text shown below the options.
 pub const HELP: &str = "\
   lab grade-compare before after         folders that `lab grade --out` or `lab grade-all --out` has written to
 
@@ -56,14 +56,14 @@ pub fn compare(options: &Options) -> io::Result<u8> {
     })
 }
 
-/// The grades in a folder: its own, or those of a class.
+/// Reads the grades in an output folder, which holds either one submission or a class.
 fn read(folder: &Path) -> Result<Grades, String> {
     let graded = fs::read_dir(folder.join("graded")).into_iter().flatten().flatten();
     let mut files = graded
         .map(|one| (clean(&one.file_name().to_string_lossy()), one.path().join(COMPLETE)))
         .collect_vec();
     if folder.join(COMPLETE).is_file() {
-        // One is compared with another, whatever their folders are called.
+        // Use an empty name, so that two single grades are compared whatever their folders' names.
         files = vec![(String::new(), folder.join(COMPLETE))];
     }
     files.retain(|(_, file)| file.is_file());
@@ -74,7 +74,7 @@ fn read(folder: &Path) -> Result<Grades, String> {
     files.into_iter().map(|(name, file)| Ok((name, read_report(&file, "")?))).collect()
 }
 
-/// What differs, and in how many submissions.
+/// Returns a description of the differences, and the number of submissions that differ.
 fn differences(old: &Grades, new: &Grades) -> (String, usize) {
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     let difference = |name: &&String| {
@@ -96,7 +96,7 @@ fn differences(old: &Grades, new: &Grades) -> (String, usize) {
     (format!("{rules}{}{} of {} submissions differ\n", all.concat(), all.len(), names.len()), all.len())
 }
 
-/// `None` if nothing differs.
+/// Describes how two grades of a submission differ, or returns `None` if they do not.
 fn submission(old: &Grade, new: &Grade) -> Option<String> {
     let tests = new.tests.iter().chain(&old.tests).unique_by(|test| test.key());
     let tests: String = tests.filter_map(|test| line(test, [old, new])).collect();
@@ -110,7 +110,7 @@ fn submission(old: &Grade, new: &Grade) -> Option<String> {
         .then(|| format!("{old:.2} -> {new:.2} of {most:.2} points{build}\n{tests}"))
 }
 
-/// A test, if it differs; why it fails now, if it does.
+/// Describes a test whose result has changed, with the reason if it now fails.
 fn line(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
     let [old, new] = grades.map(|grade| grade.tests.iter().find(|one| one.key() == test.key()));
     let why = new.and_then(|test| test.failures().next()).map_or_else(String::new, |(run, failure)| {
@@ -153,8 +153,8 @@ mod tests {
         differences(&read(old.path()).expect("a grade"), &read(new.path()).expect("a grade"))
     }
 
-    /// Goal: staff who grade again see what has changed and why, and nothing of a submission reaches the terminal. Method: the test with the noisy
-    /// failure had all its points before.
+    /// Goal: staff who regrade see what changed and why, and a submission's raw output never
+    /// reaches the terminal. Method: the test with the noisy failure had full points before.
     #[test]
     fn a_lost_point_is_printed_with_its_reason() {
         let old = graded(|grade| {

@@ -33,51 +33,53 @@ use super::{
 };
 use handout::Lab;
 
-/// What a run may know of our environment.
+/// The environment variables passed on to a run.
 const VARIABLES: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
 
-/// Said once, and not for each run.
+/// Reported once per submission, not once per run.
 const THREADS: &str = "its servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
-/// In place of a deadline.
+/// Stands in for "no deadline".
 const FOR_EVER: Duration = Duration::from_secs(365 * 24 * 3600);
 
-/// After the time of a search is over.
+/// How long a search may take to finish after its time limit.
 const SEARCH_ENDS_WITHIN: Duration = Duration::from_secs(30);
 
-/// All that is needed to grade.
+/// Builds one submission and runs its tests.
 pub(super) struct Conductor {
     pub(super) means: Means,
     pub(super) cache: PathBuf,
     /// The workspace with the submission in its place.
     pub(super) files: Files,
-    /// If there are runs in which the submission's servers have processes of their own.
+    /// Present if some runs give each of the submission's servers its own process.
     pub(super) judge: Option<Judge>,
-    /// What is built and run.
+    /// The labs to build and test.
     pub(super) labs: Vec<Lab>,
     pub(super) jobs: usize,
     pub(super) build_limit: Duration,
     pub(super) total_limit: Duration,
-    /// Nobody ends us after a time. So a submission has its time on a processor, however busy the machine is.
+    /// If true, no outside timeout will kill the grader, so a submission's time limit is measured
+    /// in CPU time and does not depend on the machine's load.
     pub(super) is_patient: bool,
-    /// Another submission takes as long: this was not the first build, and there was something to build.
+    /// Whether this grading took a typical time: it was not the first build, and something was
+    /// built.
     pub(super) is_usual: Cell<bool>,
     /// The submission's servers start threads, so they cannot have processes of their own.
     has_threads: Cell<bool>,
-    /// When its time began, and what had been used of processors until then.
+    /// When the submission's time started, and the CPU time used up to then.
     begun: Cell<(Instant, Duration)>,
-    /// For everything that goes when this goes.
+    /// Holds all temporary files, and is deleted when this value is dropped.
     pub(super) folder: TempDir,
-    /// Numbers of runs at the same time that are free.
+    /// The free slot numbers. Each concurrent run takes one.
     slots: RefCell<Vec<usize>>,
-    /// For each of them.
+    /// A UID for each slot.
     users: Users,
 }
 
 impl Conductor {
     pub(super) fn new(cache: PathBuf, files: Files, labs: Vec<Lab>, jobs: usize) -> io::Result<Self> {
         let folder = tempfile::Builder::new().prefix("lab-grade-").tempdir()?;
-        // Others may pass, but not look around: a run may have a user of its own.
+        // Let other users traverse the folder but not list it, because a run may have its own UID.
         fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o711))?;
         fs::create_dir(folder.path().join("build"))?;
         for programs in ["programs", "tests"].map(|name| folder.path().join(name)) {
@@ -104,7 +106,7 @@ impl Conductor {
         })
     }
 
-    /// Builds and runs everything; what is found is on the sheet.
+    /// Builds the submission, runs all tests, and records the results on the sheet.
     pub(super) async fn conduct(&self, sheet: &RefCell<Sheet>) -> io::Result<()> {
         sheet.borrow_mut().grade.notes.extend(self.means.gaps());
         strays::adopt()?;
@@ -121,7 +123,7 @@ impl Conductor {
             bar.show(done.get(), format!("{} points", points(sheet.borrow().grade.totals().points)));
             Ok(())
         });
-        // What is not run until then has to be run again.
+        // Tests that have not finished by the deadline must be run again later.
         timeout_at(deadline, all).await.unwrap_or(Ok(()))?;
         sheet.borrow_mut().grade.processor_seconds = self.processor_used().as_secs_f64();
         bar.clear();
@@ -139,13 +141,13 @@ impl Conductor {
         sheet.borrow_mut().give_up(&why)
     }
 
-    /// What the first build on a machine takes is nobody's time.
+    /// Restarts the submission's clock, because the first build on a machine is not charged to it.
     pub(super) fn restart_clock(&self) -> io::Result<()> {
         self.begun.set((Instant::now(), processor_time()?));
         Ok(())
     }
 
-    /// Whether so much of the time for everything is over.
+    /// Returns whether the submission has used more time than `limit`.
     fn has_used(&self, limit: Duration) -> bool {
         limit < if self.is_patient { self.processor_used() } else { self.begun.get().0.elapsed() }
     }
@@ -154,17 +156,17 @@ impl Conductor {
         processor_time().unwrap_or_default().saturating_sub(self.begun.get().1)
     }
 
-    /// All programs with the submission in them.
+    /// Returns the folder of the programs that contain the submission's code.
     pub(super) fn programs(&self) -> PathBuf {
         self.folder.path().join("programs")
     }
 
-    /// Tests without it.
+    /// Returns the folder of the test programs that do not contain the submission's code.
     pub(super) fn tests(&self) -> PathBuf {
         self.folder.path().join("tests")
     }
 
-    /// All runs of a test, one after the other, until its points are settled.
+    /// Runs a test with one seed after another until its points are settled.
     async fn test(&self, index: usize, sheet: &RefCell<Sheet>) -> io::Result<()> {
         let planned = sheet.borrow().planned(index);
         let slot = self.take_slot();
@@ -191,7 +193,7 @@ impl Conductor {
         self.slots.borrow_mut().push(slot);
     }
 
-    /// For one run.
+    /// Creates a temporary folder for one run.
     pub(super) fn own_folder(&self) -> io::Result<TempDir> {
         tempfile::Builder::new().prefix("run-").tempdir_in(self.folder.path())
     }
@@ -202,7 +204,8 @@ impl Conductor {
         }
     }
 
-    /// The run with seed number `place`; if it has to pass in two ways, the first failure counts.
+    /// Runs the test with the seed at index `place`. If the run must pass both with and without
+    /// isolation, the first failure counts.
     async fn run_all_ways(
         &self,
         planned: &Planned,
@@ -224,19 +227,20 @@ impl Conductor {
         }
         let run = self.run(planned, planned.seeds[place], slot, *last).await;
         if *last == Way::Isolated && self.may_have_threads() && wants_threads(&run) {
-            // A server with a process of its own has one thread. That is our limit, and not an error.
+            // An isolated server is limited to one thread. That is our limitation, not the
+            // student's bug.
             self.has_threads.set(true);
             return self.run(planned, planned.seeds[place], slot, Way::Shared).await;
         }
         run
     }
 
-    /// Unless staff has asked for processes whatever happens.
+    /// Returns true unless staff have required isolation for all runs.
     fn may_have_threads(&self) -> bool {
         self.judge.as_ref().is_some_and(|judge| !judge.isolates_always())
     }
 
-    /// One run. Of a bounded scenario, a search for each number of faults, the fewest first.
+    /// Performs one run. For a bounded scenario, searches with each number of faults, fewest first.
     pub(super) async fn run(&self, planned: &Planned, seed: Seed, slot: usize, way: Way) -> RunGrade {
         let mut run = self.run_with(0, planned, seed, slot, way).await;
         for faults in 1..=planned.faults {
@@ -261,13 +265,14 @@ impl Conductor {
             Ok((command, own)) => {
                 let spec = spec(planned, seed, faults, own.path());
                 let mut ended = child::run(command, &spec, None).await;
-                // Where the grader has its folders is of no use to a student.
+                // Strip the grader's temporary path, which is of no use to a student.
                 let place = format!("{}/", own.path().display());
                 let printed = ended.output.text().replace(&place, "");
                 if let Some(failure) = &mut ended.record.failure {
                     failure.message = failure.message.replace(&place, "");
                 }
-                // It may have made folders that only it could empty; they go with the rest, or with the machine.
+                // This can fail if the run created folders that only it could empty. They are
+                // removed with the grader's other files, or when the machine is discarded.
                 own.close().ok();
                 run_grade(ended.record, seed.hidden, &printed)
             }
@@ -281,7 +286,7 @@ impl Conductor {
         RunGrade { isolated: way == Way::Isolated, strict, ..run }
     }
 
-    /// What starts a run in its own folder.
+    /// Returns the command that starts a run in the folder `own`.
     pub(super) fn command(
         &self,
         own: &Path,
@@ -299,7 +304,8 @@ impl Conductor {
         self.command_of(own, planned, slot, &program)
     }
 
-    /// What starts a program that may do no more than a run of this test.
+    /// Returns a command that starts `program` with the same sandbox and limits as a run of this
+    /// test.
     pub(super) fn command_of(
         &self,
         own: &Path,
@@ -320,25 +326,25 @@ impl Conductor {
     }
 }
 
-/// What all processes that we have started, and that have ended, have had of processors.
+/// Returns the total CPU time of all child processes that have exited.
 fn processor_time() -> io::Result<Duration> {
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
     let micros = usage.user_time().num_microseconds() + usage.system_time().num_microseconds();
     Ok(Duration::from_micros(micros.unsigned_abs()))
 }
 
-/// Whether a run has failed because a server wanted a thread.
+/// Returns whether a run failed because a server tried to start a thread.
 fn wants_threads(run: &RunGrade) -> bool {
     run.failure.as_ref().is_some_and(|failure| failure.message.contains(NO_THREADS))
 }
 
-/// What a run is to do.
+/// Builds the specification of a run.
 fn spec(planned: &Planned, seed: Seed, faults: usize, own: &Path) -> RunSpec {
     if planned.case.kind != Kind::World {
         let usual = order(&planned.case, seed.value, planned.clock, TraceMode::Off, Some(planned.wall));
         return RunSpec { strict: usual.strict || planned.strict, ..usual };
     }
-    // It ends by itself, but not in the middle of a schedule.
+    // The search stops by itself, but only after it finishes the current schedule.
     let wall = planned.wall + SEARCH_ENDS_WITHIN;
     let search = SearchOrder {
         faults,
@@ -357,13 +363,13 @@ fn spec(planned: &Planned, seed: Seed, faults: usize, own: &Path) -> RunSpec {
     }
 }
 
-/// Books for Lab 1, if somebody has chosen some.
+/// Returns the folder of Lab 1's input books, if `CORPUS` names one.
 fn corpus() -> Option<PathBuf> {
     let chosen = std::env::var_os("CORPUS").filter(|folder| !folder.is_empty())?;
     PathBuf::from(chosen).canonicalize().ok()
 }
 
-/// Why a run could not begin; that is not held against the submission.
+/// Describes why a run could not start. This is not held against the submission.
 fn fault(error: &io::Error) -> (FailureKind, String) {
     match lack_of(error) {
         Some(lack) => (FailureKind::Machine, format!("the run could not be prepared; {lack}")),

@@ -1,4 +1,4 @@
-//! How long a class takes on this machine: as long as the submissions that were graded here last.
+//! Estimates how long grading a class takes, from the submissions last graded on this machine.
 
 use std::{
     fs::{self, OpenOptions},
@@ -16,22 +16,22 @@ use super::{
     result::Grade,
 };
 
-/// A line for each submission, in the workspace.
+/// The log of grading times, relative to the workspace. It has one line per submission.
 const FILE: &str = "target/gradings.jsonl";
-/// The estimate is based on so many of them.
+/// The number of recent submissions on which the estimate is based.
 const LAST: usize = 50;
-/// Sizes of classes.
+/// The class sizes for which an estimate is printed.
 const CLASSES: [u32; 3] = [30, 100, 300];
 
-/// What a submission has taken of this machine.
+/// The time that grading one submission took on this machine.
 #[derive(Debug, Deserialize, Serialize)]
 struct Taken {
-    /// As [`names`] writes them.
+    /// The graded labs, as [`names`] formats them.
     labs: String,
-    /// Seconds of its runs, one after the other.
+    /// The total duration of all runs, in seconds.
     run_seconds: f64,
     runs: usize,
-    /// Seconds of a processor for all else: most of it is the build.
+    /// CPU seconds for everything else, mostly the build.
     other_seconds: f64,
 }
 
@@ -39,7 +39,8 @@ fn names(labs: &[Lab]) -> String {
     labs.iter().sorted().map(|lab| lab.pattern()).join(", ")
 }
 
-/// Records how long a submission has taken, with so many runs at the same time. Nobody misses it where the workspace cannot be written.
+/// Records how long a submission took with `jobs` concurrent runs. Does nothing if the workspace is
+/// not writable.
 pub(super) fn keep(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
     let run_seconds: f64 = grade.runs().map(|run| run.wall_seconds).sum();
     let other_seconds = (grade.wall_seconds * jobs as f64 - run_seconds).max(0.0);
@@ -48,11 +49,12 @@ pub(super) fn keep(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
     let place = workspace.join(FILE);
     let folder = place.parent().map_or(Ok(()), fs::create_dir_all);
     let file = folder.and_then(|()| OpenOptions::new().append(true).create(true).open(&place));
-    // In one piece: others may write at the same time.
+    // Append the line in one write, because other graders may be appending too.
     file.and_then(|mut file| file.write_all(line.as_bytes())).ok();
 }
 
-/// A line for the labs of a policy, with the time that `lab grade-all` takes here for some sizes of a class, and what that is based on.
+/// Returns a line for the policy's labs that estimates how long `lab grade-all` takes for several
+/// class sizes, and says what the estimate is based on.
 pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
     let text = fs::read_to_string(workspace.join(FILE)).unwrap_or_default();
     let taken: Vec<Taken> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
@@ -79,7 +81,7 @@ fn runs(policy: &Policy, labs: &str) -> usize {
     tests.map(|test| test.seeds.len()).sum()
 }
 
-/// A line of the table, for a policy with so many runs.
+/// Formats one line of the table, for a policy with `runs` runs per submission.
 fn row(labs: &str, last: &[&Taken], runs: usize, cores: usize) -> String {
     let run = median(last.iter().filter(|one| one.runs > 0).map(|one| one.run_seconds / one.runs as f64));
     let other = median(last.iter().map(|one| one.other_seconds));
@@ -97,7 +99,7 @@ fn median(figures: impl Iterator<Item = f64>) -> f64 {
     figures.get(figures.len() / 2).copied().unwrap_or_default()
 }
 
-/// As exact as such a figure can be.
+/// Rounds a duration up to minutes or hours, since an estimate is no more precise than that.
 fn roughly(seconds: f64) -> String {
     let minutes = (seconds / 60.0).ceil();
     if minutes < 100.0 { format!("{minutes} min") } else { format!("{} h", (minutes / 60.0).ceil()) }
@@ -108,7 +110,8 @@ mod tests {
     use super::*;
     use crate::report::tests::mixed;
 
-    /// Goal: staff who plan a deadline know how long it takes, and by what that is known. Method: three submissions of Lab 2, one of which had nothing to build.
+    /// Goal: staff who plan a deadline learn how long grading takes, and what the estimate is based
+    /// on. Method: record three submissions of Lab 2, one of which had nothing to build.
     #[test]
     fn a_class_takes_as_long_as_the_last_submissions() {
         let workspace = tempfile::tempdir().expect("a folder");

@@ -1,6 +1,7 @@
-//! What the extra tests find in a part that has all its points: for staff and student to know, without points.
+//! Runs the extra tests of each part that has full points. Their failures are reported to staff and
+//! to the student, but cost no points.
 //!
-//! `lab test` does the same after a green part. Each test is run once, with the first public seed.
+//! `lab test` does the same after a part passes. Each test runs once, with the first public seed.
 
 use std::cell::RefCell;
 
@@ -18,7 +19,7 @@ use super::{
 };
 
 impl Conductor {
-    /// Notes the failures, as far as the time goes.
+    /// Runs the extra tests until the deadline, and records their failures.
     pub(super) async fn run_extra_tests(&self, sheet: &RefCell<Sheet>, deadline: Instant) {
         let tests = planned(&sheet.borrow());
         let all = async {

@@ -1,4 +1,4 @@
-//! Files that are whole at any time, and their hashes.
+//! Atomic file writes, and hashes of files.
 
 use std::{
     collections::BTreeMap,
@@ -15,16 +15,16 @@ use tempfile::NamedTempFile;
 
 use crate::submission::Files;
 
-/// Writes a file in one step: even after `kill -9` it is the old one or the new one.
+/// Replaces a file atomically. Even after `kill -9`, it has either its old or its new contents.
 pub(crate) fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
     temporary(file, bytes, 0o644)?.persist(file)?;
     Ok(())
 }
 
-/// The same for a file of the user's: its permissions stay as they are, and so does a link to it.
+/// Atomically replaces a user's file, preserving its permissions and any symbolic link to it.
 pub(crate) fn rewrite(file: &Path, bytes: &[u8]) -> io::Result<()> {
     let file = file.canonicalize()?;
-    // What is write-protected is not replaced either.
+    // Opening for writing fails on a read-only file, which must not be replaced.
     let permissions = OpenOptions::new().write(true).open(&file)?.metadata()?.permissions();
     let temporary = temporary(&file, bytes, 0o600)?;
     temporary.as_file().set_permissions(permissions)?;
@@ -38,12 +38,12 @@ fn temporary(next_to: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFil
     fs::write(&temporary, bytes).map(|()| temporary)
 }
 
-/// The result of a removal, for which it is no error that nothing was there.
+/// Treats the removal of something that does not exist as a success.
 pub(crate) fn if_there(removed: io::Result<()>) -> io::Result<()> {
     removed.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
-/// A report in JSON. `hint` follows the message if the file cannot be read.
+/// Reads a JSON report. `hint` is appended to the error message if the file cannot be read.
 pub(crate) fn read_report<T: DeserializeOwned>(file: &Path, hint: &str) -> Result<T, String> {
     let bytes = fs::read(file).map_err(|error| format!("{}: {error}{hint}", file.display()))?;
     serde_json::from_slice(&bytes)
@@ -57,7 +57,7 @@ pub(crate) fn write_fingerprints(files: &Files, out: &Path) -> io::Result<()> {
     replace(&out.join("fingerprint.json"), &serde_json::to_vec_pretty(&hashes)?)
 }
 
-/// The first digits of the hash of these files, which differ from one version of them to another.
+/// Returns a short hash that identifies this version of the files.
 pub(crate) fn version(files: impl IntoIterator<Item = (impl AsRef<Path>, impl AsRef<[u8]>)>) -> String {
     let lines =
         files.into_iter().map(|(path, bytes)| format!("{} {}\n", path.as_ref().display(), hash(bytes)));
@@ -68,7 +68,7 @@ fn hash(bytes: impl AsRef<[u8]>) -> String {
     hex(&Sha256::digest(bytes))
 }
 
-/// Two digits for each byte.
+/// Formats bytes as hexadecimal, with two digits per byte.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     format!("{:02x}", bytes.iter().format(""))
 }

@@ -1,6 +1,8 @@
-//! The tests as programs without a line of a submission: each server, and each clerk, has a process of its own, and these programs talk to it.
+//! Builds test programs that contain none of the submission's code. Each server and each clerk runs
+//! in its own process, and these programs communicate with it.
 //!
-//! They are built from our own workspace, with the crates of `tests/isolation/stand-ins` in the place of the labs: once for each version of it, whatever is handed in.
+//! They are built from our own workspace, with the crates in `tests/isolation/stand-ins` in place
+//! of the labs. That happens once per version of the workspace, regardless of the submission.
 
 use std::{
     io,
@@ -17,11 +19,12 @@ use super::{
 };
 use handout::{Lab, inside};
 
-/// What takes the place of the labs.
+/// The folder of the crates that replace the labs.
 const STAND_INS: &str = "tests/isolation/stand-ins";
-/// Where a run looks for the programs with the code under test.
+/// The environment variable that tells a run where the programs with the code under test are.
 pub(super) const HOSTS: &str = "LAB_HOSTS";
-/// Cargo names what it builds after a crate's version and its place in the workspace: here both would be those of a submission's.
+/// Cargo names artifacts after a crate's version and its path in the workspace. Both would be the
+/// same as in the submission's build, so the version is changed.
 const VERSION: (&str, &str) = ("\nversion = \"0.1.0\"", "\nversion = \"0.1.0+judge\"");
 
 /// What is needed for runs in which a submission's servers have processes of their own.
@@ -29,7 +32,7 @@ pub(super) struct Judge {
     /// The workspace in which the tests are built.
     pub(super) files: Files,
     which: Isolate,
-    /// The submission has a [place](super::outlives) that outlives its servers.
+    /// Whether the submission has [state](super::outlives) that can outlive its servers.
     pub(super) keeps_memory: bool,
 }
 
@@ -52,9 +55,12 @@ impl Judge {
         self.which == Isolate::Always
     }
 
-    /// In which ways the run with a test's seed number `place` must pass. If an earlier one has shown that it `needs_shared_memory`, it has none from
-    /// then on: a rule that forgives some runs would forgive the only one that shows it. Nor has a submission that could keep something, as long as there `is_time`: what takes four times as long
-    /// must not cost the others their turn.
+    /// Returns the ways in which the run with the seed at index `place` must pass.
+    ///
+    /// Once a run has shown that the submission `needs_shared_memory`, all later runs are isolated.
+    /// Otherwise a rule that tolerates some failures would tolerate the only run that shows this. A
+    /// submission that could keep state across crashes is also isolated, but only while `is_time`
+    /// holds, because isolated runs take four times as long and must leave time for the rest.
     pub(super) fn ways(
         &self,
         case: &TestCase,
@@ -67,7 +73,8 @@ impl Judge {
             _ if case.kind == Kind::World => &[Way::Shared],
             _ if is_my_test(case.name) || !lab_of(case.part).is_some_and(isolates) => &[Way::Shared],
             Isolate::Always => &[Way::Isolated],
-            // What fails in the usual way too is reported in more detail, and replayed at home in less time.
+            // Run without isolation first, because such a failure is reported in more detail and is
+            // faster for the student to replay.
             Isolate::First if place == 0 => &[Way::Shared, Way::Isolated],
             Isolate::First if needs_shared_memory || self.keeps_memory && is_time => &[Way::Isolated],
             Isolate::First | Isolate::Never => &[Way::Shared],
@@ -80,12 +87,12 @@ fn isolates(lab: Lab) -> bool {
     cfg!(target_os = "linux") && lab != Lab::One
 }
 
-/// The programs for single servers, of these labs.
+/// Returns the programs that each host one server of these labs.
 pub(super) fn hosts(labs: &[Lab]) -> Vec<&'static str> {
     labs.iter().flat_map(|lab| lab.course().server_programs).copied().collect()
 }
 
-/// The programs of the tests of these labs that are built without them.
+/// Returns the test programs that are built without the code of these labs.
 pub(super) fn tests(labs: &[Lab]) -> Vec<&'static str> {
     labs.iter().copied().filter(|lab| isolates(*lab)).map(Lab::suite).collect()
 }
@@ -95,7 +102,7 @@ fn files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
     for lab in Lab::ALL.into_iter().filter(|lab| isolates(*lab)) {
         let mut there = Files::new();
         let stand_in = Path::new(STAND_INS).join(lab.folder());
-        // A handout has them for its own labs.
+        // A handout has stand-ins only for its own labs.
         if !workspace.join(&stand_in).is_dir() {
             continue;
         }

@@ -1,23 +1,25 @@
-//! `lab grade`: a submission, its points, and the reports.
+//! `lab grade`: builds a submission, awards points, and writes the reports.
 //!
 //! | file | job |
 //! | --- | --- |
-//! | `options`, `order` | one call, from the command line to the exit code |
-//! | `policy` | which tests, with which seeds and limits, for how many points |
+//! | `options`, `order` | one invocation, from the command line to the exit code |
+//! | `policy` | which tests run, with which seeds and limits, for how many points |
 //! | `manifest`, `submission` | which files are the student's, and what is wrong with the others |
-//! | `scratch`, `programs`, `build`, `judge` | build the submission without running any of it, and the tests without the submission |
+//! | `scratch`, `programs`, `build` | build the submission without running any of its code |
+//! | `judge` | builds the tests without the submission |
 //! | `confine`, `strays` | keep a run from doing harm |
 //! | `conduct`, `sheet` | run the tests, and fill in the grade |
-//! | `cause`, `extra` | after the points: the smallest cause of each failure, and extra tests |
-//! | `own_lines`, `outlives`, `plausible` | signs of copied work, of state that survives a crash, and of cheating |
+//! | `cause`, `extra` | after scoring: the smallest cause of each failure, and extra tests |
+//! | `own_lines`, `outlives`, `plausible` | detect copying, state that survives a crash, cheating |
 //! | `result`, `summary` | the grade, and its sums by part |
-//! | `report`, `text`, `files` | the reports of a grade; cleaning and shortening of text; atomic writes |
-//! | `duration` | how long a class takes on this machine |
+//! | `report`, `text`, `files` | reports; sanitizing and truncating text; atomic writes |
+//! | `duration` | how long grading a class takes on this machine |
 //! | `batch` | `lab grade-all` and `lab grade-accept` |
 //! | `step`, `compare`, `hand_in` | `lab grade-step`, `lab grade-compare` and `lab hand-in` |
 //!
-//! This process is trusted, and none of the student's code is in it. That code is built into another `lab`, of which only single
-//! runs are started, each confined, and believed only if the record of the run comes back with the run's secret.
+//! This process is trusted and contains none of the student's code. That code is built into a
+//! separate `lab`, which is started only for single runs, each in a sandbox. A run's record is
+//! accepted only if it comes back with that run's secret.
 
 mod batch;
 mod build;
@@ -72,8 +74,8 @@ use confine::{CONFINE_ARGUMENT, CONFINED_ARGUMENT};
 use order::Order;
 use policy::{HIDDEN_SEEDS, Policy};
 
-/// Becomes the guard of a run, if the program was started as one: it gives up rights, and starts what is named after them. Every program that grades
-/// begins with this.
+/// If this program was started as the sandbox helper, drops privileges and runs the program named
+/// in the arguments. Every program that grades must call this first.
 pub fn guard_if_meant() {
     let is_guard = |argument: OsString| argument == CONFINE_ARGUMENT || argument == CONFINED_ARGUMENT;
     if env::args_os().nth(1).is_some_and(is_guard) {
@@ -87,7 +89,7 @@ const CACHE: &str = "target/grade";
 /// Grades, writes reports, and returns the exit code.
 ///
 /// # Errors
-/// If a report cannot be written, or the machine does not do what it must.
+/// If a report cannot be written, or a system operation fails.
 pub fn grade(options: &Options) -> io::Result<u8> {
     if options.print_policy {
         return line(policy::DEFAULT.trim_end()).map(|()| PASSED);
@@ -108,7 +110,8 @@ fn refuse(problem: String) -> io::Result<u8> {
     Ok(USAGE)
 }
 
-/// With one thread: the guards of runs take its death for ours.
+/// Creates a single-threaded runtime, because a sandbox helper is killed when the thread that
+/// started it exits.
 fn runtime() -> io::Result<Runtime> {
     Builder::new_current_thread().enable_all().build()
 }
@@ -117,7 +120,7 @@ fn cores() -> usize {
     thread::available_parallelism().map_or(1, NonZero::get)
 }
 
-/// Those of the environment.
+/// Reads the hidden seeds from the environment.
 fn hidden_seeds() -> Result<Option<String>, String> {
     match env::var(HIDDEN_SEEDS) {
         Err(env::VarError::NotUnicode(_)) => Err(format!("{HIDDEN_SEEDS} is no text")),
@@ -125,17 +128,18 @@ fn hidden_seeds() -> Result<Option<String>, String> {
     }
 }
 
-/// What the handout of a lab may have of the policy in a file.
+/// Returns the part of a policy file that a lab's handout may contain.
 ///
 /// # Errors
-/// What is wrong with it, for people.
+/// Returns a message that says what is wrong with the policy.
 pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<Rules, String> {
     let workspace = handout::find().ok_or("the workspace is not here: call this from inside it")?;
     let all = cases(&workspace)?;
     Ok(Policy::read(Some(policy), hidden_seeds()?, &all)?.for_students(lab, &all))
 }
 
-/// All tests that there are in this workspace. A handout has those of the labs up to its own.
+/// Returns all tests in this workspace. A handout has the tests of its own lab and the earlier
+/// ones.
 fn cases(workspace: &Path) -> Result<Vec<TestCase>, String> {
     let is_built = |name: &str| suites::all().iter().any(|suite| suite.name == name);
     let is_missing = |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);

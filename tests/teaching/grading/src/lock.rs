@@ -1,4 +1,4 @@
-//! Files by which processes keep out of each other's way.
+//! File locks for mutual exclusion between processes.
 
 use std::{
     fs::{File, OpenOptions, TryLockError},
@@ -9,12 +9,12 @@ use std::{
 
 use nix::fcntl::OFlag;
 
-/// Ours until this is dropped, or the process ends in whatever way.
+/// An exclusive lock, held until this value is dropped or the process ends for any reason.
 #[derive(Debug)]
 pub struct Lock(File);
 
 impl Lock {
-    /// `None`: another process has it.
+    /// Tries to take the lock. Returns `None` if another process holds it.
     ///
     /// # Errors
     /// If the file cannot be written.
@@ -27,7 +27,7 @@ impl Lock {
         }
     }
 
-    /// Waits as long as another process has it.
+    /// Takes the lock, waiting while another process holds it.
     pub(crate) fn wait(file: &Path) -> io::Result<Lock> {
         let lock = open(file)?;
         lock.lock()?;
@@ -35,7 +35,7 @@ impl Lock {
     }
 }
 
-/// Links are not followed: others may write to its folder.
+/// Opens a lock file without following symbolic links, because others may write to its folder.
 fn open(file: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(false).custom_flags(OFlag::O_NOFOLLOW.bits());
@@ -44,7 +44,8 @@ fn open(file: &Path) -> io::Result<File> {
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        // To close the file would not do: a process that is just being started has it open too, for a moment.
+        // Closing the file is not enough, because a child that is being spawned briefly has it open
+        // too.
         self.0.unlock().ok();
     }
 }
@@ -55,7 +56,8 @@ mod tests {
 
     use super::*;
 
-    /// Goal: what is given back is free at once. Method: another process, as if just being started, still has the file open.
+    /// Goal: a released lock is free at once. Method: keep a duplicate descriptor open, as a child
+    /// that is being spawned would.
     #[test]
     fn a_process_that_is_starting_holds_nothing() {
         let folder = tempfile::tempdir().expect("a folder");

@@ -1,4 +1,4 @@
-//! The program `lab-hand-in`: what students need of grading. `lab hand-in` calls it.
+//! The program `lab-hand-in`, the part of grading that students need. `lab hand-in` runs it.
 
 use std::process::ExitCode;
 
@@ -20,7 +20,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    // Before anything else is set up: a guard begins on a clean slate.
+    // If started as the sandbox helper, enter it before any other setup.
     grading::guard_if_meant();
     machine::explain_panics();
     let Command::HandIn(options) = usage::parse::<Cli>(Cli::command()).command;

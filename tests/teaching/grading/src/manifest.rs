@@ -1,4 +1,4 @@
-//! What is a student's and what is not: one list, `tests/teaching/policy/student-files.toml`.
+//! Defines which files students write, as listed in `tests/teaching/policy/student-files.toml`.
 
 use std::{
     ffi::OsStr,
@@ -11,7 +11,7 @@ use handout::Lab;
 
 const MANIFEST: &str = include_str!("../../policy/student-files.toml");
 
-/// The list.
+/// The list of students' files.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Manifest {
@@ -29,7 +29,7 @@ struct Entry {
     given: Vec<PathBuf>,
 }
 
-/// More than this is no work of a student.
+/// Size limits that no genuine submission exceeds.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Limits {
@@ -54,18 +54,19 @@ impl Manifest {
         &self.entry(lab).folder
     }
 
-    /// Whether a file in it may be a student's.
+    /// Returns whether a file may be a student's work for this lab.
     pub(super) fn takes(&self, lab: Lab, file: &Path) -> bool {
         let entry = self.entry(lab);
         file.starts_with(&entry.folder) && file.extension() == Some(OsStr::new(&entry.extension))
     }
 
-    /// Whether it may be a student's in any lab.
+    /// Returns whether a file may be a student's work for any lab.
     pub(super) fn is_students(&self, file: &Path) -> bool {
         Lab::ALL.iter().any(|&lab| self.takes(lab, file))
     }
 
-    /// Whether a file among the student's is ours all the same, if the hand-in is from an older handout.
+    /// Returns whether a file in the student's folder is provided by the course, as in older
+    /// handouts.
     pub(super) fn is_given(&self, lab: Lab, file: &Path) -> bool {
         let entry = self.entry(lab);
         entry.given.iter().any(|given| file.starts_with(entry.folder.join(given)))
@@ -88,7 +89,7 @@ mod tests {
             );
             assert!(!manifest.takes(lab, Path::new("tests/framework/simulator/src/lib.rs")));
         }
-        // With these the tests measure.
+        // The tests take their measurements through these files.
         for given in
             ["raft/src/persister.rs", "raft/src/persister/disk.rs", "raft/src/apply.rs"].map(Path::new)
         {

@@ -1,4 +1,4 @@
-//! What `lab grade` can be asked.
+//! The options of `lab grade`.
 
 use std::{num::NonZeroUsize, path::PathBuf};
 
@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 
 use handout::Lab;
 
-/// Below the options.
+/// Help text shown below the options.
 pub const HELP: &str = "\
 Of a submission only src/**.rs of the graded labs counts; tests, manifests and the other labs are
 this workspace's. Without --submission the workspace itself is graded in the same way. Reports are

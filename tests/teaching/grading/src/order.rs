@@ -35,7 +35,7 @@ use crate::{
     submission::{self, Files, Submission, archive},
 };
 
-/// The caller is gone; what a shell says of a command that has lost its terminal.
+/// The exit code if the caller is gone. Shells report it for a command that lost its terminal.
 const HUNG_UP: u8 = 129;
 
 /// Options that have been checked, with all that grading needs.
@@ -50,7 +50,7 @@ pub(super) struct Order<'a> {
 
 /// A submission as it was given: a folder, or an archive.
 struct Upload {
-    /// As its folder or its archive is called.
+    /// The name of its folder or archive.
     name: String,
     /// Where its files are.
     dir: PathBuf,
@@ -62,7 +62,7 @@ impl Upload {
     fn open(given: &Path, manifest: &Manifest) -> Result<Self, String> {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
         let file = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        // Platforms give out a folder for each student, with what was uploaded in it.
+        // Learning platforms export a folder for each student that contains the uploaded archive.
         let inner = submission::packed(given, manifest);
         let (name, packed) = match (given.is_file(), archive::stem(&file), &inner) {
             (true, Some(stem), _) => (stem, given),
@@ -77,7 +77,8 @@ impl Upload {
             }
         };
         match archive::unpack(packed) {
-            // What the machine lacks is not held against the submission: without a report, it is graded again.
+            // A problem with the machine is not held against the submission. No report is written,
+            // so it will be graded again.
             Err(why) if Lack::shown_by(&why).is_some() => Err(why),
             folder => {
                 let dir = folder.as_ref().map_or(given, TempDir::path).to_owned();
@@ -87,7 +88,7 @@ impl Upload {
     }
 }
 
-/// Makes the folder for the reports, and tries it.
+/// Creates the folder for the reports and checks that it is writable.
 fn prepare(out: &Path) -> Result<(), String> {
     if out.is_file() {
         return Err("a file; say a folder, which is made if it is not there".into());
@@ -100,7 +101,7 @@ fn prepare(out: &Path) -> Result<(), String> {
 }
 
 impl<'a> Order<'a> {
-    /// An error says what is wrong with the options.
+    /// Validates the options. An error says what is wrong with them.
     pub(super) fn new(options: &'a Options) -> Result<Self, String> {
         let workspace = options.workspace.clone().or_else(handout::find).ok_or(
             "the pristine workspace is not here: its folder has moved since lab was built. Say --workspace DIR",
@@ -122,7 +123,7 @@ impl<'a> Order<'a> {
         let Self { options, workspace, manifest, .. } = self;
         let pristine = scratch::pristine(workspace)?;
         let mut submission = Submission::find(&self.upload.dir, manifest);
-        // As said on the command line, or in the policy, or as handed in.
+        // Take the labs from the command line, or else the policy, or else the submission.
         let said = Some(&options.lab).filter(|labs| !labs.is_empty()).or(self.policy.labs.as_ref());
         let labs: Vec<Lab> =
             Lab::ALL.into_iter().filter(|lab| said.unwrap_or(&submission.present).contains(lab)).collect();
@@ -133,7 +134,7 @@ impl<'a> Order<'a> {
         };
         let grade = &mut sheet.grade;
         grade.notes.append(&mut submission.notes);
-        // Before any refusal: what is missing may only be unreadable.
+        // Check this before any refusal, because files that seem missing may only be unreadable.
         if let Some(closed) = submission.closed.first() {
             let (file, folder) = (closed.display(), self.upload.dir.display());
             let why = format!("{file}: there is no permission to read it; fix: chmod -R u+rX {folder}");
@@ -144,7 +145,8 @@ impl<'a> Order<'a> {
             return sheet.finish().and_then(|()| self.close(&sheet.grade));
         }
         grade.own_lines = own_lines::of(&submission.files, &pristine);
-        // Staff who grade this workspace itself know whose it is, and so does a student at home.
+        // Skip the check for copying if staff grade this workspace itself, or a student runs it at
+        // home.
         if options.submission.is_some() && options.workspace.is_none() {
             let copied = |lab: &Lab| own_lines::copied(&submission.files, *lab, &pristine, workspace);
             grade.findings.extend(labs.iter().filter_map(copied));
@@ -165,7 +167,7 @@ impl<'a> Order<'a> {
             return sheet.borrow_mut().write().map(|()| code);
         }
         let grade = sheet.into_inner().grade;
-        // A handout's workspace is the student's.
+        // Record no times in a handout's workspace, which belongs to the student.
         if conductor.is_usual.get() && options.workspace.is_none() {
             duration::keep(workspace, &conductor.labs, conductor.jobs, &grade);
         }
@@ -178,7 +180,7 @@ impl<'a> Order<'a> {
             tests: files::version(pristine.iter().filter(|(path, _)| !self.manifest.is_students(path))),
             policy: files::version([("policy.toml", &self.policy.text), ("--isolate", &isolate)]),
         };
-        // A submission without labs has all tests, without points.
+        // If the submission contains no lab, list all tests, with zero points.
         let wanted = |part: &str| labs.is_empty() || lab_of(part).is_some_and(|lab| labs.contains(&lab));
         let tests = self.policy.tests.iter().filter(|test| wanted(test.case.part)).cloned().collect();
         Sheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
@@ -232,7 +234,7 @@ impl<'a> Order<'a> {
     }
 }
 
-/// Runs until the end, or until a signal comes: then returns its code.
+/// Grades until done or until a signal arrives, and returns the signal's exit code in that case.
 fn until_signal(conductor: &Conductor, sheet: &RefCell<Sheet>, tied: bool) -> io::Result<Option<u8>> {
     let runtime = runtime()?;
     let code = runtime.block_on(async {
@@ -243,14 +245,14 @@ fn until_signal(conductor: &Conductor, sheet: &RefCell<Sheet>, tied: bool) -> io
             result = conductor.conduct(sheet) => result.map(|()| None),
         }
     });
-    // A build that waits for its turn does not keep us.
+    // Do not wait for a build that is blocked on the cache's lock.
     runtime.shutdown_background();
     code
 }
 
 /// Waits until the other end of our standard input is closed.
 async fn end_of_input() {
-    // A thread of its own, which may wait for ever.
+    // Use a separate thread, because the read may block forever.
     let (ended, end) = oneshot::channel();
     thread::spawn(move || {
         io::copy(&mut io::stdin(), &mut io::sink()).ok();

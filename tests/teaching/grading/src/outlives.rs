@@ -1,15 +1,18 @@
-//! What a submission could keep in a place that outlives its servers.
+//! Finds places where a submission could keep state that outlives its servers.
 //!
-//! A server that has crashed is gone, and what it has not saved. In a usual run all servers share a process, and a `static` remembers. The first seed of each test is
-//! run with a process for every server anyway; but an error that shows on one seed in fifty could be covered on the others. So a submission with such a
-//! place has a process for every server in all runs. To an honest solution that is only a matter of time.
+//! A crashed server must lose everything that it has not saved. In a normal run, however, all
+//! servers share a process, so a `static` survives. The first seed of each test always runs with
+//! one process per server, but shared state could still hide a bug that shows on one seed in fifty.
+//! A submission with such a place therefore gets one process per server in all runs. For an honest
+//! solution, that only costs time.
 
 use super::{submission::Files, tokens};
 
-/// Variables of the program.
+/// The keywords that declare global variables.
 const VARIABLES: [&str; 2] = ["static", "thread_local"];
-/// Modules and functions of the libraries by which safe Rust reaches another place that outlives a server: files, other processes, connections, the working
-/// directory, hooks for panics, and subscribers of events.
+/// Library modules and functions through which safe Rust can reach other state that outlives a
+/// server: files, other processes, connections, the working directory, panic hooks, and event
+/// subscribers.
 const PLACES: [&str; 11] = [
     "fs",
     "process",
@@ -24,7 +27,7 @@ const PLACES: [&str; 11] = [
     "set_logger",
 ];
 
-/// The first of them in files that are not our own: the file, its line, and the word.
+/// Returns the file, line and word of the first such place in files that differ from ours.
 pub(super) fn place(files: &Files, pristine: &Files) -> Option<String> {
     files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(|(path, bytes)| {
         let tokens = tokens::of(bytes);
@@ -81,7 +84,8 @@ mod tests {
         assert_eq!(found("no Rust }"), None);
     }
 
-    /// Students who write like the reference, or begin with a handout that has its types, wait no longer than others.
+    /// Students whose code resembles the reference, or who start from a handout with its types,
+    /// must not wait longer for grading than others.
     #[test]
     fn the_reference_of_lab_2_has_none() {
         let root = handout::find().expect("the tests run in the workspace");

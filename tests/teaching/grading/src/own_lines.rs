@@ -1,4 +1,5 @@
-//! The lines that a submission has and the workspace has not. By them `lab grade-all` finds work that two have handed in, and work that is ours.
+//! Finds the lines of a submission that are not in the workspace. `lab grade-all` uses them to
+//! detect work copied from another student or from our solutions.
 
 use std::{
     collections::{BTreeSet, HashSet},
@@ -14,21 +15,22 @@ use super::{
     submission::Files,
 };
 
-/// Shorter ones are everybody's: `}`, `return;`.
+/// Shorter lines, such as `}` and `return;`, occur in every solution and are ignored.
 const LETTERS_MIN: usize = 20;
-/// Fewer lines in common say nothing.
+/// Fewer shared lines than this are no evidence of copying.
 pub(super) const LINES_MIN: usize = 20;
-/// Of a hundred lines of one's own.
+/// The percentage of a student's own lines that must be shared to count as copying.
 pub(super) const MUCH: usize = 50;
 
-/// A number for each of them, in order. Comments do not count, nor does how a line is indented.
+/// Returns the sorted hashes of the student's own lines, ignoring comments and indentation.
 pub(super) fn of(files: &Files, pristine: &Files) -> Vec<u64> {
     let ours: HashSet<u64> = lines(pristine, "").collect();
     let own: BTreeSet<u64> = lines(files, "").filter(|line| !ours.contains(line)).collect();
     own.into_iter().collect()
 }
 
-/// Which of our solutions of this lab a submission is for the most part, in a sentence for staff. What a handout has is everybody's.
+/// If a submission mostly matches one of our solutions of this lab, returns a sentence for staff
+/// that names it. Lines from a handout do not count.
 pub(super) fn copied(files: &Files, lab: Lab, pristine: &Files, workspace: &Path) -> Option<String> {
     let mut solutions =
         vec![(lab.folder().to_owned(), lines(pristine, lab.folder()).collect::<HashSet<u64>>())];
@@ -43,7 +45,7 @@ pub(super) fn copied(files: &Files, lab: Lab, pristine: &Files, workspace: &Path
     }
     let mut own: HashSet<u64> = lines(files, lab.folder()).collect();
     let is_much = |common: usize, own: usize| common >= LINES_MIN && common * 100 >= own * MUCH;
-    // To make handouts takes a while.
+    // Filter first, because generating handouts is slow.
     solutions.retain(|(_, solution)| is_much(own.intersection(solution).count(), own.len()));
     if solutions.is_empty() {
         return None;
@@ -61,7 +63,7 @@ pub(super) fn copied(files: &Files, lab: Lab, pristine: &Files, workspace: &Path
         .then(|| format!("{} % of its own lines are in our {name}", common * 100 / own.len()))
 }
 
-/// Of all sources in this folder.
+/// Returns the hashes of the lines of all Rust files in this folder.
 fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
     let is_source =
         move |path: &Path| path.starts_with(folder) && path.extension().is_some_and(|kind| kind == "rs");
@@ -72,7 +74,7 @@ fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
     texts.flat_map(|text| text.lines().filter_map(number).collect::<Vec<_>>())
 }
 
-/// Exact in JSON too, whose numbers have 53 bits.
+/// Hashes a line to 48 bits, so that the hash is exact in JSON, whose numbers have 53 bits.
 fn number(line: &str) -> Option<u64> {
     let code: String = line.split("//").next()?.split_whitespace().collect();
     let is_distinctive = code.chars().count() >= LETTERS_MIN;
@@ -93,8 +95,9 @@ mod tests {
         assert_eq!(of(&files(theirs), &files(theirs)), [0; 0]);
     }
 
-    /// Goal: our own solutions are known, and students who have begun with a handout are not accused. Method: the reference and another Raft, each with some lines changed; both
-    /// handouts, with own lines in them.
+    /// Goal: copies of our solutions are recognized, and students who started from a handout are
+    /// not accused. Method: try the reference and another Raft, each with some lines changed, and
+    /// both handouts with original lines added.
     #[test]
     fn our_own_solutions_are_known() {
         let root = handout::find().expect("the tests run in the workspace");

@@ -1,15 +1,17 @@
-//! What an honest solution cannot avoid: so many bytes, so many requests. A submission that passes with less has found another way than the network.
+//! Checks lower bounds on the bytes and requests that an honest solution must send. A submission
+//! that passes with fewer has bypassed the network.
 //!
-//! It costs no points, for no test asks for it; staff see it, and the student does not.
+//! This costs no points, because no test requires it. Staff see the finding, and the student does
+//! not.
 
 use super::result::TestGrade;
 
-/// Ten commands of 5,000 random letters for two followers each, in TestRPCBytes2B.
+/// TestRPCBytes2B must send ten commands of 5,000 random letters to each of two followers.
 const BYTES: (&str, u64) = ("TestRPCBytes2B", 2 * 10 * 5_000);
-/// Parts in which a clerk's operation takes a request at least.
+/// The parts in which each clerk operation needs at least one request.
 const SERVICES: [&str; 2] = ["3A", "3B"];
 
-/// What is odd about tests that were passed, a sentence for each.
+/// Returns a sentence for each test that passed with implausibly little traffic.
 pub(super) fn oddities(tests: &[TestGrade]) -> Vec<String> {
     tests.iter().filter_map(oddity).collect()
 }

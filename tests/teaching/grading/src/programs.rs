@@ -1,4 +1,5 @@
-//! How a submission becomes programs, and the tests without it: in the [scratch workspace](super::scratch), by cargo.
+//! Builds the programs with the submission, and the tests without it, using Cargo in the [scratch
+//! workspace](super::scratch).
 
 use std::{cell::RefCell, io, path::Path, time::Duration};
 
@@ -15,13 +16,14 @@ use super::{
     submission::OURS_IS_USED,
 };
 
-/// How long a build may take that nobody hurries: the first one on a machine compiles all that the tests are made of, and others may wait for a processor.
+/// The wall time limit of a build that has no outside deadline. The first build on a machine
+/// compiles all of the tests' dependencies, and later builds may have to wait for a CPU.
 const PATIENCE: Duration = Duration::from_secs(3600);
 
 impl Conductor {
-    /// Whether there is something to run.
+    /// Builds everything, and returns whether there is anything to run.
     pub(super) async fn build(&self, sheet: &RefCell<Sheet>) -> io::Result<bool> {
-        // Somebody else's build may take a while.
+        // Opening the cache blocks while another process builds there.
         let cache = self.cache.clone();
         let scratch =
             tokio::task::spawn_blocking(move || Scratch::open(&cache)).await.map_err(io::Error::other)??;
@@ -65,14 +67,16 @@ impl Conductor {
                     .map(|()| false);
             }
         };
-        // What is missing in our Raft is not missing in theirs: it is said where the compiler complains of it.
+        // The submission may use items of its own Raft that ours lacks, so explain next to the
+        // compiler's errors that ours was used.
         let ours = sheet.grade.notes.iter().filter(|note| note.ends_with(OURS_IS_USED));
         let ours: String = ours.map(|note| format!("note: {note}, and may lack what yours has\n")).collect();
         sheet.grade.build = Build::Failed(ours + &errors);
         sheet.finish().map(|()| false)
     }
 
-    /// Tests of the staff's own have a program of their own. If it does not build with this submission, they are ungraded.
+    /// Builds the separate program with the staff's own tests. If it does not compile with this
+    /// submission, those tests are ungraded.
     async fn build_my_tests(&self, scratch: &Scratch, sheet: &RefCell<Sheet>) -> io::Result<()> {
         let built = self.builder(scratch, &scratch.workspace).build(&[MY_TESTS], &self.programs()).await?;
         if let Err(BuildError::Broken(errors)) = built {
@@ -92,7 +96,8 @@ impl Conductor {
         Builder { scratch, workspace, means: &self.means, folder, processor, wall }
     }
 
-    /// Builds the tests without the submission, if that is wanted. They are ours: if that fails, it is no fault of the submission's.
+    /// Builds the tests without the submission, if isolation needs them. They contain only our
+    /// code, so a failure is not the submission's fault.
     async fn build_tests(&self, scratch: &Scratch) -> io::Result<Result<(), BuildError>> {
         let tests = judge::tests(&self.labs);
         let Some(judge) = self.judge.as_ref().filter(|_| !tests.is_empty()) else { return Ok(Ok(())) };

@@ -1,7 +1,8 @@
-//! What became of a submission: one value, from which every report is written.
+//! The result of grading a submission, from which every report is written.
 //!
-//! A [`Grade`] is complete from the start: every test of the policy is in it as [`Status::NotRun`] before the first is run.
-//! So what is written in between is as valid as what is written at the end.
+//! A [`Grade`] is complete from the start, because it lists every test of the policy as
+//! [`Status::NotRun`] before the first one runs. Intermediate reports are therefore as valid as the
+//! final ones.
 
 use protocol::{Clock, Failure, FailureKind, Section};
 use serde::{Deserialize, Serialize};
@@ -13,43 +14,45 @@ use crate::summary::{self, Part, Scored, Totals};
 pub(super) struct Grade {
     /// The name of the submission: that of its folder.
     pub(super) submission: String,
-    /// By which rules: the same ones, with the same submission, give the same points.
+    /// Identifies the tests and the policy. The same version and submission give the same points.
     #[serde(default)]
     pub(super) version: Version,
-    /// What was found before anything could be run.
+    /// The outcome of the build.
     pub(super) build: Build,
-    /// What a person should know: edited protected files that were ignored, links that were not followed.
+    /// Notes for the reader, for example about ignored edits to protected files, or links that were
+    /// not followed.
     pub(super) notes: Vec<String>,
     /// What staff should look at. Students do not see it, and it costs no points.
     #[serde(default)]
     pub(super) look_at: Vec<String>,
-    /// What was found on the way and costs no points: invariants that extra tests have seen broken, servers with threads, copied work.
+    /// Findings that cost no points, such as invariants broken in extra tests, servers that use
+    /// threads, and copied work.
     #[serde(default, rename = "additional")]
     pub(super) findings: Vec<String>,
-    /// A number for each line that only the student has written, for staff who look for equal work.
+    /// A hash of each line that the student wrote, which lets staff look for copied work.
     #[serde(default)]
     pub(super) own_lines: Vec<u64>,
     /// In the course's order.
     pub(super) tests: Vec<TestGrade>,
     /// Seconds of wall time so far, build included.
     pub(super) wall_seconds: f64,
-    /// Seconds of processor time for the build, but for the first one on a machine, and for the runs of all tests.
+    /// CPU seconds of the build and all runs, excluding a machine's first build.
     #[serde(default)]
     pub(super) processor_seconds: f64,
     /// Nothing is left to be run.
     pub(super) finished: bool,
     /// A public name and a figure for Gradescope's leaderboard, if the policy wants one.
     pub(super) leaderboard: Vec<Leader>,
-    /// The visibility of what is no test: the build's output and the notes.
+    /// The visibility of the build's output and the notes.
     pub(super) visibility: Visibility,
 }
 
-/// What decides on points besides the submission, each by the first digits of a hash.
+/// Short hashes of everything besides the submission that determines the points.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Version {
-    /// Of all files that are not the student's: tests, test framework, manifests, lower labs.
+    /// The hash of all files that are not the student's: tests, framework, manifests, earlier labs.
     pub(super) tests: String,
-    /// Of the policy's text, and of `--isolate`.
+    /// The hash of the policy's text and the `--isolate` setting.
     pub(super) policy: String,
 }
 
@@ -62,9 +65,10 @@ pub(super) enum Build {
     Unfinished,
     /// It was built.
     Done,
-    /// It was not even tried: no such folder, foreign dependencies and the like. The text says what to do.
+    /// No build was attempted, for example because of a missing folder or a forbidden dependency.
+    /// The text says what to do.
     Refused(String),
-    /// The compiler refused it. The text is what it said, cut to a bearable length.
+    /// It does not compile. The text is the compiler's output, truncated.
     Failed(String),
 }
 
@@ -77,7 +81,7 @@ pub(super) struct TestGrade {
     pub(super) name: String,
     /// The official title, without `Test (2A): `; empty where the original prints none.
     pub(super) title: String,
-    /// One of the course's tests, or an extra test.
+    /// True for one of the course's tests, and false for an extra test.
     pub(super) official: bool,
     /// Which clock it ran by.
     pub(super) clock: Clock,
@@ -91,15 +95,15 @@ pub(super) struct TestGrade {
     pub(super) rule: String,
     /// Runs that the policy asks for.
     pub(super) planned: u64,
-    /// Those that are over, by seed.
+    /// The completed runs, in the order of their seeds.
     pub(super) runs: Vec<RunGrade>,
     /// The smallest cause of the first failure that can be shown: the faults, and the events that follow. Empty if none is known.
     #[serde(default)]
     pub(super) cause: Vec<String>,
-    /// The file among the reports that shows it as a diagram. Empty if there is none.
+    /// The report file that shows the cause as a diagram. Empty if there is none.
     #[serde(default)]
     pub(super) picture: String,
-    /// Which people may see it.
+    /// Who may see the test.
     pub(super) visibility: Visibility,
 }
 
@@ -109,11 +113,12 @@ pub(super) struct TestGrade {
 pub(super) enum Status {
     /// Nothing is known: it was not reached.
     NotRun,
-    /// All its points.
+    /// The test earned all its points.
     Passed,
-    /// Some of its points, or none.
+    /// The test earned some of its points, or none.
     Failed,
-    /// A run of it [says nothing](says_nothing) of the submission. It has no points, and is not worth none either: it has to be run again.
+    /// One of its runs [says nothing](says_nothing) about the submission. The test has no score,
+    /// which is different from zero points, and must be run again.
     Ungraded,
 }
 
@@ -127,7 +132,7 @@ pub(super) struct RunGrade {
     /// Every server had a process of its own.
     #[serde(default)]
     pub(super) isolated: bool,
-    /// A warning would have failed it, although its test is an official one.
+    /// Warnings counted as failures in this run, although the test is an official one.
     #[serde(default)]
     pub(super) strict: bool,
     /// The warning of a run that passed. It reaches the reports as a finding.
@@ -135,17 +140,17 @@ pub(super) struct RunGrade {
     pub(super) warning: Option<String>,
     /// Why it failed, if it did.
     pub(super) failure: Option<Failure>,
-    /// Titles and figures of what ended well.
+    /// The titles and statistics of the sections that passed.
     pub(super) sections: Vec<Section>,
     /// Seconds on the test's own clock.
     pub(super) seconds: f64,
     /// Seconds of wall time.
     pub(super) wall_seconds: f64,
-    /// What it printed, cut to a bearable length; only if it failed.
+    /// The truncated output of a failed run. Empty if the run passed.
     pub(super) output: String,
 }
 
-/// Which people may see something, in Gradescope's words.
+/// Who may see something, using Gradescope's values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Visibility {
@@ -167,7 +172,7 @@ pub(super) struct Leader {
     pub(super) name: String,
     /// The figure.
     pub(super) value: f64,
-    /// Small ones rank first.
+    /// Whether smaller values rank first.
     pub(super) ascending: bool,
 }
 
@@ -177,7 +182,7 @@ impl Grade {
         Totals::of(&self.tests)
     }
 
-    /// The same for each part.
+    /// Returns the parts, each with its sums.
     pub(super) fn parts(&self) -> impl Iterator<Item = Part<'_, TestGrade>> {
         summary::parts(&self.tests)
     }
@@ -195,7 +200,7 @@ impl Grade {
 }
 
 impl Build {
-    /// In one word, as tables have it.
+    /// Returns the state as one word, for tables.
     pub(super) fn word(&self) -> &'static str {
         match self {
             Self::Unfinished => "unfinished",
@@ -235,7 +240,7 @@ impl TestGrade {
         self.runs.iter().filter_map(|run| Some((run, run.failure.as_ref()?)))
     }
 
-    /// What kept it from being graded.
+    /// Returns the message of the fault that prevented grading.
     pub(super) fn fault(&self) -> Option<&str> {
         self.failures().find(|(_, failure)| says_nothing(failure)).map(|(_, failure)| &*failure.message)
     }
@@ -246,8 +251,9 @@ impl TestGrade {
     }
 }
 
-/// Whether a failure leaves its test without a verdict: by a fault of the machine or the framework, or because the run was getting on when its time was over. How long
-/// that takes depends on the machine too.
+/// Returns whether a failure leaves its test without a verdict. That is the case if the machine or
+/// the framework failed, or if the run was still making progress when it timed out, since its speed
+/// also depends on the machine.
 pub(super) fn says_nothing(failure: &Failure) -> bool {
     failure.kind.is_fault() || failure.kind == FailureKind::Slow
 }

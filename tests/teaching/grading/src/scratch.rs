@@ -1,7 +1,8 @@
-//! The workspace in which submissions are built: ours, with theirs laid over it.
+//! The scratch workspace in which submissions are built: our files, overlaid with the student's.
 //!
-//! It stays where it is from one submission to the next, so that cargo builds again only what differs. Cargo goes by paths and
-//! times; so there is one folder for it, and a file that differs is written again. It is in use by one build at a time.
+//! It is kept from one submission to the next, so that Cargo rebuilds only what changed. Cargo
+//! relies on paths and modification times, so the folder is always the same and only changed files
+//! are rewritten. One build uses it at a time.
 
 use std::{
     fs, io,
@@ -17,27 +18,28 @@ use super::{
 };
 use handout::{Lab, Scope, inside, leave_out_examples};
 
-/// Files of the workspace itself that have a say in the build.
+/// The top-level files of the workspace that affect the build.
 const FILES: [&str; 5] = ["Cargo.lock", "Cargo.toml", "clippy.toml", "rust-toolchain.toml", "rustfmt.toml"];
-/// Solutions that are no part of the workspace.
+/// The folder of solutions that are not workspace members.
 pub(super) const FIXTURES: &str = "tests/solutions";
 
-/// The scratch workspace and cargo's folder for it, in use by us.
+/// The scratch workspace and its target folder, locked by this process.
 pub(super) struct Scratch {
     pub(super) workspace: PathBuf,
-    /// That of the tests, if they are built without the submission.
+    /// The workspace for the tests that are built without the submission.
     pub(super) judge: PathBuf,
-    /// Where its programs are.
+    /// The target folder of that workspace's executables.
     pub(super) tests: PathBuf,
     pub(super) target: PathBuf,
     _lock: Lock,
 }
 
 impl Scratch {
-    /// Opens the scratch workspace in `cache`; waits while somebody else builds there.
+    /// Opens the scratch workspace in `cache`, waiting while another process builds there.
     ///
     /// # Errors
-    /// If the folder cannot be written, or holds something that no grading has made: a build removes what is not its own.
+    /// If the folder cannot be written, or contains files that grading did not create. A build
+    /// would delete such files.
     pub(super) fn open(cache: &Path) -> io::Result<Self> {
         fs::create_dir_all(cache)?;
         let cache = cache.canonicalize()?;
@@ -54,12 +56,12 @@ impl Scratch {
         Ok(scratch)
     }
 
-    /// Whether no build has come to its end here. The first one takes minutes, whatever is handed in.
+    /// Returns true if no build has completed here yet. The first takes minutes for any submission.
     pub(super) fn is_new(&self) -> bool {
         !self.target.join(BUILT).exists()
     }
 
-    /// One has.
+    /// Records that a build has completed.
     pub(super) fn is_built(&self) -> io::Result<()> {
         fs::write(self.target.join(BUILT), "")
     }
@@ -69,7 +71,8 @@ impl Scratch {
         place(&self.workspace, files)
     }
 
-    /// The same for the workspace of the tests. Cargo itself writes its lock file there, which the labs' crates have a say in.
+    /// Like `place`, for the tests' workspace. Its lock file is kept, because Cargo rewrites it
+    /// there to match the lab crates.
     pub(super) fn place_judge(&self, files: &Files) -> io::Result<()> {
         let lock = Path::new("Cargo.lock");
         let mut files = files.clone();
@@ -80,30 +83,30 @@ impl Scratch {
     }
 }
 
-/// Waits until nobody builds in this cache, and keeps it so.
+/// Locks this cache, waiting until no other process builds in it.
 pub(super) fn lock(cache: &Path) -> io::Result<Lock> {
     Lock::wait(&cache.join(LOCK))
 }
 
-/// Whether a build has come to its end in this cache.
+/// Returns whether a build has completed in this cache.
 pub(super) fn is_built(cache: &Path) -> bool {
     cache.join(TARGET).join(BUILT).exists()
 }
 
 const TARGET: &str = "target";
-/// There after the first build.
+/// A marker file that exists after the first build.
 const BUILT: &str = "built";
-/// By it a cache is known.
+/// The lock file, which also identifies a folder as a cache.
 const LOCK: &str = "lock";
 
-/// Makes a folder consist of these files: writes what differs, removes what is too many.
+/// Makes a folder contain exactly these files, by writing changed files and removing extra ones.
 fn place(workspace: &Path, files: &Files) -> io::Result<bool> {
     let mut mirror = Mirror::new(workspace);
     files.iter().try_for_each(|(path, bytes)| mirror.write(path, bytes))?;
     mirror.finish()
 }
 
-/// The workspace as it should be, from the folder where it stands.
+/// Reads the original files of the workspace.
 pub(super) fn pristine(workspace: &Path) -> io::Result<Files> {
     let mut files = Files::new();
     for name in FILES.iter().filter(|name| workspace.join(name).is_file()) {
@@ -129,9 +132,10 @@ pub(super) fn read_folder(workspace: &Path, folder: &Path, files: &mut Files) ->
     Ok(())
 }
 
-/// Puts a submission in its place: all that a student may write is theirs, the rest is `pristine`.
+/// Overlays a submission on the workspace. Files that students may write come from `theirs`, and
+/// the rest from `pristine`.
 ///
-/// Their crates may not contain `unsafe`: it could read the secret of a run from memory.
+/// The student's crates may not use `unsafe`, which could read a run's secret from memory.
 pub(super) fn lay_over(
     pristine: &Files,
     labs: &[Lab],
@@ -144,7 +148,8 @@ pub(super) fn lay_over(
     add_given(&mut files);
     hide_others(&mut files, labs)?;
     if let Some(highest) = labs.iter().max() {
-        // Tests of the staff's own are next to examples for all labs, and must compile without those that were hidden.
+        // The staff's own tests share a crate with examples for all labs, and that crate must
+        // compile without the hidden labs.
         let is_another =
             |lab: Lab| labs.contains(&lab) && !is_built_like(pristine, &files, Path::new(lab.folder()));
         let others: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| is_another(*lab)).collect();
@@ -161,7 +166,7 @@ pub(super) fn lay_over(
     Ok(files)
 }
 
-/// A Raft from an older handout looks for what is given among its own files.
+/// Copies the provided files into `raft/src`, where a Raft from an older handout expects them.
 fn add_given(files: &mut Files) {
     if files.get(Path::new("raft/src/lib.rs")).is_none_or(|lib| names_given(lib)) {
         return;
@@ -180,8 +185,8 @@ pub(super) fn replace(files: &mut Files, path: &Path, change: impl FnOnce(&str) 
     }
 }
 
-/// Takes the text out of all sources that the tests of these labs do not stand on: what the compiler can be made to read aloud is no solution of
-/// a later lab. The files stay, because cargo looks for them.
+/// Empties all source files that these labs' tests do not depend on, so that the compiler cannot be
+/// made to print a later lab's solution. The files remain, because Cargo looks for them.
 fn hide_others(files: &mut Files, labs: &[Lab]) -> io::Result<()> {
     let Some(scope) = labs.iter().max().and_then(|&lab| Scope::new(lab, None)) else { return Ok(()) };
     let needed = scope.folders();
@@ -195,7 +200,8 @@ fn hide_others(files: &mut Files, labs: &[Lab]) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether a solution has all the files of ours: then it was made by filling in its functions, and tests may look inside.
+/// Returns whether a solution has all the files of the reference. If so, it was made by filling in
+/// the reference's functions, and tests may use its internals.
 fn is_built_like(pristine: &Files, theirs: &Files, folder: &Path) -> bool {
     pristine.keys().filter(|path| path.starts_with(folder.join("src"))).all(|path| theirs.contains_key(path))
 }

@@ -1,4 +1,4 @@
-//! The grade as it grows, written after every step.
+//! The grade in progress, which is written out after every step.
 
 use std::{
     io,
@@ -16,12 +16,12 @@ use super::{
     text::{Keep, shorten},
 };
 
-/// Of what a failing run printed, the end.
+/// How many bytes are kept from the end of a failed run's output.
 const OUTPUT_BYTES_MAX: usize = 8 << 10;
-/// A message that is longer says nothing more.
+/// Messages are truncated to this length, beyond which they add nothing.
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
 const SERVERS_MAX: usize = 32;
-/// For a run that was getting on when its time was over.
+/// The advice for a run that was still making progress when it timed out.
 const MORE_TIME: &str = "\nfix: more wall_seconds under [defaults] in the policy, and the same call";
 
 /// A grade, and where it is written.
@@ -34,7 +34,7 @@ pub(super) struct Sheet {
 }
 
 impl Sheet {
-    /// With every test on it, and none of them run.
+    /// Creates a sheet that lists every test as not run.
     pub(super) fn new(
         submission: String,
         version: Version,
@@ -47,7 +47,7 @@ impl Sheet {
         Self { grade, tests, leaderboard: policy.leaderboard, out: out.to_owned(), started: Instant::now() }
     }
 
-    /// The test in this place.
+    /// Returns the plan of the test at `index`.
     pub(super) fn planned(&self, index: usize) -> Planned {
         self.tests[index].clone()
     }
@@ -63,7 +63,7 @@ impl Sheet {
         report::write_all(&self.grade, &self.out)
     }
 
-    /// A run of the test in this place is over. Returns whether the test is.
+    /// Records a run of the test at `index`. Returns whether the test is finished.
     pub(super) fn add(&mut self, index: usize, run: RunGrade) -> bool {
         self.add_warning(index, &run);
         let test = &mut self.grade.tests[index];
@@ -97,13 +97,13 @@ impl Sheet {
         self.add_finding(format!("{}: a warning, which costs no points: {warning}; {replay}", test.part));
     }
 
-    /// Notes for the student and for staff what costs no points.
+    /// Records a finding that costs no points, for both the student and staff.
     pub(super) fn add_finding(&mut self, finding: String) {
         self.grade.notes.push(finding.clone());
         self.grade.findings.push(finding);
     }
 
-    /// What the test in this place has lost its points by, at the least, and a page that shows it.
+    /// Records the smallest cause of the failure of the test at `index`, and a page that shows it.
     pub(super) fn add_cause(
         &mut self,
         index: usize,
@@ -119,7 +119,8 @@ impl Sheet {
         Ok(())
     }
 
-    /// Nothing more will be run. Where a verdict is missing, for a reason that says nothing of it, the test has to be run again.
+    /// Stops grading for a reason that is not the submission's fault. Tests without a verdict are
+    /// marked as ungraded and must be run again.
     pub(super) fn give_up(&mut self, why: &str) -> io::Result<()> {
         for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
             let Some(seed) = planned.seeds.get(test.runs.len()) else { continue };
@@ -131,7 +132,7 @@ impl Sheet {
         self.finish()
     }
 
-    /// Nothing more will be run. What is ungraded has to be run again.
+    /// Completes the grade and writes the reports. Ungraded tests must be run again.
     pub(super) fn finish(&mut self) -> io::Result<()> {
         self.grade.finished = self.grade.ungraded().is_none();
         self.grade.look_at = plausible::oddities(&self.grade.tests);
@@ -165,7 +166,7 @@ fn not_run(test: &Planned) -> TestGrade {
     }
 }
 
-/// A run that never began, for no fault of the submission.
+/// Returns the result of a run that could not start, through no fault of the submission.
 pub(super) fn not_begun(seed: Seed, kind: FailureKind, message: String) -> RunGrade {
     let failure = Failure {
         kind,
@@ -180,7 +181,7 @@ pub(super) fn not_begun(seed: Seed, kind: FailureKind, message: String) -> RunGr
     RunGrade { seed: seed.value, hidden: seed.hidden, failure: Some(failure), ..RunGrade::default() }
 }
 
-/// What became of a run, cut to a bearable length: much of it is the student's own words.
+/// Converts a run's record to its result, truncating the text, much of which the student controls.
 pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
     let RunRecord { seed, failure, warning, sections, seconds, wall_seconds, .. } = record;
     let output = if failure.is_some() { shorten(output, Keep::End(OUTPUT_BYTES_MAX)) } else { String::new() };

@@ -1,4 +1,5 @@
-//! `lab grade-step`: one part of a grade as a step of a workflow, whose exit code says whether it has all its points.
+//! `lab grade-step`: reports one part of a grade as a workflow step. The exit code says whether the
+//! part has full points.
 
 use std::{
     fs::OpenOptions,
@@ -22,7 +23,7 @@ use super::{
     },
 };
 
-/// Below the options.
+/// Help text shown below the options.
 pub const HELP: &str = "\
   lab grade-step --out results --part 2A
   lab grade-step --out results --part 2A --result \"$GITHUB_OUTPUT\"

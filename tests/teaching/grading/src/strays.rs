@@ -1,7 +1,8 @@
-//! Processes that were left to us.
+//! Kills processes that runs leave behind.
 //!
-//! Where there are no namespaces, a process can leave its group and outlive its run. If this process adopts orphans
-//! ([`adopt`]), such a one becomes our child; a child that we have not started is a stray.
+//! Without namespaces, a process can leave its group and outlive its run. If this process adopts
+//! orphans ([`adopt`]), such a process becomes our child. Any child that we did not start is a
+//! stray.
 
 #[cfg(target_os = "linux")]
 mod system {
@@ -18,12 +19,12 @@ mod system {
 
     use runner::family::started;
 
-    /// Orphans of what we start become our children from now on.
+    /// Makes this process the parent of all orphaned descendants from now on.
     pub(crate) fn adopt() -> io::Result<()> {
         Ok(prctl::set_child_subreaper(true)?)
     }
 
-    /// Kills the children that we have not started, and their children, which then are ours too.
+    /// Kills the children that we did not start, and then their children, which we inherit.
     pub(crate) fn kill_strays() {
         let ours = started();
         loop {
@@ -58,12 +59,12 @@ mod system {
 mod system {
     use std::io;
 
-    /// Orphans go to the first process of the machine here.
+    /// Does nothing, because orphans always go to the init process on this system.
     pub(crate) fn adopt() -> io::Result<()> {
         Ok(())
     }
 
-    /// They cannot be distinguished from others here.
+    /// Does nothing, because strays cannot be told apart from other processes on this system.
     pub(crate) fn kill_strays() {}
 }
 

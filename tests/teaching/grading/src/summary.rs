@@ -39,7 +39,7 @@ impl Totals {
         Self { points: round(all.points), points_max: round(all.points_max), ..all }
     }
 
-    /// The share of the points that were got, from 0 to 1.
+    /// Returns the share of the points that were earned, from 0 to 1.
     pub(crate) fn share(&self) -> f64 {
         if self.points_max > 0.0 { (self.points / self.points_max).clamp(0.0, 1.0) } else { 0.0 }
     }
@@ -52,13 +52,13 @@ pub(crate) struct Part<'a, T> {
     pub(crate) totals: Totals,
 }
 
-/// The parts of tests that are in the course's order.
+/// Groups tests by part. They must be in the course's order.
 pub(crate) fn parts<T: Scored>(tests: &[T]) -> impl Iterator<Item = Part<'_, T>> {
     let parts = tests.chunk_by(|one, next| one.part() == next.part());
     parts.map(|tests| Part { name: tests[0].part(), tests, totals: Totals::of(tests) })
 }
 
-/// To a millionth: twenty points shared by six tests are twenty again.
+/// Rounds to a millionth, so that twenty points shared by six tests add up to twenty again.
 pub(crate) fn round(points: f64) -> f64 {
     (points * 1e6).round() / 1e6
 }

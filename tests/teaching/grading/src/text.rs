@@ -1,21 +1,22 @@
-//! Text for reports: what others have written is cleaned and shortened here, and nowhere else.
+//! Text for reports. All untrusted text is sanitized and truncated here.
 
 use std::ops::RangeInclusive;
 
 use console::strip_ansi_codes;
 use itertools::Itertools;
 
-/// The most that a report has of one text. A student's panic may carry megabytes.
+/// The size limit of one text in a report. A student's panic message can be megabytes long.
 const BYTES_MAX: usize = 64 << 10;
 
-/// These change the direction of text: a verdict could be read backwards.
+/// Characters that change the direction of text, and could make a verdict read backwards.
 const DIRECTIONS: [RangeInclusive<char>; 4] =
     ['\u{61c}'..='\u{61c}', '\u{200e}'..='\u{200f}', '\u{2028}'..='\u{202e}', '\u{2066}'..='\u{2069}'];
 
-/// XML forbids these although they are no control characters.
+/// XML forbids these characters although they are not control characters.
 const FORBIDDEN: [char; 2] = ['\u{FFFE}', '\u{FFFF}'];
 
-/// `raw` without escape sequences and control characters, apart from line breaks and tabs: fit for a terminal and for every report.
+/// Removes escape sequences and control characters other than line breaks and tabs, which makes the
+/// text safe for a terminal and for every report.
 pub(crate) fn clean(raw: &str) -> String {
     let lines = strip_ansi_codes(raw).replace("\r\n", "\n").replace(FORBIDDEN, "\u{FFFD}");
     let turns = |letter: &char| DIRECTIONS.iter().any(|range| range.contains(letter));
@@ -26,17 +27,17 @@ pub(crate) fn clean(raw: &str) -> String {
 /// What is kept of a long text.
 #[derive(Clone, Copy)]
 pub(crate) enum Keep {
-    /// So many bytes at its beginning; the mark follows in the same line.
+    /// This many bytes from the start, with the truncation marker on the same line.
     Start(usize),
-    /// So many bytes at its beginning; the mark has a line of its own.
+    /// This many bytes from the start, with the truncation marker on its own line.
     Page(usize),
-    /// So many bytes at its end.
+    /// This many bytes from the end.
     End(usize),
-    /// So many lines at its beginning.
+    /// This many lines from the start.
     Lines(usize),
 }
 
-/// `text`, or as much as is to be kept of it and a mark for the rest.
+/// Truncates `text` as `keep` specifies, and adds a marker if anything was removed.
 pub(crate) fn shorten(text: &str, keep: Keep) -> String {
     let start = |bytes| text.split_at(text.floor_char_boundary(bytes));
     match keep {
@@ -72,7 +73,8 @@ pub(crate) fn days(days: u32) -> String {
     format!("{days} day{}", if days == 1 { "" } else { "s" })
 }
 
-/// A cell that no spreadsheet takes for a formula. Students choose the names of their submissions.
+/// Escapes a cell so that no spreadsheet treats it as a formula. This matters because students
+/// choose the names of their submissions.
 pub(crate) fn no_formula(cell: &str) -> String {
     if cell.starts_with(['=', '+', '-', '@']) { format!("'{cell}") } else { cell.to_owned() }
 }

@@ -1,10 +1,10 @@
-//! The words of a student's sources, without comments and texts.
+//! Splits a student's source code into tokens, ignoring comments and the contents of strings.
 
 use std::str::FromStr;
 
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 
-/// A word, or adjacent marks, such as `::`; a lifetime is one word.
+/// A word, or adjacent punctuation such as `::`. A lifetime is one token.
 pub(super) struct Token {
     pub(super) text: String,
     pub(super) line: usize,
@@ -12,7 +12,7 @@ pub(super) struct Token {
     pub(super) is_imported: bool,
 }
 
-/// All of a file, one after the other. Nothing of what is no Rust: the compiler will say so.
+/// Returns a file's tokens in order. Returns none for invalid Rust, which the compiler will report.
 pub(super) fn of(source: &[u8]) -> Vec<Token> {
     let mut tokens = Vec::new();
     let stream = str::from_utf8(source).ok().and_then(|text| TokenStream::from_str(text).ok());
@@ -49,7 +49,7 @@ fn add(stream: TokenStream, is_within_use: bool, tokens: &mut Vec<Token>) {
     }
 }
 
-/// The crate that a path begins with, if one begins here.
+/// Returns the crate name that starts a path at index `at`, if a path starts there.
 pub(super) fn root(tokens: &[Token], at: usize) -> Option<&str> {
     let text =
         |place: Option<usize>| place.and_then(|place| tokens.get(place)).map_or("", |token| &token.text);

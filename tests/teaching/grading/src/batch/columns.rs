@@ -1,4 +1,4 @@
-//! The columns of the tables of a class. A new column is a new row in one of the two lists.
+//! The columns of a class's tables. To add a column, add an entry to one of the two lists.
 
 use itertools::Itertools;
 
@@ -12,7 +12,8 @@ use super::{
 };
 use Column::{One, Parts};
 
-/// `grades.xlsx` and `grades.csv`, with a row for each student on the list: heading, cell.
+/// The heading and cell of each column of `grades.xlsx` and `grades.csv`, which have one row per
+/// student on the list.
 const STUDENTS: &[(&str, CellOf)] = &[
     ("name", |one| text(&one.student.name)),
     ("number", |one| text(&one.student.number)),
@@ -28,7 +29,9 @@ const STUDENTS: &[(&str, CellOf)] = &[
     ("page", |one| text(one.graded().map(Row::page).unwrap_or_default())),
 ];
 
-/// A row for each submission: heading in `summary.csv`, heading in `index.html`, cell. With an empty heading, that file does not have the column.
+/// The columns of the tables that have one row per submission. Each entry gives the heading in
+/// `summary.csv`, the heading in `index.html`, and the cell. An empty heading omits the column from
+/// that file.
 const SUBMISSIONS: &[Column] = &[
     One("submission", "submission", |row| Link(row.name.clone(), row.page())),
     One("state", "", |row| text(row.state)),
@@ -50,7 +53,7 @@ type CellOf = fn(&Entry<'_>) -> Cell;
 
 enum Column {
     One(&'static str, &'static str, fn(&Row) -> Cell),
-    /// The points of each part, whose name replaces `PART`.
+    /// One column of points per part. The part's name replaces `PART` in the heading.
     Parts(&'static str, &'static str),
 }
 

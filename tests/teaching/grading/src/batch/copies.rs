@@ -1,14 +1,16 @@
-//! Submissions that have too much in common.
+//! Finds submissions that share suspiciously many lines.
 
 use itertools::Itertools;
 
 use super::row::Row;
 use crate::own_lines::{LINES_MIN, MUCH};
 
-/// A line that more have than this, and than half of the class, is the course's: from the lecture, or an older handout.
+/// A line is ignored if more than this many submissions, and more than half of the class, contain
+/// it. Such a line comes from the lecture or an older handout.
 const HOLDERS: usize = 5;
 
-/// For each row, the submissions that have much of its own lines too.
+/// For each row, returns notes naming the other submissions that contain many of the lines that its
+/// student wrote.
 pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
     let lines = rows
         .iter()
@@ -40,7 +42,8 @@ mod tests {
         Row::new(name, Some(Grade { own_lines: own_lines.collect(), ..Grade::default() }))
     }
 
-    /// Goal: a copy is found although half the class has lines of the lecture. Method: a copy of which a quarter is changed.
+    /// Goal: a copy is found even though half the class uses lines from the lecture. Method: change
+    /// a quarter of the copy.
     #[test]
     fn a_copy_is_named_and_the_lecture_is_not() {
         let row = |n: u64| row(format!("student {n}"), (0..100).chain(n * 1000..n * 1000 + 80));
@@ -53,7 +56,8 @@ mod tests {
         assert_eq!(notes.iter().filter(|notes| !notes.is_empty()).count(), 2);
     }
 
-    /// Goal: a solution that goes round is found, in a class of any size. Method: four copies with own lines in them.
+    /// Goal: a solution that is passed around is found in a class of any size. Method: use four
+    /// copies, each with some original lines.
     #[test]
     fn four_copies_are_named() {
         for size in [4, 12, 100] {

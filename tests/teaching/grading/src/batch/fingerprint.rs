@@ -1,4 +1,4 @@
-//! Whether a submission is the one that was graded, under the same rules.
+//! Detects whether a submission or the rules have changed since the submission was graded.
 
 use std::{
     fs,
@@ -11,8 +11,9 @@ use sha2::{Digest, Sha256};
 use super::options::{Batch, Submission};
 use crate::{files::hex, submission::archive};
 
-/// The hash of all that decides on the points: the Rust files and manifests of the submission, the policy, hidden seeds, and what
-/// `lab grade` is asked. Times of files do not count: a submission may be downloaded again.
+/// Hashes everything that determines the points: the submission's Rust files and manifests, the
+/// policy, the hidden seeds, and the arguments of `lab grade`. File times are excluded, because a
+/// submission may be downloaded again.
 pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
     let mut files = Vec::new();
     if submission.place.is_dir() {
@@ -22,7 +23,8 @@ pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
         files.push(submission.place.clone());
     }
     let mut hash = Sha256::new();
-    // How many runs go on at the same time is no rule; nor is where the policy is, for its text is among the rules.
+    // `--jobs` does not affect the points. Neither does the policy's path, because its text is
+    // hashed below.
     let is_rule = |argument: &&String| !argument.starts_with("--jobs") && !argument.starts_with("--policy");
     for argument in batch.arguments.iter().filter(is_rule) {
         add(&mut hash, argument.as_bytes());
@@ -36,13 +38,13 @@ pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
     Ok(hex(&hash.finalize()))
 }
 
-/// With its length, so that no two lists of pieces look alike.
+/// Adds a piece to the hash, prefixed with its length so that different lists of pieces differ.
 fn add(hash: &mut Sha256, piece: &[u8]) {
     hash.update((piece.len() as u64).to_le_bytes());
     hash.update(piece);
 }
 
-/// What may not be read is not graded either.
+/// Reads a file. A file without read permission counts as empty, because it is not graded either.
 fn read_if_allowed(file: &Path) -> io::Result<Vec<u8>> {
     match fs::read(file) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(Vec::new()),
@@ -50,7 +52,7 @@ fn read_if_allowed(file: &Path) -> io::Result<Vec<u8>> {
     }
 }
 
-/// Sources, manifests, and archives that may have them.
+/// Returns whether a file is a source file, a manifest, or an archive that may contain them.
 fn counts(name: &str) -> bool {
     name.ends_with(".rs") || name.ends_with(".toml") || archive::stem(name).is_some()
 }
@@ -64,7 +66,7 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
         let entry = entry?;
         let (path, kind) = (entry.path(), entry.file_type()?);
         let name = entry.file_name();
-        // A link could lead anywhere, back to its own folder too.
+        // Symbolic links are not followed, because they could lead anywhere or form a cycle.
         if kind.is_dir() && name != "target" && !name.as_encoded_bytes().starts_with(b".") {
             collect(&path, files)?;
         } else if kind.is_file() && counts(&name.to_string_lossy()) {

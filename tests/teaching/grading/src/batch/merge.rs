@@ -1,4 +1,4 @@
-//! What several machines have graded, put together in one folder.
+//! Merges the results from several machines into one folder.
 
 use std::{
     fs, io,
@@ -13,7 +13,8 @@ use super::{
 };
 use crate::files::if_there;
 
-/// Takes over all that was graded in the `others`, folders of earlier calls. Of what was graded twice, the first grade counts, and both are printed.
+/// Copies all grades from `others`, which are output folders of earlier invocations. If a
+/// submission was graded twice, the first grade counts and both are printed.
 pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
     for other in others {
         for submission in &batch.submissions {
@@ -40,7 +41,7 @@ pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
     Ok(())
 }
 
-/// In one step, in case we are interrupted.
+/// Copies a folder of reports and renames it into place, so an interruption leaves no partial copy.
 fn take(from: &Path, to: &Path) -> io::Result<()> {
     let copy = to.with_file_name(".merged");
     [&copy, to].into_iter().try_for_each(|old| if_there(fs::remove_dir_all(old)))?;

@@ -1,17 +1,18 @@
-//! `lab grade-all`: a folder of submissions, one process of `lab grade` for each.
+//! `lab grade-all`: grades a folder of submissions, with one `lab grade` process for each.
 //!
 //! | file | job |
 //! | --- | --- |
 //! | `options` | checks the command line, and finds the submissions |
-//! | `merge` | takes over what other machines have graded |
-//! | `fingerprint` | whether a submission is the one that was graded |
-//! | `workers`, `slot`, `one` | several submissions at a time, each in a build folder and a process of its own |
+//! | `merge` | copies the results from other machines |
+//! | `fingerprint` | detects whether a submission has changed since it was graded |
+//! | `workers`, `slot`, `one` | grade in parallel, each in its own build folder and process |
 //! | `class` | the students, their late days and corrections |
-//! | `row`, `columns`, `table` | a submission's figures, the columns of all tables, and their formats |
+//! | `row`, `columns`, `table` | a submission's figures, the tables' columns, and their formats |
 //! | `results`, `page` | write `summary.csv`, `grades.xlsx`, `grades.csv` and `index.html` |
 //! | `outliers`, `copies` | submissions that a person should look at |
 //!
-//! What has been graded is known by its files alone. So a batch may be ended at any time, by anything, and called again.
+//! Progress is recorded only in the output files, so a batch can be stopped at any time and in any
+//! way, and then resumed.
 
 mod class;
 mod columns;
@@ -44,11 +45,12 @@ use crate::{CACHE, confine::own_program, refuse, runtime};
 /// If standard output is closed, or a file cannot be written.
 pub fn grade_all(options: &Options) -> io::Result<u8> {
     let command = [own_program()?.into_os_string(), OsString::from("grade")];
-    // Staff grade the reference first, to try their policy.
+    // Staff usually grade the reference first to try their policy, so its build may be reusable.
     grade_all_with(options, &command, handout::find().map(|workspace| workspace.join(CACHE)))
 }
 
-/// The same by another command than `lab grade`. What an `earlier` call of that has built in its cache is taken over.
+/// Like `grade_all`, but runs `command` in place of `lab grade`. Reuses the build in the `earlier`
+/// cache, if there is one.
 fn grade_all_with(options: &Options, command: &[OsString], earlier: Option<PathBuf>) -> io::Result<u8> {
     options::Batch::new(options).map_or_else(refuse, |batch| {
         merge::merge(&batch, &options.merge)?;

@@ -1,4 +1,4 @@
-//! One submission: one process of `lab grade`.
+//! Grades one submission in its own `lab grade` process.
 
 use std::{
     ffi::OsString,
@@ -29,21 +29,21 @@ use crate::{
     report::COMPLETE,
 };
 
-/// What the submission was when it was graded.
+/// The file that stores the submission's fingerprint at the time of grading.
 const FINGERPRINT: &str = "submission.sha256";
 /// The output of `lab grade`.
 const LOG: &str = "lab.log";
 /// How long `lab grade` may take to end its runs when it is asked to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// How it ended.
+/// How the grading of a submission ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
     /// Its `grade.json` is complete.
     Graded,
-    /// It is not, and this is why.
+    /// Its `grade.json` is incomplete, for the given reason.
     NotGraded(String),
-    /// We were asked to stop before it was.
+    /// The batch was asked to stop before grading finished.
     Interrupted,
 }
 
@@ -54,7 +54,7 @@ pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
     then.is_some() && then == now && submission.is_finished()
 }
 
-/// Grades a submission, until it is done or `stop` says so. `slot` is no other's while this goes on.
+/// Grades a submission, unless `stop` interrupts it. No other grading may use `slot` meanwhile.
 pub(super) async fn run(
     batch: &Batch,
     submission: &Submission,
@@ -66,7 +66,7 @@ pub(super) async fn run(
         Ok(child) => child,
         Err(error) => return Ending::NotGraded(format!("lab grade could not be started: {error}")),
     };
-    // It ends when this is closed, even if by our own death.
+    // The child exits when this pipe closes, which also happens if this process dies.
     let tie = child.stdin.take();
     let group = child.id().and_then(|id| i32::try_from(id).ok()).map(Pid::from_raw);
     let ending = tokio::select! {
@@ -76,7 +76,7 @@ pub(super) async fn run(
             Ending::Interrupted
         }
     };
-    // What it left behind must not go on building in a slot that is another's now.
+    // Kill leftover processes, so they cannot keep building in a slot that is about to be reused.
     if let Some(group) = group {
         killpg(group, Signal::SIGKILL).ok();
     }
@@ -86,13 +86,13 @@ pub(super) async fn run(
 
 /// Waits until we are asked to stop.
 async fn asked(stop: &mut watch::Receiver<bool>) {
-    // Without a sender the result is not wanted any more.
+    // If the sender is gone, the result is no longer wanted, so stop in that case too.
     stop.wait_for(|stop| *stop).await.map(drop).ok();
 }
 
 fn start(batch: &Batch, submission: &Submission, command: &[OsString], slot: &Path) -> io::Result<Child> {
     fs::create_dir_all(&submission.out)?;
-    // The old grade goes first: from here on the submission counts as not graded.
+    // Remove the old grade first, so that the submission counts as not graded from here on.
     if_there(fs::remove_file(submission.out.join(COMPLETE)))?;
     replace(&submission.out.join(FINGERPRINT), fingerprint::of(batch, submission)?.as_bytes())?;
     let log = File::create(submission.out.join(LOG))?;
@@ -101,7 +101,7 @@ fn start(batch: &Batch, submission: &Submission, command: &[OsString], slot: &Pa
     call.args(arguments).arg("--submission").arg(&submission.place).arg("--out").arg(&submission.out);
     call.arg("--cache").arg(slot).arg("--tied").args(&batch.arguments);
     call.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log);
-    // A group of its own: Ctrl-C on the terminal reaches us alone.
+    // Use a new process group, so that Ctrl-C on the terminal reaches only this process.
     call.process_group(0).kill_on_drop(true).spawn()
 }
 
@@ -113,17 +113,17 @@ fn judge(submission: &Submission, status: io::Result<ExitStatus>) -> Ending {
     let code = status.as_ref().ok().and_then(|status| u8::try_from(status.code()?).ok());
     Ending::NotGraded(match (status, code, last) {
         (Err(error), ..) => format!("the end of lab grade was not seen: {error}"),
-        // FAILED is about the score.
+        // `FAILED` means a low score, not that grading failed.
         (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Ending::Graded,
         (_, Some(PASSED | FAILED), _) => format!("lab grade left no complete {COMPLETE}"),
-        // What is wrong with a submission, or with the machine, is said in a sentence.
+        // `lab grade` explains a problem with the submission or the machine in one sentence.
         (_, Some(USAGE | HARNESS_FAULT), Some(line)) => line.trim_start_matches("error: ").to_owned(),
         (Ok(status), _, Some(line)) => format!("lab grade ended with {status}: {line}"),
         (Ok(status), _, None) => format!("lab grade ended with {status}"),
     })
 }
 
-/// Asks it to stop, so that it can end its own runs; if it does not, it is killed.
+/// Sends SIGTERM so that the child can stop its own runs, and kills it if it does not exit in time.
 async fn end(child: &mut Child, group: Option<Pid>) {
     if let Some(pid) = group {
         kill(pid, Signal::SIGTERM).ok();

@@ -1,4 +1,4 @@
-//! What `lab grade-all` can be asked, and whether it can be done.
+//! The options of `lab grade-all`, and their validation.
 
 use std::{
     collections::BTreeMap,
@@ -21,7 +21,7 @@ use crate::{
 use handout::Lab;
 use runner::output::note;
 
-/// Below the options.
+/// Help text shown below the options.
 pub const HELP: &str = "\
 Every folder in SUBMISSIONS is a submission, and every zip or tar archive, called by its name. What is graded already
 is left alone, unless the submission, the policy or --lab has changed: after a crash or Ctrl-C, the same
@@ -78,7 +78,7 @@ pub struct Options {
     pub(super) cache: Option<PathBuf>,
 }
 
-/// Which submissions are ours: number `index` of `of`, from 1.
+/// This invocation's share of the submissions: shard number `index` out of `of`, starting at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Shard {
     index: usize,
@@ -102,17 +102,17 @@ impl FromStr for Shard {
 /// A submission and where its reports go.
 #[derive(Clone, Debug)]
 pub(super) struct Submission {
-    /// That of the folder, or of the archive without its ending.
+    /// The name of the folder, or of the archive without its extension.
     pub(super) name: String,
     /// The folder or the archive.
     pub(super) place: PathBuf,
     pub(super) out: PathBuf,
-    /// Another shard may have it.
+    /// Whether the submission belongs to this shard.
     pub(super) ours: bool,
 }
 
 impl Submission {
-    /// Its grade, as far as it goes.
+    /// Reads the submission's grade, which may be incomplete.
     pub(super) fn grade(&self) -> Option<Grade> {
         read_report(&self.out.join(COMPLETE), "").ok()
     }
@@ -123,21 +123,21 @@ impl Submission {
     }
 }
 
-/// What is to be done.
+/// The validated work of one invocation.
 pub(super) struct Batch {
-    /// All of them, those of other shards too, by name.
+    /// All submissions, including those of other shards, sorted by name.
     pub(super) submissions: Vec<Submission>,
     pub(super) out: PathBuf,
     pub(super) jobs: usize,
     /// Arguments that every `lab grade` gets.
     pub(super) arguments: Vec<String>,
-    /// The text of the policy, and the hidden seeds; empty without.
+    /// The text of the policy and the hidden seeds. Empty if there are none.
     pub(super) rules: Vec<u8>,
     /// The students, if staff have given their list.
     pub(super) class: Option<Class>,
-    /// Where [slots](super::slot) are.
+    /// The folder that contains the [slots](super::slot).
     pub(super) cache: PathBuf,
-    /// Nobody else grades this shard into this folder while we live.
+    /// Prevents another process from grading this shard into the same folder.
     _lock: Lock,
 }
 
@@ -163,7 +163,8 @@ impl Batch {
         let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
         let lock = lock(&out.join(format!(".lock-{shard}")))?;
         let jobs = options.jobs.map_or_else(cores, NonZeroUsize::get);
-        // Other machines may see OUT too, and not every file system shares our locks with them.
+        // Each shard gets its own default cache, because other machines may share OUT and not every
+        // file system makes locks visible to them.
         let cache = options.cache.clone().unwrap_or_else(|| out.join(".cache").join(shard));
         let cache = std::path::absolute(&cache).map_err(|error| refused(&cache, &error))?;
         let arguments = arguments(options, (cores() / jobs).max(1))?;
@@ -175,17 +176,20 @@ fn refused(path: &Path, error: &io::Error) -> String {
     format!("{}: {error}", path.display())
 }
 
-/// All that decides on the points of tests and is no argument: the policy, and the hidden seeds, wherever `lab grade` finds them. And what a late day
-/// costs, in percent: that is taken from those points, and no reason to grade again. Nor is more time: a submission that had too little is not graded yet.
+/// Returns the inputs other than arguments that determine the tests' points, and the late penalty
+/// in percent. The inputs are the policy and the hidden seeds, wherever `lab grade` finds them.
+///
+/// The late penalty is left out of them, because it is deducted afterwards and needs no regrading.
+/// So are time limits, because a submission that ran out of time is not graded yet anyway.
 fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64), String> {
     let mut rules = env::var_os(HIDDEN_SEEDS).unwrap_or_default().into_encoded_bytes();
     let Some(policy) = policy else { return Ok((rules, 0.0)) };
     let bytes = fs::read(policy).map_err(|error| refused(policy, &error))?;
     let table = plain_text::decode(&bytes).ok().and_then(|text| text.parse::<DocumentMut>().ok());
-    // What is wrong with a policy, lab grade says better.
+    // Leave an invalid policy to `lab grade`, which gives a better error message.
     let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0)) };
     without(&mut table, "limits", &["total_seconds", "build_seconds"]);
-    // By the real clock, the end of this time is a failure.
+    // On the real clock, exceeding `wall_seconds` is a failure, so there it affects the points.
     if !table.to_string().contains("real") {
         without(&mut table, "defaults", &["wall_seconds"]);
     }
@@ -201,7 +205,7 @@ fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64), String> {
     Ok((rules, percent.unwrap_or_default()))
 }
 
-/// Takes settings out of a section, and the section if nothing is left of it.
+/// Removes settings from a section, and removes the section if it is then empty.
 fn without(table: &mut DocumentMut, section: &str, settings: &[&str]) {
     if let Some(inner) = table.get_mut(section).and_then(Item::as_table_like_mut) {
         settings.iter().for_each(|setting| drop(inner.remove(setting)));
@@ -211,9 +215,10 @@ fn without(table: &mut DocumentMut, section: &str, settings: &[&str]) {
     }
 }
 
-/// Makes the folder for the results, apart from the submissions: neither may be taken for the other.
+/// Creates the output folder. It must be separate from the submissions, so that neither is mistaken
+/// for the other.
 fn apart(submissions: &Path, out: &Path) -> Result<PathBuf, String> {
-    // Before it is made: what is refused leaves nothing behind.
+    // Check before creating the folder, so that a refusal leaves nothing behind.
     let wanted = std::path::absolute(out).map_err(|error| refused(out, &error))?;
     let around = wanted.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
     let (given, inputs) = (out.display(), submissions.display());
@@ -231,7 +236,8 @@ fn apart(submissions: &Path, out: &Path) -> Result<PathBuf, String> {
     wanted.canonicalize().map_err(|error| refused(out, &error))
 }
 
-/// The submissions in `folder`, by name: folders and archives. Hidden ones are none, and what else lies there is not lost without a word.
+/// Returns the submissions (folders and archives) in `folder`, sorted by name. Hidden entries are
+/// skipped silently, and other files are skipped with a note.
 fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>, String> {
     let entries = fs::read_dir(folder).map_err(|error| refused(folder, &error))?;
     let mut found: BTreeMap<String, PathBuf> = BTreeMap::new();

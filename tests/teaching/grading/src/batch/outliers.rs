@@ -11,20 +11,21 @@ use crate::{
     summary::Totals,
 };
 
-/// From so many submissions on, one can be an outlier.
+/// The smallest class in which outliers are looked for.
 const CLASS: usize = 8;
-/// A test that so many of a hundred pass is one that nobody should fail.
+/// If at least this percentage of the class passes a test, failing it is unusual.
 const NEARLY_ALL: usize = 90;
-/// A note that more than one of so many has is about the handout, or the machine.
+/// If more than one in this many submissions has a note, the cause is the handout or the machine.
 const FEW: usize = 10;
 
-/// Each of them with its reasons.
+/// Returns each unusual submission with the reasons why it is unusual.
 pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
     let mut easy = by_test(rows);
     easy.retain(|(_, Totals { passed, failed, .. })| {
         passed + failed >= CLASS && passed * 100 >= (passed + failed) * NEARLY_ALL
     });
-    // What does not compile takes no time, and earlier versions have noted none.
+    // Skip submissions that do not compile, which take no time, and grades from earlier versions,
+    // which recorded none.
     let times = graded(rows).filter(|row| row.build == "done").map(|row| row.grade.processor_seconds);
     let (_, seconds_max) = fences(times.filter(|&seconds| seconds > 0.0).collect());
     let (share_min, _) = fences(graded(rows).map(|row| row.totals.share()).collect());
@@ -55,12 +56,13 @@ pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
     all.filter(|(_, reasons)| !reasons.is_empty()).collect()
 }
 
-/// The same note about another file is of the same kind.
+/// Returns a note without its file name, so that notes about different files compare equal.
 fn kind(note: &str) -> &str {
     note.rsplit(": ").next().unwrap_or_default()
 }
 
-/// Each test that a graded submission has, in the order in which they appear, with its sums over the class.
+/// Returns each test of the graded submissions, in order of first appearance, with its totals over
+/// the class.
 pub(super) fn by_test(rows: &[Row]) -> Vec<(&TestGrade, Totals)> {
     let all = || graded(rows).flat_map(|row| &row.grade.tests);
     let groups = all().into_group_map_by(|test| test.key());
@@ -68,7 +70,8 @@ pub(super) fn by_test(rows: &[Row]) -> Vec<(&TestGrade, Totals)> {
     all().unique_by(|test| test.key()).map(with_sums).collect()
 }
 
-/// Tukey's fences: a figure is an outlier from one and a half times the interquartile range on.
+/// Returns Tukey's fences. An outlier lies more than 1.5 interquartile ranges outside the
+/// quartiles.
 fn fences(figures: Vec<f64>) -> (f64, f64) {
     match (figures.len(), quartiles(figures)) {
         (CLASS.., Some([low, _, high])) => (low - 1.5 * (high - low), high + 1.5 * (high - low)),
@@ -76,7 +79,7 @@ fn fences(figures: Vec<f64>) -> (f64, f64) {
     }
 }
 
-/// `None` without figures.
+/// Returns the three quartiles, or `None` if `figures` is empty.
 pub(super) fn quartiles(mut figures: Vec<f64>) -> Option<[f64; 3]> {
     figures.sort_by(f64::total_cmp);
     let last = figures.len().checked_sub(1)?;

@@ -1,4 +1,4 @@
-//! `index.html`: the class as one page that loads nothing. `maud` escapes every value.
+//! `index.html`: a self-contained page about the class. `maud` escapes every value.
 
 use itertools::Itertools;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -11,10 +11,10 @@ use super::{
 };
 use crate::text::clean;
 
-/// Bars of the distribution.
+/// The number of bars in the histogram.
 const BARS: usize = 10;
 
-/// The page.
+/// Renders the page.
 pub(super) fn page(rows: &[Row], class: Option<&Class>) -> String {
     let page = html! {
         (DOCTYPE)
@@ -36,7 +36,7 @@ pub(super) fn page(rows: &[Row], class: Option<&Class>) -> String {
     page.into_string()
 }
 
-/// A warning, if not all have been graded by the same tests.
+/// Returns a warning if the submissions were graded by different versions of the tests.
 pub(super) fn versions(rows: &[Row]) -> Option<String> {
     let versions = graded(rows).counts_by(|row| &row.grade.version.tests);
     let list = versions.iter().sorted().map(|(version, count)| format!("{count} by {version}")).join(", ");
@@ -63,11 +63,11 @@ fn notices(class: &Class, rows: &[Row]) -> Markup {
     }
 }
 
-/// How many submissions have which share of their points.
+/// Renders a histogram of the submissions' scores.
 fn distribution(rows: &[Row]) -> Markup {
     let shares: Vec<f64> = graded(rows).map(|row| row.totals.share()).collect();
     let mut bars = [0; BARS];
-    // All points belong to the last bar.
+    // A full score belongs in the last bar.
     shares.iter().for_each(|share| bars[((share * BARS as f64) as usize).min(BARS - 1)] += 1);
     let most = bars.into_iter().max().unwrap_or(1);
     let quartiles = outliers::quartiles(shares).map(|all| all.map(|share| format!("{:.0} %", share * 100.0)));
@@ -82,7 +82,7 @@ fn distribution(rows: &[Row]) -> Markup {
     }
 }
 
-/// What each test has cost the class.
+/// Renders a table of the points that the class lost on each test.
 fn tests(rows: &[Row]) -> Markup {
     let tests = outliers::by_test(rows);
     let mut table = Table::new(tests.len());

@@ -1,4 +1,4 @@
-//! The files and the last lines that sum up a class.
+//! Writes the files and prints the final lines that summarize a class.
 
 use std::io;
 
@@ -32,13 +32,15 @@ pub(super) fn write(batch: &Batch, rows: &[Row]) -> io::Result<()> {
     replace(&batch.out.join("index.html"), page::page(rows, batch.class.as_ref()).as_bytes())
 }
 
-/// The last summary, with what other machines have done meanwhile. `before`: how many of ours an earlier call has graded.
+/// Writes the final summary, including what other machines have graded meanwhile. `before` is the
+/// number of this shard's submissions that an earlier invocation graded.
 pub(super) fn close(batch: &Batch, rows: &mut [Row], before: usize) -> io::Result<()> {
     for (row, submission) in rows.iter_mut().zip(&batch.submissions).filter(|(_, one)| !one.ours) {
         *row = Row::read(submission);
     }
     write(batch, rows)?;
-    // Late days and corrections may have changed since a submission was graded, and what another machine has graded comes without its page.
+    // Rewrite the students' pages. Late days and corrections may have changed since grading, and a
+    // grade merged from another machine has no page.
     for (index, submission) in batch.submissions.iter().enumerate() {
         let is_due = batch.class.is_some() || !submission.out.join(PAGE).exists();
         if is_due && let Some(grade) = submission.grade() {

@@ -1,4 +1,4 @@
-//! One submission, as the tables and the page of a class see it.
+//! A submission's row in the tables and on the page of a class.
 
 use itertools::Itertools;
 
@@ -10,30 +10,30 @@ use crate::{
     summary::Totals,
 };
 
-/// Graded to its end.
+/// Grading finished.
 pub(super) const GRADED: &str = "graded";
-/// Tried in this call, in vain.
+/// This invocation tried to grade the submission and failed.
 pub(super) const NOT_GRADED: &str = "not graded";
-/// Not begun, interrupted, or with another machine.
+/// Grading has not started, was interrupted, or is left to another machine.
 pub(super) const NOT_YET: &str = "not yet";
 
 /// A submission with its grade.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Row {
     pub(super) name: String,
-    /// One of the words above.
+    /// `GRADED`, `NOT_GRADED` or `NOT_YET`.
     pub(super) state: &'static str,
     /// Why it was not graded, was refused, or does not compile.
     pub(super) reason: String,
-    /// How far it got, in a word; empty without a grade.
+    /// The state of the build, in one word. Empty if there is no grade.
     pub(super) build: &'static str,
-    /// Without its runs; empty if there is none.
+    /// The grade without its runs, or the default value if there is no grade.
     pub(super) grade: Grade,
     pub(super) totals: Totals,
 }
 
 impl Row {
-    /// The row of a submission as its files are now.
+    /// Reads a submission's row from its current report files.
     pub(super) fn read(submission: &Submission) -> Self {
         Self::new(submission.name.clone(), submission.grade())
     }
@@ -41,7 +41,7 @@ impl Row {
     pub(super) fn new(name: String, grade: Option<Grade>) -> Self {
         let build = grade.as_ref().map_or("", |grade| grade.build.word());
         let mut grade = grade.unwrap_or_default();
-        // Those of a class would take hundreds of megabytes.
+        // Drop the runs, which would take hundreds of megabytes for a whole class.
         grade.tests.iter_mut().for_each(|test| test.runs = Vec::new());
         let reason = match &grade.build {
             Build::Failed(errors) => first_error(errors),
@@ -51,12 +51,12 @@ impl Row {
         Self { name, state, reason: reason.to_owned(), build, totals: grade.totals(), grade }
     }
 
-    /// Whether there is nothing left to be done.
+    /// Returns whether grading finished.
     pub(super) fn is_graded(&self) -> bool {
         self.state == GRADED
     }
 
-    /// The student's page, as seen from the summary.
+    /// Returns the path of the student's page, relative to the summary.
     pub(super) fn page(&self) -> String {
         format!("graded/{}/{PAGE}", self.name)
     }
@@ -85,7 +85,7 @@ pub(super) fn count(rows: &[Row], state: &str) -> usize {
     rows.iter().filter(|row| row.state == state).count()
 }
 
-/// Those that are graded to their end.
+/// Returns the rows whose grading finished.
 pub(super) fn graded(rows: &[Row]) -> impl Iterator<Item = &Row> {
     rows.iter().filter(|row| row.is_graded())
 }

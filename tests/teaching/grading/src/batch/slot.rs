@@ -1,6 +1,7 @@
-//! Where submissions are built: a slot has what the last build has left, and nobody else builds there.
+//! Build folders. A slot keeps the artifacts of its last build, and one worker uses it at a time.
 //!
-//! The next worker on this machine takes the first free one, another shard too. The first build takes minutes; a new slot takes over what another one has built.
+//! Each worker on this machine, even one of another shard, takes the first free slot. The first
+//! build takes minutes, so a new slot copies the artifacts of an existing one.
 
 use std::{
     fs, io,
@@ -10,14 +11,14 @@ use std::{
 
 use crate::{files::if_there, lock::Lock, scratch};
 
-/// A folder of the cache, ours until this is dropped.
+/// A folder in the cache, locked until this value is dropped.
 pub(super) struct Slot {
     pub(super) folder: PathBuf,
     _lock: Lock,
 }
 
 impl Slot {
-    /// The first free one.
+    /// Locks the first free slot.
     pub(super) fn take(cache: &Path) -> io::Result<Slot> {
         fs::create_dir_all(cache)?;
         let mut number = 1;
@@ -30,7 +31,8 @@ impl Slot {
         }
     }
 
-    /// Takes over what was built in another slot. Cargo goes by the times of files, so these stay as they are.
+    /// Copies the artifacts of another slot. File times are preserved, because Cargo relies on
+    /// them.
     pub(super) async fn take_over(&self, other: PathBuf) -> io::Result<()> {
         let folder = self.folder.clone();
         tokio::task::spawn_blocking(move || copy(&other.canonicalize()?, &folder)).await?

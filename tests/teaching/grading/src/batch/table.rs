@@ -1,4 +1,5 @@
-//! A table as CSV, as a workbook, and in HTML. In each of them, text stays text.
+//! Writes a table as CSV, as a workbook or as HTML. Text is never interpreted as a formula or
+//! markup.
 
 use std::io;
 
@@ -32,7 +33,7 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// With so many rows, and no column yet.
+    /// Creates a table with the given number of rows and no columns.
     pub(super) fn new(rows: usize) -> Self {
         Self { headings: Vec::new(), rows: (0..rows).map(|_| Vec::new()).collect() }
     }
@@ -56,7 +57,8 @@ impl Table {
             }))?;
         }
         let table = writer.into_inner().map_err(csv::IntoInnerError::into_error)?;
-        // A double click opens it as UTF-8 only with a byte order mark. ASCII needs none, and programs that read the first heading are spared it.
+        // Spreadsheets open a file as UTF-8 only if it has a byte order mark. Omit the mark for
+        // pure ASCII, so that programs do not read it as part of the first heading.
         Ok(if table.is_ascii() { table } else { [b"\xEF\xBB\xBF", table.as_slice()].concat() })
     }
 
@@ -79,7 +81,7 @@ impl Table {
         workbook.save_to_buffer()
     }
 
-    /// `class` names the style of a row, by its index.
+    /// Renders the table as HTML. `class` maps a row's index to its CSS class.
     pub(super) fn html(&self, class: impl Fn(usize) -> Option<String>) -> Markup {
         html! {
             table {

@@ -1,4 +1,4 @@
-//! A batch, with a script in the place of `lab grade`.
+//! Tests of batch grading, with a script in place of `lab grade`.
 
 use std::{
     fs,
@@ -25,7 +25,7 @@ use super::{
 mod class;
 mod page;
 
-/// Notes that it was called, and then does what the name of the submission says.
+/// Logs its invocation, and then behaves as the submission's name specifies.
 const SCRIPT: &str = r#"
 for argument; do case $argument in --policy=*|--lab=*|--jobs=*) echo "$argument" >> "$HERE/arguments";; esac; done
 while [ $# -gt 0 ]; do
@@ -95,7 +95,8 @@ impl Stage {
     }
 
     fn grade(&self, shard: &str) -> u8 {
-        // By way of the shell: a script that another test's process has inherited open cannot be executed.
+        // Run the script through the shell. It cannot be executed directly while another test's
+        // child process holds an inherited descriptor for it.
         let command = ["/bin/sh".into(), self.path("script").into_os_string()];
         let earlier = Some(self.path("earlier"));
         grade_all_with(&self.options(shard), &command, earlier).expect("the folder can be written")
@@ -119,7 +120,7 @@ impl Stage {
     }
 }
 
-/// Goal: what is graded is left alone until something that decides on its points changes.
+/// Goal: a submission is regraded only if something that determines its points changes.
 #[test]
 fn a_second_call_does_only_what_is_new() {
     let stage = Stage::new(&["ada", "bob", "cyd"]);
@@ -149,7 +150,8 @@ fn a_second_call_does_only_what_is_new() {
     assert!(arguments.contains("--lab=2") && arguments.contains("policy.toml"), "{arguments}");
 }
 
-/// Goal: staff who have tried the policy do not wait for the same build again. Method: a cache where a build has come to its end.
+/// Goal: staff who have tried their policy do not wait for the same build again. Method: provide a
+/// cache with a completed build.
 #[test]
 fn what_a_trial_has_built_is_taken_over() {
     let stage = Stage::new(&["ada", "bob"]);
@@ -161,7 +163,7 @@ fn what_a_trial_has_built_is_taken_over() {
     assert!(!stage.path("built").exists(), "nobody has built anything");
 }
 
-/// Goal: a `lab grade` that ends badly costs its own submission only, once per call.
+/// Goal: a failing `lab grade` affects only its own submission, and is tried once per invocation.
 #[test]
 fn failures_are_reported_and_tried_again_by_the_next_call() {
     let stage = Stage::new(&["ada", "half", "killed", "refused", "silent"]);
@@ -177,7 +179,7 @@ fn failures_are_reported_and_tried_again_by_the_next_call() {
     ] {
         assert!(csv.contains(row), "{row} is not in\n{csv}");
     }
-    // The mark of the slot in which one was killed.
+    // Remove the busy marker of the slot in which the script was killed.
     for entry in fs::read_dir(stage.path("out/.cache/1-of-1")).expect("slots") {
         let path = entry.expect("an entry").path();
         if path.extension().is_some_and(|extension| extension == "busy") {
@@ -188,7 +190,8 @@ fn failures_are_reported_and_tried_again_by_the_next_call() {
     assert_eq!(stage.called(), ["half", "killed", "refused", "silent"]);
 }
 
-/// Goal: what other machines have graded is taken over, and only what is missing is graded. Method: two machines with folders of their own, and one submission that both have.
+/// Goal: results from other machines are merged, and only missing submissions are graded. Method:
+/// use two machines with separate folders and one submission in common.
 #[test]
 fn results_of_several_machines_become_one() {
     let stage = Stage::new(&["a", "b", "c", "d"]);
@@ -199,7 +202,7 @@ fn results_of_several_machines_become_one() {
         fs::rename(stage.path("out"), &other).expect("moved");
         others.push(other);
     }
-    // Both have graded a; nobody has graded b, and what there was of c is lost.
+    // Both machines graded `a`, neither graded `b`, and the grade of `c` is lost.
     fs::remove_file(others[0].join("graded/c").join(COMPLETE)).expect("removed");
     let options = Options { merge: others, ..stage.options("1/1") };
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
@@ -242,7 +245,7 @@ fn the_page_cannot_be_broken_by_a_name() {
     assert!(!page.contains("http"), "it loads nothing: {page}");
 }
 
-/// Goal: bad options are refused with what to do, and leave nothing behind.
+/// Goal: invalid options are refused with advice, and leave nothing behind.
 #[test]
 fn bad_options_are_refused() {
     let stage = Stage::new(&["ada"]);
@@ -260,7 +263,7 @@ fn bad_options_are_refused() {
     }
 }
 
-/// Goal: uploads are graded as they come, and a policy may move.
+/// Goal: uploaded archives are graded as they are, and moving the policy causes no regrading.
 #[test]
 fn archives_are_submissions() {
     let stage = Stage::new(&["ada"]);
@@ -277,7 +280,7 @@ fn archives_are_submissions() {
     assert!(Stage::complaint(&stage.options("1/2")).contains("have one name"));
 }
 
-/// Goal: what one shard has built serves the next one on this machine, and two builds never meet.
+/// Goal: a shard reuses another shard's build on this machine, and no two builds share a slot.
 #[test]
 fn the_first_free_slot_is_taken() {
     let stage = Stage::new(&["ada"]);
@@ -309,7 +312,7 @@ fn a_shard_has_one_master() {
     assert!(options::Batch::new(&stage.options("1/2")).is_ok());
 }
 
-/// Goal: what spreadsheets, people and programs are shown is what the grades say.
+/// Goal: the summaries for spreadsheets, people and programs agree with the grades.
 #[test]
 fn the_summary_has_the_points() {
     let stage = Stage::new(&["ada"]);
@@ -328,8 +331,8 @@ fn the_summary_has_the_points() {
     assert!(Path::new(&stage.path("out/graded/ada/lab.log")).exists());
 }
 
-/// Goal: Ctrl-C ends a `lab grade` that is under way, and the next call grades the submission. Method: wait until the script says
-/// that it runs, then ask it to stop.
+/// Goal: Ctrl-C stops a running `lab grade`, and the next invocation grades the submission. Method:
+/// wait until the script reports that it is running, then ask it to stop.
 #[test]
 fn what_is_interrupted_is_not_graded() {
     let stage = Stage::new(&["slow"]);

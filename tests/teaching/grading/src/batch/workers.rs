@@ -1,4 +1,4 @@
-//! Which submissions are graded at the same time, and how it all ends.
+//! Grades submissions concurrently, and handles completion and interruption.
 
 use std::{
     cell::{Cell, RefCell},
@@ -28,14 +28,16 @@ use super::{
 };
 use crate::scratch;
 
-/// What all workers share. They are tasks of one thread: the work is done by the processes that they start.
+/// State shared by all workers. The workers are tasks on one thread, because their child processes
+/// do the actual work.
 struct Work<'a> {
     batch: &'a Batch,
     command: &'a [OsString],
     rows: RefCell<Vec<Row>>,
     /// Indexes of the submissions that no worker has taken yet.
     left: RefCell<VecDeque<usize>>,
-    /// A slot in which a build has come to its end, as soon as there is one: the first build takes minutes, and the others take it over.
+    /// A slot with a completed build, as soon as one exists. The first build takes minutes, so the
+    /// other workers copy it.
     built: Sender<Option<PathBuf>>,
     stop: Sender<bool>,
     bar: Bar,
@@ -44,7 +46,7 @@ struct Work<'a> {
 
 /// Grades all that is not graded yet, and returns the exit code.
 pub(super) async fn run(batch: &Batch, command: &[OsString], earlier: Option<PathBuf>) -> io::Result<u8> {
-    // Before the first process: from here on a signal ends them too.
+    // Install the handlers before starting any process, so that a signal stops the children too.
     let mut signals = Signals::new()?;
     let rows: Vec<Row> = batch.submissions.iter().map(Row::read).collect();
     results::write(batch, &rows)?;
@@ -84,7 +86,8 @@ pub(super) async fn run(batch: &Batch, command: &[OsString], earlier: Option<Pat
 }
 
 impl Work<'_> {
-    /// One worker. The first one takes over what is built, but waits for no other.
+    /// Runs one worker. The first worker copies a completed build if there is one, but does not
+    /// wait.
     async fn grade(&self, slot: &Slot, is_first: bool) -> io::Result<()> {
         let (mut built, mut stop) = (self.built.subscribe(), self.stop.subscribe());
         let is_there = built.borrow().is_some();
@@ -104,7 +107,8 @@ impl Work<'_> {
             let Some(index) = self.left.borrow_mut().pop_front() else { break };
             let submission = &self.batch.submissions[index];
             let ending = one::run(self.batch, submission, self.command, &slot.folder, &mut stop).await;
-            // If nothing is left, those that wait for a build may go.
+            // If the queue is empty, also wake the workers that wait for a build, so that they can
+            // finish.
             if scratch::is_built(&slot.folder) || self.left.borrow().is_empty() {
                 self.built.send_modify(|built| _ = built.get_or_insert_with(|| slot.folder.clone()));
             }
@@ -113,7 +117,7 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Updates the summary, and prints a line: the log of a remote machine shows what was going on.
+    /// Updates the summary and prints a line, so that a remote machine's log shows the progress.
     fn enter(&self, index: usize, ending: Ending) -> io::Result<()> {
         let mut row = Row::read(&self.batch.submissions[index]);
         let result = match ending {

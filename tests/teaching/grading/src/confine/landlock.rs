@@ -1,4 +1,5 @@
-//! The kernel's own sandbox for everybody: no file, no connection and no signal beyond what is named.
+//! Landlock, the kernel's unprivileged sandbox. It denies all files, connections and signals that
+//! are not explicitly allowed.
 
 use std::{io, path::PathBuf};
 
@@ -7,10 +8,10 @@ use landlock::{
     path_beneath_rules,
 };
 
-/// The rights that we know of. An older kernel holds back what it can.
+/// The Landlock version that we use. An older kernel enforces the part that it supports.
 const KNOWN: ABI = ABI::V6;
 
-/// Confines this process and all that it will start. Returns how much of it the kernel does.
+/// Confines this process and its descendants. Returns how much of the ruleset the kernel enforces.
 pub(super) fn restrict(read: &[PathBuf], write: &[PathBuf]) -> io::Result<RulesetStatus> {
     let all = AccessFs::from_all(KNOWN);
     let quiet = AccessFs::from_read(KNOWN);
@@ -19,7 +20,7 @@ pub(super) fn restrict(read: &[PathBuf], write: &[PathBuf]) -> io::Result<Rulese
         .and_then(|rules| rules.handle_access(AccessNet::from_all(KNOWN)))
         .and_then(|rules| rules.scope(Scope::from_all(KNOWN)))
         .and_then(Ruleset::create)
-        // What is not there needs no rule.
+        // Paths that do not exist need no rule.
         .and_then(|rules| rules.add_rules(path_beneath_rules(read, quiet)))
         .and_then(|rules| rules.add_rules(path_beneath_rules(write, all)))
         .and_then(|rules| rules.add_rules(path_beneath_rules(["/dev/null"], quiet | AccessFs::WriteFile)))

@@ -1,21 +1,28 @@
-//! A process that may do little: what the kernel offers to somebody without rights, and a little more to root.
+//! The sandbox. It uses what the kernel offers to unprivileged users, and a little more as root.
 //!
-//! `lab __confine` takes a [`Confinement`] as its first argument and a program after it. It gives up rights, one kind after
-//! the other, and starts the program, which inherits what is left:
+//! `lab __confine` takes a [`Confinement`] as its first argument, followed by a program. This
+//! sandbox helper drops privileges step by step and then starts the program, which inherits the
+//! restrictions:
 //!
-//! | means | what it holds back | available to |
+//! | mechanism | what it restricts | available to |
 //! | --- | --- | --- |
-//! | limits ([`limits`]) | processor time, memory, sizes of files, core dumps | everybody |
-//! | a folder of its own | files left behind | everybody |
-//! | namespaces ([`stage`]) | processes that outlive the run, signals to others, the network | most, but few containers |
-//! | Landlock ([`landlock`]) | reading, writing and deleting elsewhere, the network, signals to others | Linux from 5.13 on; all of it from 6.12 |
-//! | a user of its own | the same by file rights; the number of processes | root |
+//! | limits ([`limits`]) | CPU time, memory, file sizes, core dumps | everybody |
+//! | a private folder | leftover files | everybody |
+//! | namespaces ([`stage`]) | leftover processes, signals, network | most, but few containers |
+//! | Landlock ([`landlock`]) | access to other files, network, signals | Linux 5.13, fully 6.12 |
+//! | a separate UID | the same, by file permissions; the number of processes | root |
 //!
-//! [`probe`] tries what is there. What is not is named in the report.
+//! [`probe`] finds out which mechanisms work. The report names those that do not.
 //!
-//! Each means has tests in `tests/grade` that fail without it, on a machine that has all of them: Landlock `files_of_others_can_be_neither_read_nor_deleted`,
-//! `the_build_reads_no_files_of_others` and `root_without_namespaces`; namespaces `whatever_it_starts_ends_with_it`; a user of its own `processes_are_counted`;
-//! limits that one too, `a_file_without_end_ends_the_run`, `no_core_files_and_not_too_many_files` and `processor_time_is_limited`.
+//! On a machine that supports all of them, each mechanism has tests in `tests/grade` that fail
+//! without it:
+//!
+//! * Landlock:
+//!   `files_of_others_can_be_neither_read_nor_deleted`, `the_build_reads_no_files_of_others` and `root_without_namespaces`.
+//! * Namespaces: `whatever_it_starts_ends_with_it`.
+//! * A separate UID: `processes_are_counted`.
+//! * Limits: `processes_are_counted`, `a_file_without_end_ends_the_run`,
+//!   `no_core_files_and_not_too_many_files` and `processor_time_is_limited`.
 
 #[cfg(target_os = "linux")]
 mod landlock;
@@ -38,12 +45,12 @@ pub(super) use probe::Means;
 pub(crate) use stage::main;
 pub(super) use users::Users;
 
-/// The hidden argument by which `lab` starts itself as the guard of a run.
+/// The hidden argument with which `lab` starts itself as the sandbox helper.
 pub(crate) const CONFINE_ARGUMENT: &str = "__confine";
-/// The same, inside the namespaces.
+/// The hidden argument for the inner sandbox helper, which runs inside the namespaces.
 pub(crate) const CONFINED_ARGUMENT: &str = "__confined";
 
-/// The first of the users for runs.
+/// The first UID used for runs.
 const UID_FIRST: u32 = 65_000;
 
 /// What a program may do.
@@ -51,12 +58,12 @@ const UID_FIRST: u32 = 65_000;
 pub(super) struct Confinement {
     /// Fresh namespaces for processes, network and the like.
     namespaces: bool,
-    /// Landlock, as far as the kernel knows it.
+    /// Whether to use Landlock, as far as the kernel supports it.
     landlock: bool,
     /// The user it runs as.
     uid: Option<u32>,
     limits: Option<Limits>,
-    /// Where it starts.
+    /// The working directory.
     folder: PathBuf,
     /// What it may read and execute.
     read: Vec<PathBuf>,
@@ -65,7 +72,7 @@ pub(super) struct Confinement {
 }
 
 impl Confinement {
-    /// For a program that works in `folder` and may change nothing else.
+    /// Creates a confinement for a program that works in `folder` and may change nothing else.
     pub(super) fn new(means: &Means, folder: &Path) -> Self {
         Self {
             namespaces: means.namespaces,
@@ -78,19 +85,19 @@ impl Confinement {
         }
     }
 
-    /// In another folder than the one that it may change.
+    /// Sets a working directory other than the writable folder.
     pub(super) fn starting_in(mut self, folder: &Path) -> Self {
         folder.clone_into(&mut self.folder);
         self
     }
 
-    /// With limits.
+    /// Sets the resource limits.
     pub(super) fn limited(mut self, limits: Limits) -> Self {
         self.limits = Some(limits);
         self
     }
 
-    /// As this user, if there is one; the folder becomes its own.
+    /// Runs the program as `uid`, if given, and makes that user the owner of the folder.
     pub(super) fn owned_by(mut self, uid: Option<u32>) -> io::Result<Self> {
         if let Some(uid) = uid {
             std::os::unix::fs::chown(&self.folder, Some(uid), Some(uid))?;
@@ -99,20 +106,20 @@ impl Confinement {
         Ok(self)
     }
 
-    /// It may read and execute this too.
+    /// Also allows reading and executing these paths.
     pub(super) fn reading<P: Into<PathBuf>>(mut self, paths: impl IntoIterator<Item = P>) -> Self {
         self.read.extend(paths.into_iter().map(Into::into));
         self
     }
 
-    /// It may change this too.
+    /// Also allows changing these paths.
     pub(super) fn writing<P: Into<PathBuf>>(mut self, paths: impl IntoIterator<Item = P>) -> Self {
         self.write.extend(paths.into_iter().map(Into::into));
         self
     }
 
-    /// The command that starts `program` so; arguments may follow. It begins with an empty environment: what is secret to the
-    /// grader is in ours.
+    /// Returns the command that starts `program` in this sandbox. The caller may append arguments.
+    /// Only `environment` is passed on, because the grader's own environment contains secrets.
     pub(super) fn command(
         &self,
         program: &Path,
@@ -125,27 +132,29 @@ impl Confinement {
     }
 }
 
-/// This program, even if its file has been replaced since.
+/// Returns a path to the running executable that works even if its file has been replaced.
 pub(super) fn own_program() -> io::Result<PathBuf> {
     let image = Path::new("/proc/self/exe");
     if image.exists() { Ok(image.to_owned()) } else { std::env::current_exe() }
 }
 
-/// Those variables of ours that have these names.
+/// Returns the named variables from this process's environment.
 pub(super) fn variables(names: &[&str]) -> Vec<(OsString, OsString)> {
     names.iter().filter_map(|name| Some((OsString::from(name), std::env::var_os(name)?))).collect()
 }
 
-/// A variable, for a list of them.
+/// Builds one entry of an environment.
 pub(super) fn variable(name: &str, value: impl AsRef<OsStr>) -> (OsString, OsString) {
     (name.into(), value.as_ref().to_owned())
 }
 
-/// Begins each note about something that this machine cannot hold back.
+/// The prefix of each note about isolation that this machine cannot provide.
 pub(super) const GAP: &str = "isolation: ";
 
-/// Programs, libraries and what they need, but nobody's own files, and not `/proc`: through it, a process could write to its own
-/// memory and forge what it wants. Of `/etc` no more than the loader and the compiler ask for: root's build could read the rest.
+/// The system paths that every sandbox may read: programs, libraries and the files that they need,
+/// but no user's files. `/proc` is excluded, because a process could use it to write to its own
+/// memory and forge results. `/etc` is limited to what the loader and the compiler need, because a
+/// build running as root could read all the rest.
 const SYSTEM: [&str; 18] = [
     "/bin",
     "/etc/alternatives",
@@ -167,7 +176,7 @@ const SYSTEM: [&str; 18] = [
     "/dev/random",
 ];
 
-/// The folder of the system, if it is one, for which every run and every build may read this file.
+/// Returns the system folder, if any, that makes this file readable by every run and build.
 pub(super) fn open_to_all(file: &Path) -> Option<&'static str> {
     let file = file.canonicalize().unwrap_or_else(|_| file.to_owned());
     SYSTEM.into_iter().find(|folder| file.starts_with(folder))

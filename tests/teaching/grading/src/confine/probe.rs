@@ -15,16 +15,16 @@ use super::{CONFINE_ARGUMENT, Confinement, GAP, SYSTEM, UID_FIRST, Users, own_pr
 /// The answer of a probe that was denied access to a path that its confinement allows.
 pub(super) const LOCKED_OUT: &str = "locked out";
 
-/// The means that work here.
+/// The isolation mechanisms that work on this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Means {
     pub(super) namespaces: bool,
     pub(super) landlock: bool,
-    /// Each run can have a user of its own.
+    /// Each run can have its own UID.
     pub(super) users: bool,
     /// Processes of a run can be counted apart from all others.
     counted: bool,
-    /// The kernel knows all of Landlock that we use.
+    /// The kernel supports every Landlock feature that we use.
     whole_landlock: bool,
 }
 
@@ -53,20 +53,20 @@ impl Means {
         })
     }
 
-    /// A user for each of so many runs at the same time, where that is possible.
+    /// Reserves a UID for each of `runs` concurrent runs, if separate UIDs are supported.
     ///
     /// # Errors
-    /// If other graders have most of them.
+    /// If other graders leave too few UIDs free.
     pub(crate) fn users_for(&self, runs: usize) -> io::Result<Users> {
         if self.users { Users::take(runs) } else { Ok(Users::default()) }
     }
 
-    /// Whether a run can leave processes behind, which are then to be looked for.
+    /// Returns whether a run can leave processes behind, which must then be found and killed.
     pub(crate) fn can_leave_processes(&self) -> bool {
         !self.namespaces
     }
 
-    /// What is missing, for the report.
+    /// Returns notes for the report about missing isolation.
     pub(crate) fn gaps(&self) -> Vec<String> {
         let mut gaps = Vec::new();
         let mut gap = |text: &str| gaps.push(format!("{GAP}{text}"));
@@ -133,7 +133,7 @@ pub(super) fn is_locked_out(confinement: &Confinement) -> bool {
     trials.any(|trial| trial.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied))
 }
 
-/// What the guard of a run says of itself, if it came through.
+/// Runs the sandbox helper as a probe, and returns its output if it succeeded.
 fn answer(confinement: &Confinement) -> io::Result<Option<String>> {
     let mut command = Command::new(own_program()?);
     command.arg(CONFINE_ARGUMENT).arg(serde_json::to_string(confinement)?).arg(PROBE);

@@ -1,7 +1,9 @@
-//! The guard of a run: gives up rights, starts the program, ends as the program ends.
+//! The sandbox helper. It drops privileges, starts the program, and exits with the same status.
 //!
-//! Namespaces of processes hold for children only. So with them there are two guards: the outer one makes them and waits; the
-//! inner one is the first process in them, and when it ends, the kernel kills all that are left there, wherever they have hidden.
+//! A new PID namespace applies only to child processes, so namespaces need two helpers. The outer
+//! one creates the namespaces and waits. The inner one is the first process in them. When it exits,
+//! the kernel kills all remaining processes in the namespace, however they have detached
+//! themselves.
 
 use std::{
     env,
@@ -21,14 +23,15 @@ use nix::{
 
 use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Confinement, limits, own_program, probe};
 
-/// In place of a program: try the allowed folders, print how much of Landlock is enforced, and exit.
+/// Passed in place of a program: try the allowed folders, print how much of Landlock is enforced,
+/// and exit.
 pub(super) const PROBE: &str = "__probe";
-/// The guard itself failed; what a shell says of a program that it could not start.
+/// The exit status if the helper itself fails. Shells use it for a program that cannot be started.
 const NOT_STARTED: i32 = 126;
 /// A process ended by signal N is reported as this + N.
 const SIGNALLED: i32 = 128;
 
-/// The process of a guard. Does not return.
+/// The entry point of the sandbox helper. Does not return.
 pub(crate) fn main() -> ! {
     match guard() {
         Ok(code) => end_as(code),
@@ -39,10 +42,11 @@ pub(crate) fn main() -> ! {
     }
 }
 
-/// Ends as the program did, so that our parent learns it.
+/// Exits with the program's status or signal, so that the parent process sees it.
 fn end_as(code: i32) -> ! {
     if let Some(signal) = code.checked_sub(SIGNALLED).and_then(|number| Signal::try_from(number).ok()) {
-        // The first process of a namespace is deaf to its own signals: it ends with the code instead.
+        // The first process of a namespace ignores its own signals, so it exits with the code
+        // instead.
         raise(signal).ok();
     }
     exit(code)
@@ -73,7 +77,7 @@ fn guard() -> io::Result<i32> {
     }
 }
 
-/// Starts the program and waits for it, and for whatever it leaves to us.
+/// Starts the program and waits for it, reaping any orphans meanwhile.
 fn run(confinement: &Confinement, program: &OsStr, arguments: &[OsString]) -> io::Result<i32> {
     let child = Command::new(program).args(arguments).current_dir(&confinement.folder).spawn()?;
     let pid = i32::try_from(child.id()).map_err(io::Error::other)?;
@@ -110,8 +114,8 @@ mod system {
         Ok(prctl::set_pdeathsig(Signal::SIGKILL)?)
     }
 
-    /// Of processes for what we start from now on, of the rest at once. A user other than root becomes the only user of a namespace
-    /// of users, as the same user as before.
+    /// Enters new namespaces. The PID namespace applies to future children, and the others apply at
+    /// once. A non-root user also enters a user namespace as its only user, with the same UID.
     pub(super) fn enter_namespaces() -> io::Result<()> {
         let (uid, gid) = (geteuid(), getegid());
         let fresh = CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWIPC;
@@ -124,7 +128,7 @@ mod system {
         fs::write("/proc/self/gid_map", format!("{gid} {gid} 1"))
     }
 
-    /// Returns how much of Landlock the kernel knows, in the words of the probe.
+    /// Drops privileges, and returns the probe's word for how much of Landlock the kernel enforces.
     pub(super) fn give_up_rights(confinement: &Confinement) -> io::Result<&'static str> {
         let alone = confinement.uid.is_some() || confinement.namespaces && !geteuid().is_root();
         if let Some(uid) = confinement.uid {
@@ -132,9 +136,9 @@ mod system {
             setgid(Gid::from_raw(uid))?;
             setuid(Uid::from_raw(uid))?;
         }
-        // After the change of the user, which would undo it.
+        // This must follow the change of UID, which would reset it.
         die_with_parent()?;
-        // Orphans of the run come to us, not to the first process of the machine.
+        // Adopt the run's orphans, which would otherwise go to the machine's init process.
         prctl::set_child_subreaper(true)?;
         prctl::set_no_new_privs()?;
         if let Some(limits) = confinement.limits {
@@ -145,7 +149,7 @@ mod system {
         } else {
             "none"
         };
-        // Nobody looks into the memory of the guard.
+        // Prevent other processes from reading the helper's memory.
         prctl::set_dumpable(false)?;
         Ok(landlock)
     }

@@ -1,7 +1,8 @@
-//! Users for runs: numbers that nobody else on this machine uses at the same time.
+//! Reserves UIDs for runs, so that no two graders on this machine use the same UID at once.
 //!
-//! The kernel counts processes by user. If two graders gave their runs the same one, the processes of one submission would be missing in the
-//! other's run. So each number has a file that is locked while it is in use.
+//! The kernel counts processes per user. If two graders used the same UID, one submission's
+//! processes would count against the other's limit. Each UID therefore has a file that is locked
+//! while the UID is in use.
 
 use std::{
     env, fs, io,
@@ -11,21 +12,21 @@ use std::{
 use super::UID_FIRST;
 use crate::lock::Lock;
 
-/// Debian keeps this many numbers free.
+/// Debian leaves this many UIDs unassigned.
 const UIDS: u32 = 500;
 const FOLDER: &str = "lab-grade-users";
 
-/// Numbers in use by us.
+/// UIDs reserved by this grader.
 #[derive(Debug, Default)]
 pub(crate) struct Users {
     taken: Vec<(u32, Lock)>,
 }
 
 impl Users {
-    /// Takes `count` numbers that are free.
+    /// Reserves `count` free UIDs.
     ///
     /// # Errors
-    /// If there are not so many, or nothing can be written where the locks are.
+    /// If too few are free, or the folder of lock files is not writable.
     pub(super) fn take(count: usize) -> io::Result<Self> {
         Self::take_in(&folder()?, count)
     }
@@ -50,13 +51,14 @@ impl Users {
         Ok(Self { taken })
     }
 
-    /// That of the runs in this slot; `None`: they have ours.
+    /// Returns the UID for runs in this slot, or `None` if they run with the grader's UID.
     pub(crate) fn of(&self, slot: usize) -> Option<u32> {
         self.taken.get(slot).map(|(uid, _)| *uid)
     }
 }
 
-/// The same for all graders: root alone writes to the first.
+/// Returns the folder of lock files that all graders share. Only root can write to the first
+/// choice.
 fn folder() -> io::Result<PathBuf> {
     let places = [PathBuf::from("/run").join(FOLDER), env::temp_dir().join(FOLDER)];
     let mut refused = io::Error::other("no folder");

@@ -11,19 +11,19 @@ use tempfile::TempDir;
 
 use crate::submission::archive;
 
-/// Where tests, manifests and lower labs are as the course has them.
+/// A workspace with the course's original tests, manifests and earlier labs.
 pub(super) enum Given {
-    /// Out of the archive that every handout has.
+    /// Unpacked from the archive that every handout contains.
     Unpacked(TempDir),
-    /// This is no handout, but what handouts are made from.
+    /// The current workspace, which is the source of handouts and not itself a handout.
     Here(PathBuf),
 }
 
 impl Given {
-    /// Looks what was handed out with this workspace.
+    /// Finds the original files of this workspace.
     ///
     /// # Errors
-    /// If that cannot be read any more.
+    /// If they can no longer be read.
     pub(super) fn of(workspace: &Path) -> io::Result<Self> {
         let packed = workspace.join(GIVEN);
         if !packed.is_file() {
@@ -31,7 +31,8 @@ impl Given {
         }
         let broken = |why: String| io::Error::other(format!("{}: {why}", packed.display()));
         let folder = archive::unpack(&packed).map_err(broken)?;
-        // A handout's lock file has crates that only its absent labs need. Graded builds change no lock file, so it is done here.
+        // A handout's lock file lists crates that only the omitted labs need. Graded builds may not
+        // change the lock file, so update it here.
         let mut cargo = Command::new("cargo");
         cargo.args(["update", "--workspace", "--offline", "--quiet"]).current_dir(folder.path());
         let output = cargo.stdin(Stdio::null()).output()?;

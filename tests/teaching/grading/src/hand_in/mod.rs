@@ -1,7 +1,8 @@
-//! `lab hand-in`: the archive that a course wants, and what it will get for it.
+//! `lab hand-in`: creates the archive to submit, and shows the points that it will get.
 //!
-//! The archive has what counts and nothing else. Then it is graded as the course will do it: unpacked again, and built into the workspace as it
-//! was handed out ([`given`]), whatever has become of tests and manifests since.
+//! The archive contains only the files that count. It is then graded as the course will grade it:
+//! unpacked, and built in the workspace as it was handed out ([`given`]). Later changes to tests
+//! and manifests therefore have no effect.
 
 mod given;
 mod output;
@@ -36,7 +37,7 @@ use super::{
 };
 use given::Given;
 
-/// Below the options.
+/// Help text shown below the options.
 pub const HELP: &str = "\
   lab hand-in                    the archive, what is in it, and its points
   lab hand-in --only-archive     without running a test
@@ -71,10 +72,10 @@ pub struct Options {
     only_archive: bool,
 }
 
-/// Makes the archive, says what is in it, and grades it. Returns the exit code.
+/// Creates the archive, lists its contents, and grades it. Returns the exit code.
 ///
 /// # Errors
-/// If a file cannot be written, or the machine does not do what it must.
+/// If a file cannot be written, or a system operation fails.
 pub fn hand_in(options: &Options) -> io::Result<u8> {
     let Some(workspace) = handout::around().or_else(handout::find) else {
         return refuse("the workspace is not here: call this from inside it".into());
@@ -134,7 +135,8 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     Ok(code)
 }
 
-/// What is handed in: as said, or as the policy says, or the lab that this workspace was made for.
+/// Returns the labs to hand in: those on the command line, or else those in the policy, or else the
+/// lab that this workspace was made for.
 fn labs(options: &Options, policy: Option<&Path>, submission: &Submission) -> Result<Vec<Lab>, String> {
     let policy = policy.map(|file| Policy::read(Some(file), None, &suites::cases())).transpose()?;
     let said = Some(options.lab.clone()).filter(|labs| !labs.is_empty());
@@ -153,7 +155,7 @@ fn name(labs: &[Lab]) -> String {
     labs.iter().fold("lab".to_owned(), |name, lab| format!("{name}-{}", lab.pattern()))
 }
 
-/// The same files make the same archive, byte for byte.
+/// Packs the files reproducibly, so the same files always give the same bytes.
 fn packed(files: &Files) -> io::Result<Vec<u8>> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (path, bytes) in files {

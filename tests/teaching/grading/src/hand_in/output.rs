@@ -1,4 +1,4 @@
-//! What a student reads on the terminal.
+//! The terminal output of `lab hand-in`.
 
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use crate::{
     text::{self, clean, first_line},
 };
 
-/// What is in the archive, and what is not, and why.
+/// Lists what the archive contains, and what was left out and why.
 pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab], manifest: &Manifest) -> String {
     let files = &submission.files;
     let bytes: usize = files.values().map(Vec::len).sum();
@@ -28,7 +28,7 @@ pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab], man
     )
 }
 
-/// Points by part, and the first line on each test that has lost some.
+/// Lists the points of each part, with the first line of each failed test's message.
 pub(super) fn points(grade: &Grade) -> String {
     if let Some(why) = grade.build.error() {
         return clean(why);

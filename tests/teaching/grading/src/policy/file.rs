@@ -1,4 +1,4 @@
-//! A policy as it is written: every key may be missing, none may be unknown.
+//! The structure of a policy file. Every key is optional, and unknown keys are errors.
 
 use std::collections::BTreeMap;
 
@@ -52,14 +52,14 @@ pub(super) struct Limits {
     pub(super) processes: Option<Spanned<u64>>,
 }
 
-/// `lab grade-all` takes this from the points of the tests.
+/// The late penalty, which `lab grade-all` deducts from the points of the tests.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Late {
     pub(super) percent: Option<Spanned<f64>>,
 }
 
-/// What can be said of all tests, of a part, or of one.
+/// Settings for all tests, for a part, or for one test.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Entry {
@@ -79,7 +79,8 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// What is said here, or else in `general`; but points are not inherited: a part's are not a test's.
+    /// Returns these settings, with missing ones taken from `general`. Points are not inherited,
+    /// because a part's points are not those of each test.
     pub(super) fn over(&self, general: &Self) -> Self {
         macro_rules! first {
             ($($key:ident),*) => { Self { points: None, $($key: self.$key.clone().or_else(|| general.$key.clone())),* } };

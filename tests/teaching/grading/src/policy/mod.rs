@@ -1,6 +1,7 @@
-//! How the staff wants it: a TOML file becomes the list of tests with their seeds, limits and points.
+//! The grading policy: turns a TOML file into a list of tests with their seeds, limits and points.
 //!
-//! Everything that can be wrong with it is found here, before anything is built, with its line.
+//! Every error in the policy is found here, before anything is built, and is reported with its
+//! line.
 
 mod file;
 mod overview;
@@ -19,14 +20,14 @@ use handout::Lab;
 use protocol::TestCase;
 use runner::output::note;
 
-/// The policy that holds where none is given, with its comments.
+/// The text of the default policy, with its comments.
 pub(super) const DEFAULT: &str = include_str!("../../../policy/default.toml");
-/// The largest policy.
+/// The size limit of a policy file.
 const BYTES_MAX: u64 = 1_000_000;
-/// Hidden seeds may come from here.
+/// The environment variable that can supply hidden seeds.
 pub(super) const HIDDEN_SEEDS: &str = "LAB_HIDDEN_SEEDS";
 
-/// A policy that has been understood.
+/// A parsed and validated policy.
 #[derive(Debug)]
 pub(super) struct Policy {
     /// Its text.
@@ -39,20 +40,20 @@ pub(super) struct Policy {
     pub(super) total: Duration,
     /// Wall time for the build.
     pub(super) build: Duration,
-    /// Which people may see the build's output and the notes.
+    /// Who may see the build's output and the notes.
     pub(super) visibility: Visibility,
-    /// Of the points, for each late day.
+    /// The penalty per late day, as a percentage of the points.
     pub(super) late_percent: f64,
-    /// Fastest submissions are wanted.
+    /// Whether to produce a leaderboard.
     pub(super) leaderboard: bool,
 }
 
 /// Where a policy comes from.
 pub(super) struct Source<'a> {
-    /// What messages call it.
+    /// The policy's name in error messages.
     pub(super) name: String,
     pub(super) text: String,
-    /// Files that it names are seen from here.
+    /// The folder that paths in the policy are relative to.
     pub(super) folder: &'a Path,
     /// What [`HIDDEN_SEEDS`] holds.
     pub(super) hidden: Option<String>,
@@ -62,7 +63,7 @@ impl Policy {
     /// Reads the policy in `path`, or the default one.
     ///
     /// # Errors
-    /// What is wrong with it, for people.
+    /// Returns a message that says what is wrong with the policy.
     pub(super) fn read(
         path: Option<&Path>,
         hidden: Option<String>,
@@ -88,7 +89,7 @@ impl Policy {
 }
 
 impl Source<'_> {
-    /// A complaint about what is at this position.
+    /// Formats an error message with the line number of byte offset `at`.
     fn complain(&self, at: usize, message: &str) -> String {
         let line =
             self.text.as_bytes()[..at.min(self.text.len())].iter().filter(|byte| **byte == b'\n').count() + 1;
@@ -96,7 +97,7 @@ impl Source<'_> {
     }
 }
 
-/// The lab of a part of the course; `None` for what is no lab.
+/// Returns the lab that a part belongs to, or `None` if it belongs to no lab.
 pub(super) fn lab_of(part: &str) -> Option<Lab> {
     Lab::ALL.into_iter().find(|lab| lab.parts().contains(&part))
 }

@@ -1,4 +1,4 @@
-//! What a policy comes to: `lab grade --check-policy FILE`.
+//! Summarizes a policy for `lab grade --check-policy FILE`.
 
 use super::{Planned, Policy, lab_of};
 use crate::{
@@ -7,7 +7,8 @@ use crate::{
 };
 
 impl Policy {
-    /// A table: for each part and for all of them points, tests and runs, and how much of it students do not see.
+    /// Returns a table of the points, tests, runs, hidden runs and hidden tests, by part and in
+    /// total.
     pub(crate) fn overview(&self) -> String {
         let mut tests = self.tests.clone();
         if let Some(labs) = &self.labs {

@@ -1,4 +1,4 @@
-//! From what is written to what is to be done.
+//! Turns the settings of a policy file into a plan for each test.
 
 use std::time::Duration;
 
@@ -23,12 +23,13 @@ use crate::{
 };
 use handout::Lab;
 
-/// Eleven days: every sum of times stays in range.
+/// About eleven days, which is small enough that no sum of times overflows.
 const SECONDS_MAX: f64 = 1e6;
 const RUNS_MAX: u64 = 100_000;
 const SIZE_MAX: u64 = 1 << 24;
-/// A run that burns time from first to last reaches both limits, and the verdict must not depend on which strikes first: a run that is over its
-/// time still asks where its code is, and that code goes on burning meanwhile.
+/// Extra CPU time for a run that has exceeded its wall time. Such a run still has to find out where
+/// its code is stuck, and that code keeps using the CPU meanwhile. A busy loop reaches both limits,
+/// and the verdict must not depend on which limit it reaches first.
 const LAST_WORDS: Duration = Duration::from_secs(20);
 
 /// A seed, and whether students may know it.
@@ -49,10 +50,10 @@ pub(crate) struct Planned {
     pub(crate) clock: Clock,
     /// Wall time of a run.
     pub(crate) wall: Duration,
-    /// What else a run may use.
+    /// The other resource limits of a run.
     pub(crate) limits: Limits,
     pub(crate) visibility: Visibility,
-    /// Of a bounded scenario: no schedule with at most so many faults may break it.
+    /// For a bounded scenario, the test must pass every schedule with at most this many faults.
     pub(crate) faults: usize,
     /// If true, warnings fail this test even if it is an official one.
     pub(crate) strict: bool,
@@ -94,7 +95,7 @@ fn either<'a, T>(own: &'a Option<T>, usual: &'a Option<T>) -> &'a T {
     own.as_ref().or(usual.as_ref()).expect("the default policy has every limit")
 }
 
-/// Without the names of Rust's types.
+/// Replaces Rust type names in an error message with plain words.
 fn plainly(complaint: &str) -> String {
     complaint
         .replace("expected u64", "expected a whole number, 0 or more")
@@ -104,12 +105,12 @@ fn plainly(complaint: &str) -> String {
 struct Planner<'a> {
     source: &'a Source<'a>,
     file: &'a File,
-    /// The default policy, for what is not said.
+    /// The default policy, which supplies missing settings.
     general: &'a File,
     seeds: Seeds,
 }
 
-/// For a name that no test has.
+/// Returns the error message for an unknown test name.
 fn unknown(all: &[TestCase], name: &str) -> String {
     let named = all.iter().filter(|case| lab_of(case.part).is_some()).map(|case| case.name);
     let hint =
@@ -123,7 +124,8 @@ fn unknown(all: &[TestCase], name: &str) -> String {
 }
 
 impl Planner<'_> {
-    /// A misspelt name would silently be worth nothing.
+    /// Rejects unknown names of parts and tests, because a misspelled name would silently be
+    /// ignored.
     fn check_names(&self, all: &[TestCase]) -> Result<(), String> {
         for name in self.file.part.keys() {
             if lab_of(name.get_ref()).is_none() {
@@ -180,7 +182,7 @@ impl Planner<'_> {
         cases.iter().map(|case| self.test(case, sharing.get(case.part).copied().unwrap_or(1))).collect()
     }
 
-    /// What is said of this very test.
+    /// Returns the settings under this test's own name.
     fn named(&self, case: &TestCase) -> Option<&Entry> {
         self.file.test.iter().find(|(name, _)| is_called(case, name.get_ref())).map(|(_, entry)| entry)
     }
@@ -189,7 +191,7 @@ impl Planner<'_> {
         self.named(case).and_then(|entry| entry.points.as_ref())
     }
 
-    /// All that is said of this test, the most particular first.
+    /// Merges all settings that apply to this test. The most specific setting wins.
     fn entry(&self, case: &TestCase) -> Entry {
         let nothing = Entry::default();
         let part = self.file.part.get(case.part).unwrap_or(&nothing);
@@ -201,13 +203,14 @@ impl Planner<'_> {
             _ => None,
         };
         if let Some((here, shipped)) = of_kind {
-            // They have other numbers of runs than the tests of their part, which a rule such as `18 of 20` is made for.
+            // Do not inherit the part's rule. A rule such as `18 of 20` is meant for the part's
+            // other tests, which have a different number of runs.
             let part = Entry { rule: None, ..part.clone() };
             let own = self.named(case).unwrap_or(&nothing).over(here).over(&part);
             return own.over(shipped).over(&entry).over(&self.general.defaults);
         }
-        // What the default policy says of a part knows less than what this one says of all tests, except that Lab 1 is
-        // slow by nature.
+        // The user's `[defaults]` normally override the default policy's settings for a part. Lab 1
+        // is the exception, because it is inherently slow.
         if case.real_clock {
             let own = self.named(case).unwrap_or(&nothing).over(part);
             return own.over(shipped).over(&entry).over(&self.general.defaults);
@@ -252,7 +255,8 @@ impl Planner<'_> {
         })
     }
 
-    /// Elsewhere it would silently mean nothing.
+    /// Returns the `faults` setting. It is rejected outside bounded scenarios, where it has no
+    /// effect.
     fn faults(&self, case: &TestCase, entry: &Entry) -> Result<usize, String> {
         match &entry.faults {
             None => Ok(0),
@@ -297,7 +301,7 @@ impl Planner<'_> {
     }
 
     fn blame<T>(&self, value: &Spanned<T>, message: &str) -> String {
-        // A value of the default policy cannot be wrong, so it is in this file.
+        // The default policy is always valid, so a bad value must come from the user's file.
         self.source.complain(value.span().start, message)
     }
 
@@ -326,7 +330,7 @@ impl Planner<'_> {
     }
 }
 
-/// The name that no other test has.
+/// Returns a test's unique name, which includes its part.
 pub(crate) fn full_name(case: &TestCase) -> String {
     format!("{}/{}", case.part, case.name)
 }

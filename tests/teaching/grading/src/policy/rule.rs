@@ -5,14 +5,14 @@
 pub(crate) enum Rule {
     /// Every run must pass.
     All,
-    /// So many must pass.
+    /// At least this many runs must pass.
     AtLeast(u64),
-    /// By the share of runs that pass.
+    /// Points are proportional to the share of runs that pass.
     Fraction,
 }
 
 impl Rule {
-    /// Reads `all`, `fraction` or `4 of 5` for a test with so many runs.
+    /// Parses `all`, `fraction` or `4 of 5` for a test with `runs` runs.
     pub(super) fn parse(text: &str, runs: u64) -> Result<Self, String> {
         match text.trim() {
             "all" => return Ok(Self::All),
@@ -53,7 +53,7 @@ impl Rule {
         }
     }
 
-    /// In words, `planned` being the number of runs.
+    /// Formats the rule for a test with `planned` runs.
     pub(crate) fn words(self, planned: u64) -> String {
         match self {
             Self::All => "all".to_owned(),

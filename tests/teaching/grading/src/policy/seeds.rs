@@ -1,11 +1,11 @@
-//! Which seeds there are.
+//! The public and hidden seeds of a policy.
 
 use std::path::Path;
 
 use super::{HIDDEN_SEEDS, Source, file};
 use crate::confine::open_to_all;
 
-/// A million seeds and more.
+/// The size limit of the seed file, enough for over a million seeds.
 const BYTES_MAX: u64 = 16_000_000;
 
 /// The seeds of a policy.
@@ -35,7 +35,7 @@ impl Seeds {
         Ok(Self { first, listed, hidden, reveal })
     }
 
-    /// So many public ones.
+    /// Returns the first `count` public seeds.
     pub(super) fn public(&self, source: &Source<'_>, count: u64) -> Result<Vec<u64>, String> {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
@@ -53,7 +53,8 @@ fn in_file(path: &Path) -> Result<Vec<u64>, String> {
     numbers(&plain_text::read(path, BYTES_MAX).map_err(|error| error.to_string())?)
 }
 
-/// Numbers with anything but letters between them. An error does not quote the text, which is secret.
+/// Parses numbers separated by anything except letters. Errors do not quote the text, because it is
+/// secret.
 fn numbers(text: &str) -> Result<Vec<u64>, String> {
     let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
     words.map(|word| word.parse().map_err(|_| "not all that is in it are seeds (numbers)".into())).collect()

@@ -1,7 +1,8 @@
-//! What students may know of a policy: the text that a handout carries, and the same in words for its page.
+//! The students' view of a policy: the policy file in a handout, and a description for its page.
 //!
-//! Secret seeds, hidden tests and tests of the staff's own stay out. A test has as many runs at home as in the course: in the place of secret seeds there are further
-//! public ones, so that its rule means the same.
+//! Hidden seeds, hidden tests and the staff's own tests are omitted. Additional public seeds
+//! replace the hidden ones, so a test has as many runs at home as in the course, and its rule means
+//! the same.
 
 use handout::{Lab, Rules};
 use itertools::Itertools;
@@ -14,11 +15,11 @@ use crate::{
     text::points,
 };
 
-/// At home nobody is in a hurry, and a first build takes its time.
+/// Generous limits, because students at home are in no hurry and a first build is slow.
 const LIMITS: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
 
 impl Policy {
-    /// What the handout of this lab has of it. `all` are the tests that there are.
+    /// Returns the rules for this lab's handout. `all` lists every existing test.
     pub(crate) fn for_students(&self, lab: Lab, all: &[TestCase]) -> Rules {
         let is_its = |case: &TestCase| lab_of(case.part) == Some(lab);
         let tests = self.tests.iter().filter(|test| is_its(&test.case));
@@ -83,7 +84,7 @@ fn is_shown(test: &Planned) -> bool {
     test.visibility == Visibility::Visible && !is_my_test(test.case.name)
 }
 
-/// As many public seeds as the longest test has runs: those of the course, and then others.
+/// Returns enough public seeds for the test with the most runs, starting with the course's seeds.
 fn seeds(shown: &[Planned]) -> Vec<u64> {
     let most = shown.iter().map(|test| test.seeds.len()).max().unwrap_or(1);
     let public =
@@ -92,7 +93,7 @@ fn seeds(shown: &[Planned]) -> Vec<u64> {
     public.iter().copied().chain((1..).filter(|seed| !public.contains(seed))).take(most).collect()
 }
 
-/// How often tests are run, and what is asked of the runs.
+/// Describes how often the tests run, and how many runs must pass.
 fn runs(tests: &[Planned]) -> String {
     let words = |test: &Planned| match (test.seeds.len(), test.rule) {
         (1, _) => "1 run".to_owned(),

@@ -1,4 +1,4 @@
-//! What a policy makes of the tests.
+//! Tests of how a policy is turned into planned tests.
 
 use protocol::{Clock, Kind, course::is_my_test};
 
@@ -58,7 +58,7 @@ fn the_more_particular_word_counts() {
     };
     assert_eq!(runs("2A", Kind::Official).collect::<Vec<_>>(), [3, 4, 3]);
     assert!(runs("2B", Kind::Official).all(|runs| runs == 2));
-    // What takes real time has a number of its own.
+    // Threaded tests take real time, so they have their own number of runs.
     assert!(runs("2B", Kind::Threaded).eq([1]));
     let twice = planned("[defaults]\nruns = 9\n[threaded]\nruns = 2\n", None);
     assert!(twice.iter().filter(|test| test.case.kind == Kind::Threaded).all(|test| test.seeds.len() == 2));
@@ -108,7 +108,8 @@ fn secrets_stay_out_of_complaints() {
     assert!(!error.contains("4711"), "{error}");
 }
 
-/// Goal: a rule for twenty runs is no obstacle for tests that have one. Method: say it in both places where the page does.
+/// Goal: a rule for twenty runs does not break tests that have one run. Method: set the rule in
+/// both places that the documentation shows.
 #[test]
 fn a_forgiving_rule_is_for_the_tests_that_have_so_many_runs() {
     for text in ["[defaults]\nrule = \"18 of 20\"\n", "[part.2B]\nrule = \"18 of 20\"\n"] {
@@ -121,7 +122,8 @@ fn a_forgiving_rule_is_for_the_tests_that_have_so_many_runs() {
     }
 }
 
-/// Goal: examples of one's own cost nobody points. Method: they are graded if they are named, and not by `extra`.
+/// Goal: the example custom tests cost nobody points. Method: check that they are graded if named,
+/// but not through `extra`.
 #[test]
 fn tests_of_ones_own_are_graded_by_name_only() {
     let mine = |text: &str| planned(text, None).iter().filter(|test| is_my_test(test.case.name)).count();

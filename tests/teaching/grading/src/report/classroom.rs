@@ -10,7 +10,7 @@ use crate::{
     text::{Keep, shorten},
 };
 
-/// So much of a failure is shown.
+/// The maximum number of lines shown for a failure.
 const LINES_MAX: usize = 20;
 /// Results travel in an environment variable per part, and Linux allows 128 KiB for one.
 const BYTES_MAX: usize = 2000;
@@ -37,9 +37,9 @@ pub(crate) struct Part {
 /// The output of a step.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct StepResult {
-    /// Of the format.
+    /// The version of the format.
     version: u32,
-    /// Of all tests together.
+    /// The combined status of all tests.
     status: Word,
     max_score: f64,
     pub(crate) tests: Vec<StepTest>,
@@ -55,19 +55,19 @@ pub(crate) struct StepTest {
     pub(crate) message: String,
 }
 
-/// How it went, in a word.
+/// The outcome of a test or part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Word {
     /// All points.
     Pass,
-    /// Fewer.
+    /// Less than all points.
     Fail,
     /// Not known: it was not run, or a fault kept it from being graded.
     Error,
 }
 
-/// The file. `grade` must be a copy for students.
+/// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     json(&Classroom { parts: grade.parts().map(|one| part(grade, &one)).collect() })
 }
@@ -97,7 +97,7 @@ fn step_test(grade: &Grade, test: &TestGrade) -> StepTest {
 }
 
 impl Part {
-    /// The tests of the part, if the result is what this file writes.
+    /// Decodes the tests of the part, or returns `None` if the result is malformed.
     pub(crate) fn tests(&self) -> Option<Vec<StepTest>> {
         let json = STANDARD.decode(&self.result).ok()?;
         Some(serde_json::from_slice::<StepResult>(&json).ok()?.tests)

@@ -1,4 +1,4 @@
-//! The result of a test, in words for people.
+//! Describes the result of a test for human readers.
 
 use protocol::{Clock, Failure, Kind};
 use runner::{failure, output::indented, select, suites};
@@ -9,13 +9,13 @@ use crate::{
     text::first_line,
 };
 
-/// So many failed runs of a test are shown in full. The rest are probably the same again.
+/// The number of a test's failed runs that are shown in full. The rest probably repeat them.
 const RUNS_MAX: usize = 3;
 
 /// One line: how many runs failed, and what the rule asks for.
 pub(super) fn verdict(test: &TestGrade) -> String {
     let (failed, done) = (test.failures().count(), test.runs.len());
-    // Where the verdict is certain, or the time is over, runs are left out.
+    // Runs are skipped once the verdict is certain or time has run out.
     let planned =
         if (done as u64) < test.planned { format!(", {} were planned", test.planned) } else { String::new() };
     let fault = first_line(test.fault().unwrap_or_default());
@@ -32,7 +32,8 @@ pub(super) fn test(test: &TestGrade) -> String {
     runs(test) + &cause(test, usize::MAX)
 }
 
-/// The smallest cause of the first failure. It ends with the failure, so if it has too many lines the first ones are left out.
+/// Describes the smallest cause of the first failure. If it is too long, the first lines are
+/// omitted, because the failure is at the end.
 pub(super) fn cause(test: &TestGrade, lines_max: usize) -> String {
     let more = test.cause.len().saturating_sub(lines_max);
     let left_out =
@@ -43,7 +44,7 @@ pub(super) fn cause(test: &TestGrade, lines_max: usize) -> String {
     }
 }
 
-/// The verdict, and the first failures in full; or what helps if there is no verdict.
+/// Returns the verdict and the first failures in full, or the suggested fix if there is no verdict.
 pub(super) fn runs(test: &TestGrade) -> String {
     let mut text = verdict(test) + "\n";
     if let Some((_, fix)) = test.fault().and_then(|fault| fault.split_once('\n')) {
@@ -56,7 +57,7 @@ pub(super) fn runs(test: &TestGrade) -> String {
     }
 }
 
-/// A run that failed.
+/// Describes a failed run.
 pub(super) fn run(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String {
     let mut text = failure::report_of(&test.name, failure);
     if !run.output.is_empty() {

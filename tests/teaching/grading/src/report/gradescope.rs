@@ -1,6 +1,7 @@
-//! Gradescope's `results.json`: the fields of its specification, and no others.
+//! Gradescope's `results.json`, with only the fields in its specification.
 //!
-//! A score for the whole submission would override those of the tests. So there is one only where a test has none.
+//! An overall score would override the tests' scores, so it is written only if some test has no
+//! score.
 
 use serde::Serialize;
 
@@ -24,7 +25,7 @@ struct Results {
 
 #[derive(Serialize)]
 struct Test {
-    /// None for what is ungraded: that is not worth nothing.
+    /// `None` for an ungraded test, which is different from zero points.
     #[serde(skip_serializing_if = "Option::is_none")]
     score: Option<f64>,
     max_score: f64,
@@ -44,10 +45,11 @@ struct Entry {
     order: &'static str,
 }
 
-/// The file. `grade` must be a copy for students.
+/// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let open = grade.visibility == Visibility::Visible;
-    // A text that is not for everybody becomes a test without points, since only tests say which people may see them.
+    // Only tests have a visibility, so restricted build output is reported as a test without
+    // points.
     let closed = (!open).then(|| build_test(grade));
     let numbered = grade.parts().flat_map(|part| (1..).zip(part.tests).map(numbered));
     let tests: Vec<Test> = closed.into_iter().chain(numbered).collect();
@@ -70,7 +72,7 @@ fn numbered((number, test): (usize, &TestGrade)) -> Test {
     Test {
         score: (test.status != Status::Ungraded).then_some(test.points),
         max_score: test.points_max,
-        // There is no third word; the output says that it was not run.
+        // Gradescope has no third status, so the output explains that the test was not run.
         status: match test.status {
             Status::Passed => Some("passed"),
             Status::Failed | Status::NotRun => Some("failed"),
@@ -101,7 +103,7 @@ fn build_test(grade: &Grade) -> Test {
     }
 }
 
-/// How far it got, what the compiler said, and the notes.
+/// Returns the progress, the compiler's errors, and the notes.
 fn overview(grade: &Grade) -> String {
     let build = grade.build.error().map_or_else(String::new, |error| format!("{error}\n"));
     grade.notes.iter().fold(progress(grade) + &build, |text, note| text + "note: " + note + "\n")

@@ -15,11 +15,11 @@ struct Header<'a> {
     grade: u32,
     submission: &'a str,
     build: &'static str,
-    /// What the compiler or the refusal said.
+    /// The compiler's errors, or the reason for the refusal.
     #[serde(skip_serializing_if = "str::is_empty")]
     build_output: &'a str,
     notes: &'a [String],
-    /// Lines that follow before the summary.
+    /// The number of test lines before the summary.
     tests: usize,
 }
 
@@ -60,7 +60,7 @@ struct Summary {
     wall_seconds: f64,
 }
 
-/// The file. `grade` must be a copy for students.
+/// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let header = Header {
         grade: 1,

@@ -7,12 +7,12 @@ use crate::{
     text::{Keep, points, shorten},
 };
 
-/// So much of a test's failures is shown.
+/// The maximum number of lines shown for a test's failures.
 const LINES_MAX: usize = 20;
-/// What Markdown would read as something else than itself.
+/// Characters that must be escaped in Markdown.
 const SPECIAL: [char; 14] = ['\\', '`', '*', '_', '[', ']', '<', '>', '#', '|', '~', '!', '&', '$'];
 
-/// The file. `grade` must be a copy for students.
+/// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let totals = grade.totals();
     let (got, of) = (points(totals.points), points(totals.points_max));
@@ -53,7 +53,7 @@ fn escaped(text: &str) -> String {
     text.replace('\n', " ").chars().flat_map(escape).collect()
 }
 
-/// `text` as it is, between fences that are longer than any in it.
+/// Puts `text` in a code block whose fences are longer than any run of backticks in it.
 fn fenced(text: &str) -> String {
     let longest = text.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);

@@ -1,4 +1,5 @@
-//! Reports: one result, many files. Each writer is a pure function of the [`Grade`], with sums from [`crate::summary`] and words from `describe`.
+//! Writes one grade in many formats. Each writer is a pure function of the [`Grade`], and takes its
+//! sums from [`crate::summary`] and its descriptions from `describe`.
 //!
 //! | file | for | written by |
 //! | --- | --- | --- |
@@ -10,10 +11,11 @@
 //! | `summary.md` | people, in a browser | `markdown` |
 //! | `official.txt` | scripts made for the course's output | `official` |
 //! | `for-students/grade.html` | the student | `page` |
-//! | `grade.json` | staff alone: everything, hidden seeds too | this file |
+//! | `grade.json` | staff only: everything, including hidden seeds | this file |
 //!
-//! What a student may see is decided by `redact`, and nowhere else. Gradescope shows `results.json` as the policy says, so that file has words of hidden
-//! tests in it. The folder `for-students` has nothing but what may be sent as it is.
+//! Only `redact` decides what a student may see. Gradescope enforces the policy's visibility
+//! itself, so `results.json` includes the output of hidden tests. Everything in the folder
+//! `for-students` can be sent to the student as it is.
 
 pub(super) mod classroom;
 mod describe;
@@ -34,18 +36,19 @@ use std::{fs, io, path::Path};
 
 use crate::{batch::Standing, files::replace, result::Grade};
 
-/// The file that staff alone may see, and that says whether a submission was graded to its end.
+/// The full report, for staff only. It records whether grading finished.
 pub(super) const COMPLETE: &str = "grade.json";
 /// The file that `lab grade-step` reads.
 pub(super) const CLASSROOM: &str = "classroom.json";
 
-/// A report: file name, whether its reader knows about visibility, and its writer.
+/// A report's file name, whether its consumer enforces visibility, and its writer.
 type Report = (&'static str, bool, fn(&Grade) -> Vec<u8>);
 
 /// The page for the student, in a folder of its own.
 pub(super) const PAGE: &str = "for-students/grade.html";
 
-/// All that is made from the copy for students. The first one is what a global time-out must find.
+/// The reports made from the redacted grade. The one that must exist after a global timeout is
+/// first.
 const FOR_STUDENTS: [Report; 7] = [
     ("results.json", true, gradescope::write),
     (CLASSROOM, false, classroom::write),
@@ -56,15 +59,16 @@ const FOR_STUDENTS: [Report; 7] = [
     ("official.txt", false, official::write),
 ];
 
-/// Writes all reports of `grade` into the folder `out`, which is made if it is not there. Each file is whole at any time,
-/// whatever happens to this process: the old one or the new one.
+/// Writes all reports of `grade` into the folder `out`, creating it if necessary. Each file is
+/// replaced atomically, so it is complete even if this process is killed.
 pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     fs::create_dir_all(out)?;
     for (name, bytes) in for_students(grade) {
         replace(&out.join(name), &bytes)?;
     }
     write_page(grade, &[], out)?;
-    // The last one: where it says that nothing is left to be done, the others are complete.
+    // Write this file last, so that the other reports are complete if it says that grading
+    // finished.
     replace(&out.join(COMPLETE), &json(grade))
 }
 
@@ -75,7 +79,7 @@ pub(super) fn write_page(grade: &Grade, standings: &[Standing], out: &Path) -> i
     replace(&page, &page::write(grade, standings, out))
 }
 
-/// A file in `out` that would be overwritten although no grading has written it.
+/// Returns a file in `out` that would be overwritten although it is not an earlier report.
 pub(super) fn foreign(out: &Path) -> Option<&'static str> {
     let has_results =
         || fs::read_to_string(out.join("results.json")).is_ok_and(|text| text.contains("test_name_format"));

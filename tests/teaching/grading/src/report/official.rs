@@ -1,12 +1,13 @@
-//! What `go test` would print for the course's tests, so that scripts made for it understand a grade. Where a test had several
-//! runs, one represents all: the first that failed if the test failed, else the first that passed.
+//! Imitates the output of `go test` for the course's tests, so that existing scripts can read a
+//! grade. A test with several runs is represented by its first failed run if the test failed, and
+//! otherwise by its first passing run.
 
 use runner::words::{package_end, pass_line, passed_line, title_line};
 
 use super::describe;
 use crate::result::{Grade, RunGrade, Status, TestGrade};
 
-/// The file. `grade` must be a copy for students.
+/// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let packages =
         grade.tests.chunk_by(|one, next| protocol::package(&one.part) == protocol::package(&next.part));

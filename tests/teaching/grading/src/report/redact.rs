@@ -1,4 +1,4 @@
-//! What students may see of a grade: no hidden seed, and no text by which one could be found.
+//! Redacts a grade for students by removing hidden seeds and any text that could reveal them.
 
 use std::collections::HashSet;
 
@@ -12,12 +12,13 @@ use crate::{
 
 /// Replaces a seed that must not be shown.
 pub(super) const HIDDEN_SEED: &str = "hidden seed";
-/// So much of what the compiler says is shown.
+/// The maximum number of lines of compiler output shown.
 const COMPILER_LINES_MAX: usize = 200;
-/// A number below this may mean many things in a text; it is taken for a seed only where the text calls it one.
+/// Smaller numbers are common in text, so they are redacted only if they follow the word "seed".
 const DISTINCT_SEED: u64 = 1000;
 
-/// A copy without hidden seeds, escape sequences and control characters. Writers of reports need not think of them.
+/// Returns a copy without hidden seeds, escape sequences and control characters, so that report
+/// writers need not handle them.
 pub(super) fn copy(grade: &Grade) -> Grade {
     let hidden = grade.runs().filter(|run| run.hidden).map(|run| run.seed).collect();
     let clean = |text: &str| without(&text::clean(text), &hidden);
@@ -26,7 +27,7 @@ pub(super) fn copy(grade: &Grade) -> Grade {
     shown.look_at.clear();
     shown.findings.clear();
     shown.own_lines.clear();
-    // Missing isolation is for staff to know. To a student it would be an invitation.
+    // Only staff may learn of missing isolation, because it would invite students to exploit it.
     shown.notes = grade.notes.iter().filter(|note| !note.starts_with(GAP)).map(|note| clean(note)).collect();
     shown.build = match &grade.build {
         Build::Refused(reason) => Build::Refused(clean(reason)),
@@ -43,7 +44,7 @@ pub(super) fn copy(grade: &Grade) -> Grade {
 fn clean_run(run: &mut RunGrade, clean: &impl Fn(&str) -> String) {
     if run.hidden {
         run.seed = 0;
-        // The code under test chooses these words. It could spell the seed in them.
+        // The code under test controls this output, and could encode the seed in it.
         run.output.clear();
     }
     run.output = clean(&run.output);
@@ -77,14 +78,14 @@ fn without(text: &str, hidden: &HashSet<u64>) -> String {
     kept + rest
 }
 
-/// Whether the next number is said to be a seed.
+/// Returns whether the text before a number ends with the word "seed".
 fn calls_it_seed(before: &str) -> bool {
     let word = before.trim_end_matches(|letter: char| !letter.is_alphanumeric());
     word.get(word.len().saturating_sub(4)..).is_some_and(|end| end.eq_ignore_ascii_case("seed"))
 }
 
-/// A copy for readers that do not know about visibility. The points of what is not for everybody stay, so that all reports
-/// agree; its words go.
+/// Returns a copy for consumers that do not enforce visibility. Restricted items lose their text
+/// but keep their points, so that all reports agree.
 pub(super) fn public(shown: &Grade) -> Grade {
     let mut public = shown.clone();
     if public.visibility != Visibility::Visible {

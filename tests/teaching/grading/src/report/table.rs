@@ -1,4 +1,5 @@
-//! CSV: a header and one row per test. The name of the submission is in each, so that files of many can be put together.
+//! CSV with a header and one row per test. Every row includes the submission's name, so that the
+//! files of many submissions can be concatenated.
 
 use protocol::Clock;
 use serde::Serialize;
@@ -26,12 +27,12 @@ struct Row<'a> {
     runs_failed: usize,
     /// On the test's own clock, all runs together.
     seconds: f64,
-    /// Likewise, of wall time.
+    /// The wall time of all runs together.
     wall_seconds: f64,
     visibility: Visibility,
 }
 
-/// The file. `grade` must be a copy for students.
+/// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let mut writer = csv::Writer::from_writer(Vec::new());
     for test in &grade.tests {

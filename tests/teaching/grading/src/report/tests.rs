@@ -1,4 +1,5 @@
-//! All writers on the same grades: they agree, they hide what is hidden, and their files are what their readers expect.
+//! Runs all report writers on the same grades. They must agree, omit hidden information, and
+//! produce the formats that their consumers expect.
 
 use protocol::{Clock, Failure, FailureKind, Section};
 use serde_json::Value;
@@ -100,7 +101,8 @@ fn grade(tests: Vec<TestGrade>) -> Grade {
     }
 }
 
-/// Everything that may happen: all points, some of them by public and by hidden seeds, none, not run, not for everybody.
+/// Returns a grade with every kind of result: full points, partial points with public and hidden
+/// seeds, no points, not run, and hidden from students.
 pub(crate) fn mixed() -> Grade {
     let said = format!(
         "\u{1b}[31mno <leader> & \"term\" at seed {SECRET}\u{1b}[0m\u{7}\nsecond line\u{fffe} ]]> ```"
@@ -134,7 +136,7 @@ fn fresh() -> Grade {
     grade
 }
 
-/// The machine lacked something in the middle.
+/// Returns a grade in which the machine ran out of a resource during a test.
 fn ungraded() -> Grade {
     let mut grade = mixed();
     grade.finished = false;
@@ -146,7 +148,7 @@ fn ungraded() -> Grade {
     grade
 }
 
-/// The compiler refused it, at length.
+/// Returns a grade with a long list of compiler errors.
 fn uncompilable() -> Grade {
     let said: String = (1..=300).map(|number| format!("\u{1b}[1merror {number}\u{1b}[0m\n")).collect();
     Grade { build: Build::Failed(said), finished: true, ..fresh() }

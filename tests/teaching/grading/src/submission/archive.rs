@@ -1,4 +1,5 @@
-//! Submissions as they are uploaded: packed. What comes out is files with harmless names, and no more of them than a student writes.
+//! Unpacks uploaded archives. Only files with safe paths are extracted, up to limits on their
+//! number and size.
 
 use std::{
     fs::{self, File},
@@ -9,14 +10,14 @@ use std::{
 use flate2::read::GzDecoder;
 use tempfile::TempDir;
 
-/// Endings of what can be unpacked.
+/// The extensions of supported archives.
 const ENDINGS: [&str; 4] = [".zip", ".tar", ".tar.gz", ".tgz"];
-/// Of what cannot.
+/// The extensions of unsupported archives.
 const FOREIGN: [&str; 12] =
     [".rar", ".7z", ".tar.xz", ".txz", ".xz", ".tar.bz2", ".tbz2", ".bz2", ".tar.zst", ".zst", ".gz", ".z"];
 const FILES_MAX: usize = 20_000;
 const BYTES_MAX: u64 = 64 << 20;
-/// What one system adds to archives.
+/// The folder of metadata that macOS adds to archives.
 const DEBRIS: &str = "__MACOSX";
 
 /// The name without its ending, if this is the name of an archive.
@@ -24,7 +25,7 @@ pub(crate) fn stem(name: &str) -> Option<&str> {
     without(&ENDINGS, name)
 }
 
-/// The same, also for archives that we cannot open: a student who hands one in must not be forgotten.
+/// Like `stem`, but also accepts unsupported archives, so that their students are not overlooked.
 pub(crate) fn any_stem(name: &str) -> Option<&str> {
     stem(name).or_else(|| without(&FOREIGN, name))
 }
@@ -35,10 +36,10 @@ fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
     Some(&name[..name.len() - ending.len()])
 }
 
-/// Unpacks an archive into a folder that goes when the value goes.
+/// Unpacks an archive into a temporary folder that is deleted on drop.
 ///
 /// # Errors
-/// Why it cannot be used, for the student.
+/// Returns a message for the student that says why the archive cannot be used.
 pub(crate) fn unpack(archive: &Path) -> Result<TempDir, String> {
     let folder = tempfile::tempdir().map_err(|error| format!("no temporary folder: {error}"))?;
     let mut unpacked = Unpacked { folder: folder.path(), files: 0, bytes: 0 };
@@ -90,7 +91,7 @@ impl Unpacked<'_> {
         self.files += 1;
         let place = self.folder.join(path);
         place.parent().map_or(Ok(()), fs::create_dir_all)?;
-        // What the archive says of its sizes is not to be believed.
+        // Count the actual bytes, because the sizes that an archive declares may be false.
         let left = BYTES_MAX - self.bytes;
         self.bytes += io::copy(&mut text.take(left + 1), &mut File::create(place)?)?;
         if self.files > FILES_MAX || self.bytes > BYTES_MAX {
@@ -103,9 +104,9 @@ impl Unpacked<'_> {
     }
 }
 
-/// The path of an entry inside of the folder; `None` for what leads out of it, and for what nobody has written.
+/// Returns an entry's relative path, or `None` if it escapes the folder or is system metadata.
 fn harmless(name: &str) -> Option<PathBuf> {
-    // Some programs write names as their own system does.
+    // Some Windows programs write paths with backslashes.
     let name = name.replace('\\', "/");
     let mut path = PathBuf::new();
     for component in Path::new(&name).components() {
@@ -127,7 +128,7 @@ mod tests {
 
     use super::*;
 
-    /// What a student hands in, and what a clever or unlucky one does.
+    /// Normal entries, and entries that a malicious or unlucky student might submit.
     const ENTRIES: [&str; 6] = [
         "ada/raft/src/lib.rs",
         "ada\\raft\\src\\log.rs",
@@ -168,7 +169,7 @@ mod tests {
         for (name, text) in entries {
             let mut header = tar::Header::new_gnu();
             header.set_size(text.len() as u64);
-            // By hand: the library writes no names that lead out.
+            // Set the name by hand, because the library refuses paths that escape the folder.
             header.as_gnu_mut().expect("it is one").name[..name.len()].copy_from_slice(name.as_bytes());
             header.set_cksum();
             archive.append(&header, *text).expect("memory");

@@ -1,4 +1,5 @@
-//! The third-party crates that a submission uses. Those of the lab are there; others could not even be downloaded.
+//! Checks the third-party crates that a submission uses. Only the lab's own dependencies are
+//! available, because nothing can be downloaded.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -11,8 +12,9 @@ use handout::Lab;
 /// Crates by name, and whether the lab's tests are built with them.
 type Crates = BTreeMap<String, bool>;
 
-/// Looks which crates the sources in `files` use, of those that their manifest or ours names. Theirs does not count, but a student who needs more learns it here, and not from
-/// the compiler. Returns what is to be noted.
+/// Checks which of the crates named in the student's manifest or ours the sources in `files` use.
+/// The student's manifest is not used for the build, but this check explains a missing crate better
+/// than the compiler would. Returns a note for the report, if there is one.
 pub(super) fn check(
     lab: Lab,
     theirs: Option<&[u8]>,
@@ -61,7 +63,7 @@ fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(Strin
     })
 }
 
-/// All crates that the code itself could use. `None`: no TOML.
+/// Returns the crates that a manifest's code could use, or `None` if it is not valid TOML.
 fn crates(manifest: &[u8]) -> Option<Crates> {
     let manifest: Table = str::from_utf8(manifest).ok()?.parse().ok()?;
     let targets = manifest.get("target").and_then(Value::as_table);
@@ -87,7 +89,8 @@ mod tests {
         )
     }
 
-    /// Goal: only what cannot be built is refused, and what is offered is there. Method: crates that are used, named, optional, or called like something else.
+    /// Goal: only code that cannot be built is refused, and the suggested crates are available.
+    /// Method: try crates that are used, only listed, optional, or named like something else.
     #[test]
     fn what_sources_use_decides() {
         let wants = "[dependencies]\ntime = \"1\"\nfast-map = \"1\"\n";

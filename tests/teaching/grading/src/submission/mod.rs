@@ -1,7 +1,8 @@
-//! What somebody handed in: which of its files count, and what is to be said of the others.
+//! Reads a submission, decides which files count, and writes notes about the others.
 //!
-//! Nothing in it is trusted: links are not followed, nothing outside the students' folders is read but to be compared, and no
-//! more is read than a student would write.
+//! Nothing in a submission is trusted. Symbolic links are not followed, files outside the students'
+//! folders are read only for comparison, and the amount read is limited to what a student would
+//! write.
 
 pub(super) mod archive;
 mod dependencies;
@@ -20,18 +21,19 @@ use itertools::Itertools;
 pub(super) use protected::OURS_IS_USED;
 pub(super) use walk::file as file_in;
 
-/// Bytes by path inside the workspace.
+/// File contents by path, relative to the workspace.
 pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-/// So deep in other folders a workspace is looked for, and among so many.
+/// How many levels of enclosing folders are searched for a workspace. `FOLDERS_MAX` limits the
+/// number of folders per level.
 const WRAPPED_MAX: usize = 3;
 const FOLDERS_MAX: usize = 1000;
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 
-/// What counts of a submission.
+/// The parts of a submission that count for grading.
 #[derive(Debug)]
 pub(super) struct Submission {
-    /// Where the workspace is in it.
+    /// The root of the workspace within the submission.
     root: PathBuf,
     /// The labs whose folders are there.
     pub(super) present: Vec<Lab>,
@@ -39,16 +41,16 @@ pub(super) struct Submission {
     pub(super) files: Files,
     /// Files and folders that would count, or might, if they could be read.
     pub(super) closed: Vec<PathBuf>,
-    /// Files and folders that are the course's own, whatever is handed in.
+    /// Files and folders for which the course's version is always used.
     pub(super) given: Vec<PathBuf>,
     /// What else was found.
     pub(super) notes: Vec<String>,
 }
 
 impl Submission {
-    /// Looks which labs are there.
+    /// Finds the workspace in `dir`, and the labs that it contains.
     pub(super) fn find(dir: &Path, manifest: &Manifest) -> Self {
-        // Which of several is meant, nobody knows: then there is nothing to be graded.
+        // If there are several workspaces, we cannot tell which is meant, so none is graded.
         let workspaces = workspaces(dir, manifest);
         let root = if let [only] = workspaces.as_slice() { only.clone() } else { dir.to_owned() };
         let inner = root.strip_prefix(dir).ok().filter(|inner| !inner.as_os_str().is_empty());
@@ -64,10 +66,11 @@ impl Submission {
         }
     }
 
-    /// Takes what counts for `labs`. `pristine` is the workspace as it should be, `workspace` its folder.
+    /// Reads the files that count for `labs`. `pristine` holds the original workspace's files, and
+    /// `workspace` is its folder.
     ///
     /// # Errors
-    /// Why it cannot be graded, for the student.
+    /// Returns a message for the student that says why the submission cannot be graded.
     pub(super) fn take(
         &mut self,
         labs: &[Lab],
@@ -92,14 +95,14 @@ impl Submission {
             crates.extend(dependencies::check(lab, theirs.as_deref(), &self.files, pristine)?);
         }
         let mut protected = protected::notes(&self.root, &labs, manifest, pristine, workspace);
-        // Which crates were added says more than that the file was edited.
+        // A note about added crates replaces the less specific note that the manifest was edited.
         let is_said = |file: &str| crates.iter().any(|said| said.starts_with(file));
         protected.retain(|note| !note.split_once(": edited").is_some_and(|(file, _)| is_said(file)));
         self.notes.extend(crates.into_iter().chain(protected));
         Ok(())
     }
 
-    /// Why there is nothing of the labs that are to be graded.
+    /// Explains why none of the labs to be graded were found.
     fn nothing_there(&self, asked: &[Lab], manifest: &Manifest) -> String {
         let wanted = asked.iter().map(|&lab| manifest.folder(lab).display()).join(", ");
         let folders = walk::folders(&self.root).unwrap_or_default();
@@ -168,7 +171,7 @@ impl Submission {
         }
         check_size(&taken, walk.cut_off, folder, manifest)?;
         let is_there = |name: &str| taken.iter().any(|(path, _)| *path == folder.join(name));
-        // A student who copies the folder `src` into `src` has all the same handed in what it should be.
+        // Accept the submission even if the student copied the folder `src` into `src`.
         let doubled = folder.join("src");
         let is_doubled = !is_there("lib.rs") && is_there("src/lib.rs");
         if !is_doubled && !is_there("lib.rs") {
@@ -188,12 +191,14 @@ impl Submission {
     }
 }
 
-/// Whether a crate takes what is given from a folder of its own. In older handouts that was among the student's files.
+/// Returns whether a crate takes the provided files from a separate folder. Older handouts had them
+/// among the student's files.
 pub(super) fn names_given(lib: &[u8]) -> bool {
     String::from_utf8_lossy(lib).contains("../given/")
 }
 
-/// What is to be said of archives among the files, if there are any: just one would have been unpacked.
+/// Explains why archives among the files were not used. A single supported archive would have been
+/// unpacked.
 fn archives(root: &Path) -> Option<String> {
     let found = walk::walk(root, Path::new(""), FOLDERS_MAX).ok()?;
     let names = found.files.iter().filter_map(|(path, _)| path.file_name()?.to_str());
@@ -231,7 +236,8 @@ fn check_size(
     Ok(())
 }
 
-/// The folders that have labs, as near to the top as there are any: students wrap their work into folders, and so do archives.
+/// Returns the least deeply nested folders that contain labs. Students and archives often wrap the
+/// workspace in other folders.
 fn workspaces(dir: &Path, manifest: &Manifest) -> Vec<PathBuf> {
     let mut level = vec![dir.to_owned()];
     for _ in 0..=WRAPPED_MAX {
@@ -240,7 +246,7 @@ fn workspaces(dir: &Path, manifest: &Manifest) -> Vec<PathBuf> {
         if !with_labs.is_empty() {
             return with_labs;
         }
-        // What may not be looked into has nothing for us.
+        // Skip folders that cannot be read.
         let below = others.iter().flat_map(|folder| walk::folders(folder).unwrap_or_default());
         level = below.take(FOLDERS_MAX).collect();
     }

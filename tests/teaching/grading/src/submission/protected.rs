@@ -1,24 +1,25 @@
-//! Files that are not the student's, and were changed all the same: named, so that nobody wonders, and ignored.
+//! Finds changes to files that are not the student's. The changes are ignored, and reported so that
+//! nobody is surprised.
 
 use std::path::{Path, PathBuf};
 
 use super::{Files, Manifest, walk};
 use handout::{Handout, Lab, Scope};
 
-/// So many are named one by one.
+/// The maximum number of files that are named individually.
 const NAMED_MAX: usize = 20;
-/// No protected file is larger; what is, has been changed.
+/// No protected file is this large, so a larger file must have been changed.
 const FILE_BYTES_MAX: u64 = 4 << 20;
-/// What would have a say in the build.
+/// Files that would affect the build.
 const BUILD_FILES: [&str; 4] = [".cargo/config.toml", ".cargo/config", "rust-toolchain", "build.rs"];
 
 /// Ends the note on a lab that somebody wrote, but that is not graded.
 pub(crate) const OURS_IS_USED: &str = "not graded, ours is used";
 
-/// What cargo itself changes, whenever it builds.
+/// The file that Cargo itself may change in any build.
 const BY_CARGO: &str = "Cargo.lock";
 
-/// One note for each of them.
+/// Returns a note for each ignored change.
 pub(super) fn notes(
     root: &Path,
     labs: &[Lab],
@@ -49,7 +50,7 @@ fn edited(root: &Path, manifest: &Manifest, pristine: &Files, workspace: &Path) 
         })
         .map(|(path, _)| path.as_path())
         .collect();
-    // A handout differs from the workspace that it was made from, and that is nobody's fault.
+    // A handout differs from its source workspace, and those differences are not edits.
     for scope in scopes(root) {
         if !paths.is_empty() {
             let handout = handed_out(workspace, &scope);
@@ -67,7 +68,8 @@ fn edited(root: &Path, manifest: &Manifest, pristine: &Files, workspace: &Path) 
     notes
 }
 
-/// Whether a person has changed nothing: editors and archives write line ends and byte order marks as their system does.
+/// Compares two texts, ignoring line endings and byte order marks, which editors and archivers
+/// change.
 fn is_same_text(theirs: &[u8], ours: &[u8]) -> bool {
     let plain = |bytes: &[u8]| plain_text::decode(bytes).map(|text| text.replace("\r\n", "\n")).ok();
     theirs == ours || plain(theirs).is_some_and(|theirs| Some(theirs) == plain(ours))

@@ -1,4 +1,4 @@
-//! Looking around in a folder that a stranger has filled.
+//! Safe traversal of untrusted folders.
 
 use std::{
     fs::{self, File},
@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// No source tree is deeper.
+/// The depth limit, which no genuine source tree exceeds.
 const DEPTH_MAX: usize = 16;
 
 /// What is in a folder.
@@ -14,11 +14,11 @@ const DEPTH_MAX: usize = 16;
 pub(super) struct Walk {
     /// Files and their sizes in bytes, sorted.
     pub(super) files: Vec<(PathBuf, u64)>,
-    /// Links, sockets and the like: everything that is not simply there.
+    /// Symbolic links, sockets, and anything else that is not a regular file or folder.
     pub(super) links: Vec<PathBuf>,
     /// Folders and files without permission to read them.
     pub(super) closed: Vec<PathBuf>,
-    /// There was more.
+    /// Whether the walk stopped at a limit.
     pub(super) cut_off: bool,
 }
 
@@ -43,7 +43,7 @@ pub(super) fn walk(root: &Path, folder: &Path, most: usize) -> io::Result<Walk> 
                 return Ok(found);
             }
             let path = folder.join(entry.file_name());
-            // Of the entry itself, not of what it may point to.
+            // This is the type of the entry itself, not of a link's target.
             let kind = entry.file_type()?;
             if kind.is_dir() {
                 left.push((path, depth + 1));
@@ -66,7 +66,7 @@ fn is_closed(file: &Path) -> bool {
     File::open(file).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
 }
 
-/// Whether `root/path` is a folder that is really there, without a link on the way.
+/// Returns whether `root/path` is a folder, with no symbolic link in `path`.
 pub(super) fn is_folder(root: &Path, path: &Path) -> bool {
     let mut place = root.to_owned();
     path.components().all(|component| {
@@ -75,7 +75,8 @@ pub(super) fn is_folder(root: &Path, path: &Path) -> bool {
     })
 }
 
-/// The file `root/path`, if it is really there, without a link on the way, and not larger than `most` bytes.
+/// Reads `root/path` if it is a regular file of at most `most` bytes, with no symbolic link in
+/// `path`.
 pub(crate) fn file(root: &Path, path: &Path, most: u64) -> Option<Vec<u8>> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let place = root.join(path);

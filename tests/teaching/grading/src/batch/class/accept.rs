@@ -1,4 +1,5 @@
-//! `lab grade-accept`: staff give a student other points than the tests, with a reason. They are written into the list of the class, and nothing else in it changes.
+//! `lab grade-accept`: overrides a student's points, with a reason. The points and the reason are
+//! written into the class list, and nothing else in the list changes.
 
 use std::{fs, io, path::PathBuf};
 
@@ -17,7 +18,7 @@ use crate::{
     text::{no_formula, points},
 };
 
-/// Below the options.
+/// Help text shown below the options.
 pub const HELP: &str = "\
 Writes the points and the reason into the row of this student, and leaves all else in the list as it is:
 
@@ -52,7 +53,7 @@ pub fn accept(options: &Options) -> io::Result<u8> {
     enter(options).map_or_else(refuse, |done| line(&done).map(|()| PASSED))
 }
 
-/// Returns what is to be printed.
+/// Updates the class list and returns the message to print.
 fn enter(options: &Options) -> Result<String, String> {
     let Options { class, student, points: given, reason } = options;
     let reason = reason.trim();
@@ -61,7 +62,8 @@ fn enter(options: &Options) -> Result<String, String> {
     }
     refuse_results(class)?;
     let wrong = |why: &dyn std::fmt::Display| about(class, why);
-    // Refuses what is too large. What is written again are the bytes, with their own line ends.
+    // This read only enforces the size limit. The raw bytes are read next, so that the list is
+    // written back with its original line endings.
     plain_text::read(class, BYTES_MAX).map_err(|error| wrong(&error))?;
     let bytes = fs::read(class).map_err(|error| wrong(&error))?;
     let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
@@ -87,7 +89,8 @@ fn enter(options: &Options) -> Result<String, String> {
     ))
 }
 
-/// The one student who is called so.
+/// Returns the index of the student that `called` identifies, or an error unless exactly one
+/// matches.
 fn only(text: &str, list: &List, called: &str) -> Result<usize, String> {
     let students = &list.students;
     match join::called(students, called).as_slice() {
@@ -109,7 +112,8 @@ fn only(text: &str, list: &List, called: &str) -> Result<usize, String> {
     }
 }
 
-/// The text of the list with other points and another reason for one student. Missing columns are appended to all rows.
+/// Returns the text of the list with one student's points and reason replaced. Missing columns are
+/// appended to all rows.
 fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -> String {
     let separator = char::from(list.separator).to_string();
     // Where numbers have a decimal comma, spreadsheets put a semicolon between the cells.
@@ -135,13 +139,14 @@ fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -
     text
 }
 
-/// The cells of a row with their quotation marks. Each reaches over as many separators as its value contains.
+/// Returns a row's cells as written, with their quotation marks. A quoted cell spans as many
+/// separators as its value contains.
 fn as_written(text: &str, row: &Row, separator: &str) -> Vec<String> {
     let mut pieces = text[row.span.clone()].split(separator);
     row.cells.iter().map(|cell| pieces.by_ref().take(cell.split(separator).count()).join(separator)).collect()
 }
 
-/// A value as a cell.
+/// Formats a value as a CSV cell, quoting it if necessary.
 fn quoted(value: &str, separator: u8) -> String {
     let mut writer = csv::WriterBuilder::new().delimiter(separator).from_writer(Vec::new());
     writer.write_record([value]).expect("memory can be written");
@@ -162,7 +167,8 @@ mod tests {
         (printed, fs::read(class).expect("it is there"))
     }
 
-    /// Goal: the list is what it was but for two cells. Method: lists as programs save them, with columns of the staff's own, blank rows and quotation marks.
+    /// Goal: only two cells of the list change. Method: use lists as spreadsheets save them, with
+    /// extra columns, blank rows and quotation marks.
     #[test]
     fn only_the_points_and_the_reason_change() {
         let list = "\u{feff}Group;Points;NAME;\"Reason\";Number\r\n\"3;a\";;\"Zoë\";;0042\r\n;;;;\r\n=\"4\";7;Ada Byron;ill;5\r\n";
@@ -198,7 +204,7 @@ mod tests {
         }
     }
 
-    /// Goal: nobody gets the points of another, and what is refused leaves the list as it was.
+    /// Goal: no student gets another's points, and a refused command leaves the list unchanged.
     #[test]
     fn an_ambiguous_name_is_refused() {
         let list = "name,number,email\nJan Novak,100,jn1@x.edu\nJan Novak,200,\nAda Byron,5,\n";

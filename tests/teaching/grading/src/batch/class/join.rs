@@ -1,4 +1,5 @@
-//! Whose is which submission. Learning platforms put names, numbers or addresses into the names of folders and archives, with marks of their own.
+//! Matches submissions to students. Learning platforms put names, student numbers or e-mail
+//! addresses into the names of folders and archives, along with text of their own.
 
 use itertools::Itertools;
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
@@ -6,10 +7,11 @@ use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 use super::{Student, number};
 use crate::submission::archive;
 
-/// For each student the places of the submissions; and places of submissions without a student, with the reason.
+/// The indexes of each student's submissions, and the indexes of unmatched submissions with the
+/// reason.
 type Join = (Vec<Vec<usize>>, Vec<(usize, String)>);
 
-/// A student as words, to be found in a submission's name.
+/// A student's identifiers, split into words that can be searched for in a submission's name.
 struct Marks {
     submission: Vec<String>,
     name: Vec<String>,
@@ -17,7 +19,7 @@ struct Marks {
     /// The number without its thousands separators, if it has any.
     ungrouped: Vec<String>,
     email: Vec<String>,
-    /// What is before the `@`.
+    /// The part of the e-mail address before the `@`.
     account: Vec<String>,
 }
 
@@ -35,7 +37,8 @@ impl Marks {
     }
 }
 
-/// Nothing is guessed: what could be the work of several belongs to nobody until the list names it.
+/// Matches submissions to students without guessing. A submission that could belong to several
+/// students stays unmatched until the list assigns it.
 pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
     let marks: Vec<Marks> = students.iter().map(Marks::new).collect();
     let (mut of, mut strangers) = (vec![Vec::new(); students.len()], Vec::new());
@@ -55,7 +58,8 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
     (of, strangers)
 }
 
-/// All students that staff could mean by this: a whole name, in any order, a number, an address, or the part before its `@`.
+/// Returns all students that `by` could identify. It may be a full name in any order, a student
+/// number, an e-mail address, or the part before the `@`.
 pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
     let (marks, by): (Vec<Marks>, _) = (students.iter().map(Marks::new).collect(), words(&number::plain(by)));
     let is_name = |name: &[String]| name.len() == by.len() && has_name(&by, name);
@@ -65,14 +69,15 @@ pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
     if by.is_empty() { Vec::new() } else { places(&marks, is_meant) }
 }
 
-/// All whose work a submission of this name could be. A student for whom the list names another one is left out.
+/// Returns all students who could own a submission with this name, except those to whom the list
+/// assigns another submission.
 fn owners(marks: &[Marks], submission: &[String]) -> Vec<usize> {
     let free = |one: &Marks| one.submission.is_empty();
     let has_mark =
         |one: &Marks| [&one.number, &one.ungrouped, &one.email].iter().any(|mark| is_in(mark, submission));
     let by_mark = places(marks, |one| free(one) && has_mark(one));
     let mut by_name = places(marks, |one| free(one) && has_name(submission, &one.name));
-    // Ada Byron is not Ada Byron King.
+    // Prefer the longest name, so that Ada Byron does not match the work of Ada Byron King.
     let longest = by_name.iter().map(|&place| marks[place].name.len()).max();
     by_name.retain(|&place| Some(marks[place].name.len()) == longest);
     let by_both: Vec<usize> = by_name.iter().copied().filter(|place| by_mark.contains(place)).collect();
@@ -91,7 +96,8 @@ fn is_in(words: &[String], all: &[String]) -> bool {
     !words.is_empty() && all.windows(words.len()).any(|some| some == words)
 }
 
-/// In any order, or written together, the last name first or last.
+/// Returns whether `all` contains the words of `name`, either in any order or joined into one word
+/// with the last name first or last.
 fn has_name(all: &[String], name: &[String]) -> bool {
     let together = |first: usize| [&name[first..], &name[..first]].concat().concat();
     !name.is_empty()
@@ -99,7 +105,8 @@ fn has_name(all: &[String], name: &[String]) -> bool {
             || (0..name.len()).any(|first| all.contains(&together(first))))
 }
 
-/// Without case and accents, which some systems take apart and some leave out; numbers without the zeros that spreadsheets drop.
+/// Splits text into lowercase words. Accents are removed, because some systems decompose them and
+/// others omit them. Leading zeros are removed, because spreadsheets drop them.
 fn words(text: &str) -> Vec<String> {
     let plain: String =
         text.nfd().filter(|letter| !is_combining_mark(*letter)).flat_map(char::to_lowercase).collect();
@@ -132,7 +139,7 @@ mod tests {
         ]
     }
 
-    /// Goal: a submission finds its student however the platform has written the name.
+    /// Goal: a submission is matched to its student however the platform wrote the name.
     #[test]
     fn names_of_platforms_are_understood() {
         for (submission, owner) in [
@@ -157,7 +164,8 @@ mod tests {
         }
     }
 
-    /// Goal: nobody gets the points of another. Method: namesakes, a platform's number that is somebody's, a stranger.
+    /// Goal: no student gets another's points. Method: try two students with the same name, a
+    /// platform ID that equals a student's number, and a person who is not on the list.
     #[test]
     fn what_is_not_certain_is_left_to_staff() {
         for (submission, part) in [

@@ -1,4 +1,5 @@
-//! The list as a spreadsheet or the registrar's office saves it: columns are found by their headings.
+//! Reads the class list as a spreadsheet or the registrar's office saves it. Columns are found by
+//! their headings.
 
 use std::{ops::Range, path::Path};
 
@@ -7,7 +8,7 @@ use runner::output::note;
 
 use super::number;
 
-/// A university's list is a thousandth of it.
+/// The size limit, about a thousand times the size of a university's list.
 pub(super) const BYTES_MAX: u64 = 10_000_000;
 const SEPARATORS: [u8; 3] = [b'\t', b';', b','];
 /// The headings must be in one of this many rows at the top, not counting blank rows.
@@ -22,23 +23,23 @@ pub(in crate::batch) struct Student {
     pub(in crate::batch) email: String,
     /// The name of the submission, if staff have written it down.
     pub(in crate::batch) submission: String,
-    /// Days after the deadline.
+    /// The number of days after the deadline that the student handed in.
     pub(in crate::batch) late: u32,
-    /// Days that staff have granted.
+    /// The number of late days that staff have excused.
     pub(in crate::batch) extension: u32,
     /// Points that replace those of the tests, and why.
     pub(in crate::batch) corrected: Option<(f64, String)>,
 }
 
 impl Student {
-    /// The name, or what else is known.
+    /// Returns the name, or else the e-mail address, or else the student number.
     pub(super) fn called(&self) -> &str {
         let known = [&self.name, &self.email, &self.number];
         known.into_iter().find(|one| !one.is_empty()).map_or("", String::as_str)
     }
 }
 
-/// What a column can say.
+/// The meaning of a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Column {
     Name,
@@ -59,7 +60,8 @@ impl Column {
     }
 }
 
-/// Headings by their letters and digits. The first one that the list has counts.
+/// The accepted headings of each column, reduced to letters and digits. If the list has several of
+/// a column's headings, the one named first here is used.
 const HEADINGS: [(Column, &[&str]); 10] = [
     (Column::Name, &["name", "fullname", "studentname", "student"]),
     (Column::First, &["firstname", "givenname", "forename"]),
@@ -86,9 +88,9 @@ pub(super) struct List {
 
 /// A row that is not blank.
 pub(super) struct Row {
-    /// Its bytes in the text, without line ends.
+    /// The row's byte range in the text, excluding line endings.
     pub(super) span: Range<usize>,
-    /// Without quotation marks.
+    /// The cells, without quotation marks.
     pub(super) cells: csv::StringRecord,
 }
 
@@ -100,7 +102,7 @@ impl List {
 }
 
 impl Row {
-    /// Its line in the text, from 1. Some programs end lines with CR alone.
+    /// Returns the row's line number, starting at 1. Some programs end lines with CR alone.
     pub(super) fn line(&self, text: &str) -> usize {
         text[..self.span.start].replace("\r\n", "\n").matches(LINE_ENDS).count() + 1
     }
@@ -125,7 +127,8 @@ impl Row {
     }
 }
 
-/// What a cell means: some programs write text that could be a number or a formula as `="0042"` or `'=Eve`.
+/// Returns a cell's value. Some programs escape text that looks like a number or a formula as
+/// `="0042"` or `'=Eve`.
 fn value(cell: &str) -> &str {
     let cell = cell.trim();
     let quoted = cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"'));
@@ -156,7 +159,7 @@ pub(super) fn read(file: &Path) -> Result<Vec<Student>, String> {
     Ok(students)
 }
 
-/// A message about a list.
+/// Formats a message about the class list.
 pub(super) fn about(file: &Path, what: &dyn std::fmt::Display) -> String {
     format!("--class {}: {what}", file.display())
 }
@@ -213,7 +216,7 @@ fn rows(text: &str, separator: u8) -> Vec<Row> {
     rows
 }
 
-/// A heading without case, spaces and signs.
+/// Returns a heading in lowercase, without spaces and punctuation.
 fn letters(heading: &str) -> String {
     heading.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
@@ -222,7 +225,7 @@ fn is_heading(cell: &str) -> bool {
     HEADINGS.iter().any(|(_, names)| names.contains(&letters(cell).as_str()))
 }
 
-/// The index of each column.
+/// Returns the index of each recognized column.
 fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>, String> {
     let mut columns = Vec::new();
     for (column, names) in HEADINGS {
@@ -275,7 +278,8 @@ fn days(cell: &str, what: &str) -> Result<u32, String> {
     Err(format!("{what}: {cell} is no whole number of days"))
 }
 
-/// With a point or a comma, as the spreadsheet's language has it.
+/// Parses a non-negative number. The decimal separator may be a point or a comma, depending on the
+/// spreadsheet's language.
 pub(super) fn number_of(cell: &str, what: &str) -> Result<f64, String> {
     let number = cell.replace(',', ".").parse::<f64>().ok();
     let number = number.filter(|number| number.is_finite() && *number >= 0.0);
@@ -303,7 +307,8 @@ mod tests {
         vec![student("Zoë, the second", "0042", "zoe@x.edu"), student("=Eve", "7", "eve@x.edu")]
     }
 
-    /// Goal: a list is read as any spreadsheet saves it. Method: the same two students in every separator, encoding and order of columns.
+    /// Goal: a list can be read however a spreadsheet saves it. Method: write the same two students
+    /// with every separator, encoding and column order.
     #[test]
     fn however_it_is_saved_it_is_the_same_list() {
         let comma = "\u{feff}\r\nE-Mail,NAME,Number\r\nzoe@x.edu,\"Zoë, the second\",0042\r\n,,\r\neve@x.edu,=Eve,7\r\n,,\r\n";

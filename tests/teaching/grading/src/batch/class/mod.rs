@@ -2,14 +2,15 @@
 //!
 //! | file | job |
 //! | --- | --- |
-//! | `list` | reads the list of the class |
+//! | `list` | reads the class list |
 //! | `number` | undoes a spreadsheet's formatting of student numbers |
-//! | `accept` | writes points into it that staff give (`lab grade-accept`) |
+//! | `accept` | writes manually assigned points into the list (`lab grade-accept`) |
 //! | `join` | matches submissions with students |
 //! | `standing` | final points, with late days and corrections |
-//! | `notices` | what staff must know: for `index.html` and the terminal |
+//! | `notices` | notices for staff, shown in `index.html` and on the terminal |
 //!
-//! The list is the staff's. `lab grade-all` never writes it, so what they have noted in it is there at the next call.
+//! Staff own the list. `lab grade-all` never writes to it, so their notes in it survive from one
+//! invocation to the next.
 
 mod accept;
 mod join;
@@ -28,10 +29,11 @@ pub(crate) use standing::Standing;
 
 use super::row::Row;
 
-/// The table of students: the workbook, and the same for programs.
+/// The files with each student's results: a workbook, and the same table as CSV for programs.
 pub(super) const RESULTS: [&str; 2] = ["grades.xlsx", "grades.csv"];
 
-/// A table of results looks like a list, but each call of `lab grade-all` writes it again.
+/// Rejects a results table that is passed as the class list. The two look alike, but every
+/// invocation of `lab grade-all` overwrites the results.
 fn refuse_results(file: &Path) -> Result<(), String> {
     let place = file.canonicalize().unwrap_or_default();
     let is_named_so = RESULTS.iter().any(|name| place.ends_with(name));
@@ -41,22 +43,22 @@ fn refuse_results(file: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// The list of a course, and whose is which submission.
+/// The class list, with the submissions matched to its students.
 pub(super) struct Class {
     students: Vec<Student>,
-    /// For each student the indexes of the submissions.
+    /// The indexes of each student's submissions.
     of: Vec<Vec<usize>>,
     /// Indexes of submissions without a student, with the reason.
     strangers: Vec<(usize, String)>,
-    /// Of the points, for each late day.
+    /// The penalty per late day, as a percentage of the points.
     late_percent: f64,
 }
 
 impl Class {
-    /// Reads the list, and finds for each student the submission among these, by their names.
+    /// Reads the list and matches the submissions to its students by their names.
     ///
     /// # Errors
-    /// What is wrong with the list, and in which line.
+    /// Returns a message that says what is wrong with the list, and in which line.
     pub(super) fn read(file: &Path, submissions: &[&str], late_percent: f64) -> Result<Self, String> {
         refuse_results(file)?;
         let students = list::read(file)?;
@@ -69,12 +71,13 @@ impl Class {
         self.students.len()
     }
 
-    /// Each student with the rows of the submissions.
+    /// Returns each student together with the rows of that student's submissions.
     pub(super) fn entries<'a>(&'a self, rows: &'a [Row]) -> Vec<Entry<'a>> {
         (0..self.size()).map(|student| self.entry(student, rows)).collect()
     }
 
-    /// The standings of the students who have handed in this submission and no other: several, if they are a team.
+    /// Returns the standings of the students who handed in this submission and no other. There are
+    /// several if they worked as a team.
     pub(super) fn standings(&self, submission: usize, rows: &[Row]) -> Vec<Standing> {
         let students = self.of.iter().positions(|submissions| *submissions == [submission]);
         students.map(|student| self.entry(student, rows).standing).collect()
@@ -87,7 +90,7 @@ impl Class {
     }
 }
 
-/// A student, with what was handed in and the points for it.
+/// A student, with the student's submissions and points.
 pub(super) struct Entry<'a> {
     pub(super) student: &'a Student,
     rows: Vec<&'a Row>,
@@ -100,7 +103,7 @@ impl Entry<'_> {
         only_graded(&self.rows)
     }
 
-    /// The names of all that was handed in.
+    /// Returns the names of all the student's submissions.
     pub(super) fn submissions(&self) -> String {
         self.rows.iter().map(|row| &row.name).join(", ")
     }
@@ -113,7 +116,8 @@ impl Entry<'_> {
         }
     }
 
-    /// That of a correction, or else why the submission has no points.
+    /// Returns the reason for a manual correction, or else the reason why the submission has no
+    /// points.
     pub(super) fn reason(&self) -> &str {
         match self.rows[..] {
             [only] if self.standing.reason.is_empty() => &only.reason,

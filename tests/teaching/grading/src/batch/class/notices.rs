@@ -1,15 +1,16 @@
-//! What staff must know of the class: missing submissions, those without a student, late days and corrections.
+//! Notices for staff about missing submissions, unmatched submissions, late days and corrections.
 
 use itertools::Itertools;
 
 use super::{Class, Entry, Row, Student};
 use crate::text::{days, points};
 
-/// So many names are printed on the terminal; the page has all of them, and folds longer lists.
+/// The maximum number of names printed on the terminal. The page shows all names, and collapses
+/// lists that are longer than this.
 pub(crate) const NAMED_MAX: usize = 10;
 
 impl Class {
-    /// Headings, and what belongs below each.
+    /// Returns the notices, grouped under headings.
     pub(in crate::batch) fn notices(&self, rows: &[Row]) -> [(&'static str, Vec<String>); 5] {
         let entries = self.entries(rows);
         let all = |notice: fn(&Entry<'_>) -> Option<String>| entries.iter().filter_map(notice).collect();
@@ -23,7 +24,7 @@ impl Class {
         ]
     }
 
-    /// The first three of them need a decision: a line each, for the terminal.
+    /// Returns one line for the terminal for each of the first three groups, which need a decision.
     pub(in crate::batch) fn warnings(&self, rows: &[Row]) -> impl Iterator<Item = String> + use<> {
         self.notices(rows).into_iter().take(3).filter(|(_, all)| !all.is_empty()).map(|(heading, all)| {
             let more = all.len().saturating_sub(NAMED_MAX);
@@ -33,7 +34,7 @@ impl Class {
     }
 }
 
-/// Name and e-mail, to write to.
+/// Returns the student's name and e-mail address, formatted as the recipient of an e-mail.
 fn address(student: &Student) -> String {
     match (student.called(), student.email.as_str()) {
         (name, email) if email.is_empty() || email == name => name.to_owned(),

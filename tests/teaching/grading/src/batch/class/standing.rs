@@ -1,27 +1,27 @@
-//! How many points a student has in the end.
+//! A student's final points.
 
 use super::Student;
 use crate::summary::round;
 
-/// The points of the tests, and what has become of them.
+/// The points from the tests, and the adjustments made to them.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Standing {
     pub(crate) name: String,
-    /// By the tests; none if nothing was graded.
+    /// The points from the tests, or `None` if nothing was graded.
     pub(crate) tests: Option<f64>,
-    /// Days after the deadline, and those of them that staff have granted.
+    /// The number of late days. `granted` is how many of them staff have excused.
     pub(crate) late: u32,
     pub(crate) granted: u32,
-    /// What the other days have cost.
+    /// The points deducted for unexcused late days.
     pub(crate) late_points: f64,
-    /// Why staff have given other points than the tests; empty if they have not.
+    /// Why staff overrode the points from the tests. Empty if they did not.
     pub(crate) reason: String,
-    /// In the end.
+    /// The final points.
     pub(crate) points: Option<f64>,
 }
 
 impl Standing {
-    /// With points corrected by hand, late days cost nothing more: a correction is final.
+    /// Computes the final points. A manual correction is final, so no late penalty applies to it.
     pub(super) fn new(student: &Student, tests: Option<f64>, late_percent: f64) -> Self {
         let granted = student.late.min(student.extension);
         let share = (f64::from(student.late - granted) * late_percent / 100.0).min(1.0);

@@ -1,4 +1,4 @@
-//! A class list next to the submissions.
+//! Tests of batch grading with a class list.
 
 use std::io::Read;
 
@@ -7,7 +7,7 @@ use super::*;
 const LIST: &str = "\u{feff}Name;Number;E-Mail;Late days;Extension;Points;Reason\r\n\
     Ada Lovelace;0042;ada@x.edu;3;1;;\r\n=Eve;7;eve@x.edu;;;;\r\nBob Brown;8;bob@x.edu;;;;\r\n;;;;;;\r\n";
 
-/// A class of three, of whom one has handed in nothing, and a stranger.
+/// Sets up a class of three, one of whom handed in nothing, and a submission from an outsider.
 fn class() -> (Stage, Options) {
     let stage = Stage::new(&["Ada Lovelace_77_assignsubmission_file_", "=Eve", "mallory"]);
     fs::write(stage.path("policy.toml"), "[late]\npercent = 10\n").expect("written");
@@ -38,7 +38,8 @@ fn file_in_workbook(stage: &Stage, name: &str) -> String {
     text
 }
 
-/// Goal: everybody on the list is in the table, and what does not fit is named. Method: 6.33 points, three late days of which one is granted.
+/// Goal: every student on the list is in the table, and mismatches are reported. Method: use 6.33
+/// points and three late days, one of them excused.
 #[test]
 fn a_class_is_joined_with_its_submissions() {
     let (stage, options) = class();
@@ -59,7 +60,8 @@ fn a_class_is_joined_with_its_submissions() {
     }
 }
 
-/// Goal: in a spreadsheet no name becomes a formula and no number loses its zeros. Method: look into the workbook: both are texts, as they are in the list.
+/// Goal: in a spreadsheet no name becomes a formula and no number loses its zeros. Method: check
+/// that the workbook stores both as text, exactly as the list has them.
 #[test]
 fn names_and_numbers_stay_text_in_a_spreadsheet() {
     let (stage, options) = class();
@@ -74,7 +76,8 @@ fn names_and_numbers_stay_text_in_a_spreadsheet() {
     assert!(!sheet.contains("<f>") && sheet.contains("<c r=\"A3\" t=\"s\">"), "{sheet}");
 }
 
-/// Goal: a correction is there at the next call, in the table and on the student's page, and nothing is graded again for it, nor for what a late day costs.
+/// Goal: the next invocation shows a correction in the table and on the student's page. Neither the
+/// correction nor a changed late penalty causes regrading.
 #[test]
 fn corrections_survive_the_next_call() {
     let (stage, options) = class();

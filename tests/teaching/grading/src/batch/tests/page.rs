@@ -1,4 +1,4 @@
-//! What `index.html` says of the class as a whole.
+//! Tests of what `index.html` reports about the whole class.
 
 use super::{
     super::{page::page, row::Row},
@@ -6,7 +6,8 @@ use super::{
 };
 use crate::result::Status;
 
-/// The page of thirteen who have all points but for one test, after a change to each grade by its number.
+/// Returns the page for 13 students who pass all tests but one, after applying `change` to each
+/// student's index and grade.
 fn class(change: impl Fn(usize, &mut Grade)) -> String {
     let row = |number| {
         let mut grade = report::tests::mixed();
@@ -21,7 +22,8 @@ fn class(change: impl Fn(usize, &mut Grade)) -> String {
     page(&(0..13).map(row).collect::<Vec<_>>(), None)
 }
 
-/// Goal: what many have is no reason to look at anybody, and points by different tests are not taken for comparable.
+/// Goal: a common note flags nobody, and points from different versions of the tests are not
+/// presented as comparable.
 #[test]
 fn a_class_that_is_alike_has_no_outliers() {
     let page = class(|number, grade| {
@@ -39,7 +41,7 @@ fn a_class_that_is_alike_has_no_outliers() {
     }
 }
 
-/// Goal: an outlier is named with the reasons, and no name or note can be markup.
+/// Goal: an outlier is listed with the reasons, and names and notes cannot inject markup.
 #[test]
 fn an_outlier_is_named() {
     let page = class(|number, grade| {

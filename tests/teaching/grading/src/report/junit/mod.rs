@@ -1,5 +1,5 @@
-//! JUnit XML, in the dialect that nextest writes: one suite per part, one case per test. What several runs of a test add is
-//! written as repeats: `flakyFailure` where the test passed all the same, `rerunFailure` where it did not.
+//! JUnit XML in nextest's dialect, with one suite per part and one case per test. Additional failed
+//! runs are written as reruns: `flakyFailure` if the test passed anyway, and `rerunFailure` if not.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::{
     text::first_line,
 };
 
-/// The file. `grade` must be a copy for students.
+/// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let mut report = Report::new(grade.submission.as_str());
     report.set_time(seconds(grade.wall_seconds));
@@ -53,7 +53,7 @@ fn build(grade: &Grade) -> TestSuite {
 fn case(test: &TestGrade) -> TestCase {
     let mut case = TestCase::new(test.name.as_str(), status(test));
     case.set_classname(test.part.as_str()).set_time(seconds(test.seconds(|run| run.wall_seconds)));
-    // The dialect has no points of its own.
+    // The dialect has no field for points, so they are written as properties.
     case.add_property(("points", test.points.to_string().as_str()));
     case.add_property(("points_max", test.points_max.to_string().as_str()));
     case
@@ -97,12 +97,12 @@ fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
     rerun
 }
 
-/// An error is what is not the submission's doing.
+/// Classifies a failure as a JUnit error if it is not the submission's fault.
 fn kind(failure: &Failure) -> NonSuccessKind {
     if says_nothing(failure) { NonSuccessKind::Error } else { NonSuccessKind::Failure }
 }
 
-/// What is no length of time, as a NaN, counts as none.
+/// Converts seconds to a duration. Invalid values, such as NaN, become zero.
 fn seconds(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }

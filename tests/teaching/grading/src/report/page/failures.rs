@@ -1,4 +1,4 @@
-//! What has cost points.
+//! The section of the page that explains lost points.
 
 use std::{fs, path::Path};
 
@@ -14,7 +14,8 @@ use crate::{
 
 /// Lines of a failure message that are shown as the rule.
 const RULE_LINES_MAX: usize = 3;
-/// Of all diagrams in a page: it is sent by mail. The other causes are there in words.
+/// The size limit for all diagrams on a page, which may be sent by e-mail. Causes beyond the limit
+/// are shown only as text.
 const DIAGRAMS_BYTES_MAX: usize = 500_000;
 
 /// A card for each rule that was broken, and the tests without a verdict.
@@ -64,7 +65,7 @@ fn card(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
             @for test in tests { (heading(test)) }
             p.rule { (rule(test)) }
             @if !test.cause.is_empty() { h4 { "The smallest cause" } pre { (test.cause.join("\n")) } }
-            // In a frame it cannot reach what is around it.
+            // The sandboxed frame keeps the diagram's script away from the rest of the page.
             @if let Some(page) = diagram { iframe title="The servers over time" sandbox="allow-scripts" srcdoc=(page) {} }
             @if let Some((run, failure)) = shown(test) {
                 @if run.hidden {

@@ -1,6 +1,7 @@
-//! The page that a student gets: one HTML file that loads nothing.
+//! The student's report, a self-contained HTML file.
 //!
-//! Points by part; for each lost point the rule that was broken, the smallest cause, and how to repeat that run at home. `maud` escapes every value.
+//! It shows the points by part. For each lost point it shows the broken rule, the smallest cause,
+//! and how to repeat the run at home. `maud` escapes every value.
 
 mod failures;
 
@@ -16,14 +17,16 @@ use crate::{
     text::{clean, days, points},
 };
 
-/// Whatever is in the page, a browser asks no other computer for anything. The diagram of a run draws itself by a script.
+/// A content security policy that forbids all network requests. Inline scripts are allowed, because
+/// one draws the diagram of a run.
 const LOADS_NOTHING: &str =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
 
-/// The page. `standings`: of the students who have handed this in; `out`: where the diagrams are.
+/// Renders the page. `standings` are those of the students who handed in this submission, and `out`
+/// is the folder with the diagrams.
 pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8> {
     let grade = redact::public(&redact::copy(grade));
-    // If the members of a team differ in the end, the points of the tests are at the top.
+    // If team members have different final points, the heading shows the points from the tests.
     let of_all = standings.iter().map(|standing| standing.points).all_equal_value().ok().flatten();
     let (got, of) = (points(of_all.unwrap_or(grade.totals().points)), points(grade.totals().points_max));
     let page = html! {
@@ -59,7 +62,7 @@ pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8
     page.into_string().into_bytes()
 }
 
-/// Why the points that count are not those of the tests.
+/// Explains why the final points differ from the points from the tests.
 fn standing(one: &Standing) -> Markup {
     html! {
         p.standing {

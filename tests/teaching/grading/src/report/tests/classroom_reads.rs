@@ -32,7 +32,8 @@ fn the_reporter_finds_what_it_adds_up() {
     }
 }
 
-/// Goal: the results of a job fit into its environment. Method: the worst that students can say, in every test.
+/// Goal: a job's results fit into its environment variables. Method: give every test a very long
+/// failure message.
 #[test]
 fn results_stay_small() {
     let mut grade = mixed();

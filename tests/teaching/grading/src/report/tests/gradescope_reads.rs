@@ -47,7 +47,7 @@ fn word(value: &Value, words: &[&str]) {
 fn check_test(test: &Value) {
     let fields = known(test, &TEST);
     let max = fields["max_score"].as_f64().expect("a number");
-    // What is ungraded has neither.
+    // An ungraded test has neither a score nor a status.
     assert_eq!(fields.contains_key("score"), fields.contains_key("status"));
     if let Some(score) = fields.get("score") {
         let score = score.as_f64().expect("a number");
@@ -73,7 +73,7 @@ fn it_is_what_the_specification_says() {
         }
         let tests = fields["tests"].as_array().expect("tests");
         tests.iter().for_each(check_test);
-        // A score for all would override those of the tests; where one of them has none, there must be one.
+        // An overall score would override the tests' scores, but is required if a test has none.
         let is_complete = !tests.is_empty() && tests.iter().all(|test| test["score"].is_number());
         assert_eq!(fields.get("score"), (!is_complete).then(|| grade.totals().points.into()).as_ref());
         for entry in fields.get("leaderboard").and_then(Value::as_array).into_iter().flatten() {

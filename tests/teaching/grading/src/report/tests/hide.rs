@@ -30,7 +30,7 @@ fn no_report_has_a_hidden_seed() {
     }
     assert!(report(&mixed(), "results.json").contains("replay: hidden seed"));
     assert!(report(&mixed(), "results.json").contains("replay: make test-2B TEST=TestBasicAgree2B SEED=5"));
-    // Staff have it.
+    // The report for staff does contain the seed.
     assert!(String::from_utf8(json(&mixed())).expect("text").contains(&secret));
 }
 
@@ -45,7 +45,7 @@ fn no_report_has_control_characters() {
     }
 }
 
-/// Goal: the words of a test that is not for everybody reach only Gradescope, which knows what hidden means.
+/// Goal: the output of a restricted test reaches only Gradescope, which enforces visibility.
 #[test]
 fn what_is_for_staff_stays_there() {
     let mut grade = mixed();
@@ -66,7 +66,7 @@ fn what_is_for_staff_stays_there() {
     assert_eq!(results["tests"][0]["visibility"], "after_due_date");
 }
 
-/// Goal: what the compiler said reaches the student, 200 lines of it.
+/// Goal: the student sees the first 200 lines of the compiler's errors.
 #[test]
 fn compiler_errors_are_shown() {
     let readers =

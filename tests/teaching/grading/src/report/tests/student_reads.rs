@@ -56,7 +56,8 @@ fn what_the_machine_lacks_is_the_staffs_business() {
     assert!(!page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
 }
 
-/// Goal: late days and corrections explain the points; a team whose points differ sees those of the tests, and each its own.
+/// Goal: the page explains late days and corrections. If team members' points differ, it shows the
+/// points from the tests and each member's own.
 #[test]
 fn points_that_are_not_the_tests_are_explained() {
     let corrected = Standing { reason: "accepted at home".to_owned(), ..standing(28.0) };
@@ -70,7 +71,8 @@ fn points_that_are_not_the_tests_are_explained() {
     );
 }
 
-/// Goal: the page is safe to send. Method: a picture with all that could end the attribute that it is in; nothing in the page loads anything.
+/// Goal: the page is safe to send. Method: embed a diagram with every character that could end its
+/// attribute, and check that the page loads nothing.
 #[test]
 fn a_picture_stays_in_its_frame() {
     let folder = tempfile::tempdir().expect("a folder");

@@ -54,7 +54,7 @@ failed: 2 of 3 runs failed (rule: fraction)
     assert!(report(&fresh(), "summary.md").contains("Not finished"));
 }
 
-/// Goal: what the machine lacked is nowhere reported as a failure of the submission.
+/// Goal: a problem with the machine is never reported as a failure of the submission.
 #[test]
 fn what_is_ungraded_is_called_so_everywhere() {
     let (grade, says) = (ungraded(), "ungraded: the machine lacks open files: too many");

@@ -1,4 +1,4 @@
-//! Files are whole at any time.
+//! Tests that reports are written atomically.
 
 use std::{
     collections::BTreeSet,
@@ -32,8 +32,8 @@ fn all_files_are_there_and_readable_by_others() {
     assert_eq!(read, mixed());
 }
 
-/// Goal: no reader ever sees half a file. Method: one writes again and again, the other reads meanwhile. What is read is what a
-/// kill in that moment would leave.
+/// Goal: no reader ever sees a partial file. Method: one thread writes repeatedly while another
+/// reads. Each read sees what a kill at that moment would leave.
 #[test]
 fn no_file_is_ever_half() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -64,7 +64,7 @@ fn files_of_others_are_known() {
     fs::write(folder.path().join("summary.md"), "My thesis").expect("written");
     assert_eq!(foreign(folder.path()), Some("summary.md"));
     write_all(&mixed(), folder.path()).expect("written");
-    // A class is graded again without them.
+    // Regrading a class starts by removing this file.
     fs::remove_file(folder.path().join(COMPLETE)).expect("it is there");
     assert_eq!(foreign(folder.path()), None);
 }
