@@ -33,15 +33,15 @@ const MEMORY_MB: u64 = 3072;
 const FILE_MB: u64 = 512;
 const PROCESSES: u64 = 4096;
 /// What the system, cargo and the compiler say when the machine lacks something.
-const NEEDS: [(&str, Need); 6] = [
-    ("Permission denied (os error", Need::Access),
-    ("Read-only file system (os error", Need::Access),
+const NEEDS: [(&str, Need); 4] = [
     ("No space left on device", Need::Room),
     ("Disk quota exceeded", Need::Room),
     // In each of its complaints that a crate is not there.
     ("--offline", Need::Crates),
     ("error: linker `", Need::Linker),
 ];
+/// What the system says when the build may not use its own files.
+const DENIALS: [&str; 2] = ["Permission denied (os error", "Read-only file system (os error"];
 /// How cargo tells of a compiler that has reached a limit, and what that means to a student.
 const BEYOND: [(&str, &str); 4] = [
     ("SIGXFSZ", "it would be larger than any program of these labs: is there a huge `static` or `const`?"),
@@ -287,6 +287,11 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
         return BuildError::Lacking(*need, own.lines().next().unwrap_or_default().trim().to_owned());
     }
     let errors = errors(messages.iter());
+    // If the compiler found an error in the code, it could read that code.
+    let denial = own.lines().find(|line| DENIALS.iter().any(|words| line.contains(words)));
+    if let Some(line) = denial.filter(|_| errors == self::errors(messages.iter().filter(about_nothing))) {
+        return BuildError::Lacking(Need::Access, line.trim().to_owned());
+    }
     if !errors.is_empty() {
         return BuildError::Broken(shortened(&errors));
     }

@@ -86,7 +86,7 @@ mod macos {
     /// # Safety
     /// `buffer` must be valid for writes of `length` bytes.
     #[unsafe(no_mangle)]
-    pub unsafe extern "C" fn getentropy(buffer: *mut c_void, length: usize) -> i32 {
+    unsafe extern "C" fn getentropy(buffer: *mut c_void, length: usize) -> i32 {
         if fill(buffer, length) { 0 } else { from_system(buffer, length) }
     }
 
@@ -95,7 +95,7 @@ mod macos {
     /// # Safety
     /// `buffer` must be valid for writes of `length` bytes.
     #[unsafe(no_mangle)]
-    pub unsafe extern "C" fn CCRandomGenerateBytes(buffer: *mut c_void, length: usize) -> i32 {
+    unsafe extern "C" fn CCRandomGenerateBytes(buffer: *mut c_void, length: usize) -> i32 {
         if fill(buffer, length) { 0 } else { from_system(buffer, length) }
     }
 }
