@@ -1,4 +1,4 @@
-//! *Rules for Servers, All Servers*: terms, and what is applied.
+//! Checks *Rules for Servers, All Servers*: how terms are handled and which entries are applied.
 
 use std::time::Duration;
 
@@ -11,12 +11,12 @@ use crate::{
     timers::{self, Reason},
 };
 
-/// So much later, a leader that has been answered in a higher term is none any more.
+/// A leader must have stepped down this long after receiving a reply with a higher term.
 const HEARD: Duration = Duration::from_millis(150);
-/// Nothing takes so long between a server and its service.
+/// Delivering a committed entry to the service never takes this long.
 const HANDED_OVER: Duration = Duration::from_secs(1);
 
-/// A server has answered a leader of this term.
+/// Checks the term of a server's reply to the leader of term `asked`.
 pub(crate) fn answers(
     group: &mut Group,
     call: &Call,
@@ -54,7 +54,7 @@ pub(crate) fn answers(
     }
 }
 
-/// A server has got an answer.
+/// Records any higher term in a reply that a server has received.
 pub(crate) fn hears(group: &mut Group, call: &Call, reply: Reply, at: Duration) {
     let server = &mut group.servers[call.from];
     if let Some(term) = reply.term
@@ -65,7 +65,7 @@ pub(crate) fn hears(group: &mut Group, call: &Call, reply: Reply, at: Duration) 
     }
 }
 
-/// A server sends something as the leader of this term.
+/// Records that a server sends a request as the leader of `term`.
 pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
     timers::put_off(group, leader, Reason::Itself, at);
     group.elections.clear();
@@ -87,7 +87,7 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
     }
 }
 
-/// A server has handed this entry to its service; the first one ever is 1.
+/// Checks that an entry that a server has applied can be committed. Indexes start at 1.
 pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration) -> Option<Broken> {
     group.is_applying = true;
     let before_first = group.indices.before_first().filter(|_| group.indices.of_commits_agree())?;
@@ -121,7 +121,7 @@ pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration
     Some(stale::mention(group, number, Broken::new(Rule::FollowerCommit, why)))
 }
 
-/// The leader's entry at this index has another command than the one that a server has handed to its service.
+/// Checks that the command that a server has applied is the one that the leader sent at this index.
 pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, command: &[u8]) -> Option<Broken> {
     let (term, sent) = *group.commands.get(usize::try_from(index.checked_sub(1)?).ok()?)?;
     let entry = group.log_index(index)?;
@@ -130,7 +130,8 @@ pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, comman
         return None;
     }
     let is_it = Command::of(command).0 == sent;
-    // A solution may pack commands into something of its own. Then not even the first ones are alike.
+    // A solution may wrap commands in its own type. Then even the first command differs, and the
+    // check is disabled.
     let are_plain = *group.are_plain.get_or_insert(is_it);
     if is_it || !are_plain {
         return None;
@@ -142,7 +143,7 @@ pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, comman
     Some(Broken::new(Rule::Conflict, why).or(Some(Rule::EntryBefore)))
 }
 
-/// A test has failed: what is committed and not applied?
+/// After a test has failed, looks for entries that were committed but not applied.
 pub(crate) fn look(group: &mut Group, at: Duration) {
     if !group.is_applying || group.has_entries_without_commands || !group.indices.of_commits_agree() {
         return;

@@ -1,4 +1,4 @@
-//! *AppendEntries RPC*: what a follower accepts.
+//! Checks the *AppendEntries RPC*: which requests a follower may accept.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::{
     stale::{self, StaleRequest},
 };
 
-/// What a leader sends.
+/// The fields of an AppendEntries request.
 #[derive(Clone, Copy)]
 pub(crate) struct Append<'a> {
     pub(crate) term: u64,
@@ -22,18 +22,19 @@ pub(crate) struct Append<'a> {
 }
 
 impl<'a> Append<'a> {
-    /// All that matters of it, if it can be read.
+    /// Returns the previous entry's position and the new entries, if both are readable.
     fn read(self) -> Option<(Place, &'a [Entry])> {
         Some((self.prev?, self.entries?))
     }
 
-    /// The last entry that it brings or confirms.
+    /// Returns the index of the last entry that the request carries or confirms.
     pub(crate) fn last(self) -> Option<i64> {
         Some(self.prev?.index + self.count? as i64)
     }
 }
 
-/// A leader's request has reached a follower. Returns the follower's entry that conflicts with the one before the new ones.
+/// Records that a leader's request has reached a follower. Returns the follower's entry that
+/// conflicts with the request's previous entry, if any.
 pub(crate) fn arrived(
     group: &mut Group,
     number: u64,
@@ -45,7 +46,7 @@ pub(crate) fn arrived(
     let server = &mut group.servers[call.to];
     server.appends += 1;
     if append.term < server.term.term {
-        // It must have no effect.
+        // A request from an older term must have no effect.
         if let Some((prev, entries)) = append.read() {
             let last = prev.index + entries.len() as i64;
             let conflicts = server.log.conflict(prev, entries).is_some_and(|place| place.index > prev.index);
@@ -67,7 +68,7 @@ pub(crate) fn arrived(
     server.confirmed.arrives(number, append.term, last, commit);
     server.commit_max = server.commit_max.max(server.confirmed.committed());
     if server.incarnation == 0 && server.end_max.is_none() && server.appends == 1 {
-        // Until now nothing can have come into its log.
+        // This is its first request, so its log must still be empty.
         server.end_max = before_first.filter(|_| server.campaign.term == 0);
     }
     let end_max = server.end_max;
@@ -90,7 +91,7 @@ pub(crate) fn arrived(
     conflict.filter(|place| place.index == prev.index).or(is_short)
 }
 
-/// A follower has answered a leader.
+/// Checks a follower's reply to a leader.
 pub(crate) fn answered(
     group: &mut Group,
     number: u64,
@@ -127,7 +128,7 @@ pub(crate) fn answered(
     let follows_nothing = append.prev.is_some_and(|prev| prev.term == 0);
     let shows_log = !is_unchecked && (!is_heartbeat || group.checks_heartbeats || follows_nothing);
     let server = &mut group.servers[call.to];
-    // A newer leader may have changed it again.
+    // Skip the update if a newer leader may have changed the log since.
     if broken.is_none()
         && term == server.log.by
         && let Some((prev, entries)) = append.read()
@@ -157,7 +158,8 @@ fn old_leader(group: &Group, call: &Call, term: u64, (before, reply): (Before, R
     Some(Broken::new(Rule::OldLeader, why).or(group.servers[call.to].may_have_lost(before.term, reply.term)))
 }
 
-/// New entries are accepted though the one before them is missing, or another one.
+/// Detects that new entries were accepted although the previous entry is missing or has another
+/// term.
 fn without_entry_before(
     group: &mut Group,
     call: &Call,
@@ -166,7 +168,7 @@ fn without_entry_before(
     at: Duration,
 ) -> Option<Broken> {
     let (prev, entries) = append.read()?;
-    // Another request may have set it right meanwhile.
+    // Another request may have repaired the log in the meantime.
     if before.appends != group.servers[call.to].appends {
         return None;
     }
@@ -177,7 +179,7 @@ fn without_entry_before(
         _ => format!("it was last seen with {} there", entry(Place { term, index })),
     };
     if entries.is_empty() {
-        // That may mean no more than to know the leader.
+        // Accepting a heartbeat may only mean that the follower recognizes the leader.
         let why = format!("server {follower} accepts a heartbeat that follows {prev}, but {instead}");
         group.suspicions.note(call.to, at, Rule::EntryBefore, || why);
         return None;

@@ -1,10 +1,11 @@
-//! The sentences of Figures 2 and 13 that are watched: what each asks for, and where it stands.
+//! The rules of Figures 2 and 13 that the referee checks, with their wording and place in the
+//! paper.
 
 use std::{cell::Cell, fmt};
 
 macro_rules! rules {
     ($($rule:ident = $figure:literal $place:literal, $section:literal, $says:literal;)*) => {
-        /// A sentence of Figure 2 or 13.
+        /// A rule of Figure 2 or 13.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[expect(missing_docs, reason = "each says what it asks for")]
         pub enum Rule {
@@ -12,25 +13,25 @@ macro_rules! rules {
         }
 
         impl Rule {
-            /// All of them, in the order of the figures.
+            /// All rules, in the order of the figures.
             pub const ALL: &[Rule] = &[$(Rule::$rule,)*];
 
-            /// The figure.
+            /// Returns the number of the figure.
             pub fn figure(self) -> u8 {
                 match self { $(Rule::$rule => $figure,)* }
             }
 
-            /// The box of the figure, and the number in it.
+            /// Returns the box of the figure and the rule's number in it.
             pub fn place(self) -> &'static str {
                 match self { $(Rule::$rule => $place,)* }
             }
 
-            /// The section of the paper that explains it.
+            /// Returns the section of the paper that explains the rule.
             pub fn section(self) -> &'static str {
                 match self { $(Rule::$rule => $section,)* }
             }
 
-            /// What it asks for.
+            /// Returns what the rule requires.
             pub fn says(self) -> &'static str {
                 match self { $(Rule::$rule => $says,)* }
             }
@@ -70,7 +71,8 @@ rules! {
     DiscardLog = 13 "InstallSnapshot 7", "§7", "a log that conflicts with a snapshot is discarded";
 }
 
-/// How often each rule has been met and kept. A rule that no server has met says nothing of them.
+/// Counts how often each rule was exercised and obeyed. A rule that was never exercised says
+/// nothing about the servers.
 pub(crate) struct Kept([Cell<u32>; Rule::ALL.len()]);
 
 impl Default for Kept {
@@ -80,13 +82,13 @@ impl Default for Kept {
 }
 
 impl Kept {
-    /// Once more.
+    /// Counts one occasion on which `rule` was obeyed.
     pub(crate) fn note(&self, rule: Rule) {
         let times = &self.0[rule as usize];
         times.set(times.get().saturating_add(1));
     }
 
-    /// So often.
+    /// Returns how often `rule` was obeyed.
     pub(crate) fn times(&self, rule: Rule) -> u32 {
         self.0[rule as usize].get()
     }

@@ -1,22 +1,23 @@
-//! What is known of a group of servers.
+//! The referee's knowledge of a group of servers.
 
 use rustc_hash::FxHashMap;
 
 use crate::{figure::Kept, messages::Place, server::Server, suspicions::Suspicions, timers::Candidacy};
 
-/// All servers, and how their solution counts.
+/// All servers of a group, and the conventions that their solution uses.
 pub(crate) struct Group {
     pub(crate) servers: Vec<Server>,
     pub(crate) indices: Indices,
-    /// By index, from the first entry on: term and command of the entry that a leader has sent last.
+    /// The term and command hash that a leader most recently sent for each index, starting with the
+    /// first entry.
     pub(crate) commands: Vec<(u64, u64)>,
-    /// Whether commands travel as they were given, once that is known.
+    /// Whether commands are sent unwrapped, once that is known.
     pub(crate) are_plain: Option<bool>,
-    /// Candidacies since a leader was heard from.
+    /// The candidacies since a leader was last heard from.
     pub(crate) elections: Vec<Candidacy>,
     pub(crate) suspicions: Suspicions,
     pub(crate) kept: Kept,
-    /// Services say what they have got.
+    /// Whether services report the entries that they receive.
     pub(crate) is_applying: bool,
     /// The first server that was seen to lead each term.
     pub(crate) leaders: FxHashMap<u64, usize>,
@@ -29,26 +30,28 @@ pub(crate) struct Group {
     pub(crate) has_entries_without_commands: bool,
 }
 
-/// Which index means that nothing is there yet: some say 0, and some -1, and not everywhere the same.
+/// The index that stands for "no entry yet". Solutions use 0 or -1, and not necessarily the same
+/// value in every field.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Indices {
-    /// In requests for votes.
+    /// In RequestVote's last log index.
     vote: Option<i64>,
-    /// In the leader's requests: the entry before the new ones.
+    /// In AppendEntries' previous log index.
     append: Option<i64>,
-    /// In the same: what is committed.
+    /// In AppendEntries' commit index.
     commit: Option<i64>,
 }
 
 impl Indices {
-    /// A candidate's log ends there.
+    /// Learns from the position at which a candidate's log ends.
     pub(crate) fn ends(&mut self, last: Option<Place>) {
         if let Some(Place { term: 0, index }) = last {
             self.vote.get_or_insert(index);
         }
     }
 
-    /// New entries follow this one. The first request of all comes before anything can be committed.
+    /// Learns from an AppendEntries request. The very first request is sent before anything can be
+    /// committed.
     pub(crate) fn follow(&mut self, prev: Option<Place>, commit: Option<i64>) {
         if self.commit.is_none() {
             self.commit = commit;
@@ -58,17 +61,17 @@ impl Indices {
         }
     }
 
-    /// The index before the first entry, in the leader's requests.
+    /// Returns the index before the first entry, as AppendEntries uses it.
     pub(crate) fn before_first(&self) -> Option<i64> {
         self.append
     }
 
-    /// Whether requests for votes count like the leader's.
+    /// Returns whether RequestVote and AppendEntries number entries in the same way.
     pub(crate) fn of_votes_agree(&self) -> bool {
         self.append.is_some() && self.append == self.vote
     }
 
-    /// Whether commit indices count like those of entries.
+    /// Returns whether commit indexes and entry indexes are numbered in the same way.
     pub(crate) fn of_commits_agree(&self) -> bool {
         self.append.is_some() && self.append == self.commit
     }
@@ -95,7 +98,7 @@ impl Group {
         }
     }
 
-    /// A server has crashed, and nothing of it is left if it has stored nothing.
+    /// Records a crash. If the server has stored nothing, it loses all its state.
     pub(crate) fn crashed(&mut self, server: usize, is_stored: bool) {
         self.servers[server].crashed(is_stored);
         if !is_stored {
@@ -112,12 +115,12 @@ impl Group {
             .checked_add_unsigned(index)
     }
 
-    /// More than half of the servers.
+    /// Returns the smallest number of servers that is more than half.
     pub(crate) fn majority(&self) -> usize {
         self.servers.len() / 2 + 1
     }
 
-    /// What a server is called.
+    /// Returns a server's name.
     pub(crate) fn name(&self, server: usize) -> &str {
         &self.servers[server].name
     }

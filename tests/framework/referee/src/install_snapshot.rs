@@ -1,10 +1,10 @@
-//! *InstallSnapshot RPC* (Figure 13): what a snapshot leaves of the log.
+//! Checks the *InstallSnapshot RPC* (Figure 13): which part of the log survives a snapshot.
 
 use std::time::Duration;
 
 use crate::{Broken, Call, Rule, group::Group, messages::Place, request_vote::entry, stale::StaleRequest};
 
-/// A leader's snapshot, up to `last`, has reached a follower.
+/// Records that a leader's snapshot up to `last` has reached a follower.
 pub(crate) fn arrived(
     group: &mut Group,
     number: u64,
@@ -27,7 +27,7 @@ pub(crate) fn arrived(
     }
     server.log.by = server.log.by.max(term);
     server.end_max = None;
-    // Whether a snapshot "up to 7" has entry 7 in it is a matter of taste.
+    // Solutions differ on whether a snapshot "up to 7" includes entry 7, so allow both.
     let end = last.map_or(i64::MAX, |last| last.index + 1);
     server.confirmed.arrives(number, term, end, end);
     server.commit_max = server.commit_max.max(end);
@@ -45,11 +45,12 @@ pub(crate) fn arrived(
     }
 }
 
-/// A leader of `term` sends its snapshot up to `last`: is that the term which the entry has in its log?
+/// Checks that the snapshot that the leader of `term` sends has the term that entry `last` has in
+/// its log.
 pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Place>, at: Duration) {
     let Some(last) = last else { return };
     let log = &group.servers[leader].log;
-    // The entry at the index may be the first one behind the snapshot.
+    // The index may refer to the first entry after the snapshot.
     let is_right = |known: &u64| *known == last.term || log.term(last.index - 1) == Some(last.term);
     let Some(known) = log.term(last.index).filter(|known| log.by == term && !is_right(known)) else { return };
     let (name, last) = (group.name(leader).to_owned(), entry(last));
@@ -61,7 +62,8 @@ pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Pla
     group.suspicions.note(leader, at, Rule::EntryBefore, why);
 }
 
-/// A candidate's log ends with `last`: has it kept entries behind a snapshot that conflicts with them?
+/// Checks whether a candidate whose log ends with `last` has kept entries that conflict with a
+/// snapshot it received.
 pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: Place, at: Duration) {
     let Some(snapshot) = group.servers[candidate].conflicting_snapshot else { return };
     if last.term >= snapshot.term || last.index <= snapshot.index {
@@ -76,7 +78,7 @@ pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: Place, at
     group.suspicions.note(candidate, at, Rule::DiscardLog, why);
 }
 
-/// A server has given its service a snapshot up to there; the first entry ever is 1.
+/// Checks a snapshot up to `index` that a server has delivered to its service. Indexes start at 1.
 pub(crate) fn applied(group: &mut Group, number: usize, index: u64, at: Duration) -> Option<Broken> {
     let last = group.log_index(index)?;
     let server = &mut group.servers[number];

@@ -1,4 +1,4 @@
-//! *Rules for Servers*: which server may lead, what a leader sends, and what it may commit.
+//! Checks *Rules for Servers*: which server may lead, what a leader sends, and what it may commit.
 
 use std::time::Duration;
 
@@ -11,18 +11,18 @@ use crate::{
     stale,
 };
 
-/// So long after a refusal, the leader has gone back.
+/// A leader must have reacted to a reply this long after receiving it.
 const AGAIN: Duration = Duration::from_millis(50);
 
-/// So many steps of one entry each are not explained by short terms.
+/// Backing up one entry at a time this often cannot be explained by short terms.
 const SINGLE_STEPS: u32 = 20;
 
-/// A server shows that it leads `term`.
+/// Checks that a server that acts as the leader of `term` has won its election.
 pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broken> {
     let (servers, majority) = (group.servers.len(), group.majority());
     let server = &mut group.servers[leader];
     let campaign = &mut server.campaign;
-    // A request of another kind may have been its candidacy.
+    // It may have requested votes with a request that the referee does not recognize.
     if campaign.leads && term > campaign.term && server.other_request.is_zero() {
         let (name, led) = (&server.name, campaign.term);
         let why = format!(
@@ -41,7 +41,8 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
             group.kept.note(Rule::Random);
         }
     }
-    // It may have votes that cannot be seen: its own by a request to itself, or an answer that cannot be read.
+    // It may have votes that the referee cannot see: its own, requested by an RPC to itself, or one
+    // in an unreadable reply.
     campaign.leads =
         votes >= majority || campaign.is_unread || !group.has_readable_votes || server.asks_itself;
     if campaign.leads {
@@ -54,7 +55,7 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
     Some(Broken::new(Rule::Majority, why))
 }
 
-/// A leader sends entries.
+/// Checks an AppendEntries request that a leader sends.
 pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Duration) -> Option<Broken> {
     group.indices.follow(append.prev, append.commit);
     let Append { term, prev, entries, commit, .. } = append;
@@ -92,7 +93,7 @@ pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Dura
         .or_else(|| commits(group, call.from, term, commit?, at))
 }
 
-/// Entries are refused that the leader had sent once more, though it knew that they were refused.
+/// Notes a suspicion if the leader resent entries that it knew the follower had rejected.
 fn refused_again(group: &mut Group, call: &Call, prev: Place, at: Duration) {
     let refused = group.servers[call.from].campaign.refused[call.to];
     if refused.is_some_and(|(refused, when)| refused == prev.index && when + AGAIN < call.sent) {
@@ -107,7 +108,8 @@ fn refused_again(group: &mut Group, call: &Call, prev: Place, at: Duration) {
     }
 }
 
-/// Entries behind `prev` are refused. Going back by one entry each time is correct, and too slow for long logs.
+/// Records that the entries after `prev` were rejected. Backing up one entry at a time is correct,
+/// but too slow for long logs.
 fn goes_back(group: &mut Group, call: &Call, prev: Place, at: Duration) {
     let lowest = &mut group.servers[call.from].campaign.lowest[call.to];
     let steps = match *lowest {
@@ -127,7 +129,8 @@ fn goes_back(group: &mut Group, call: &Call, prev: Place, at: Duration) {
     }
 }
 
-/// A leader sends its snapshot up to `last`. One that is answered has done its work.
+/// Notes a suspicion if a leader resends a snapshot up to `last` that the follower has already
+/// acknowledged.
 pub(crate) fn sends_snapshot(group: &mut Group, call: &Call, last: Option<Place>, at: Duration) {
     let installed = group.servers[call.from].campaign.installed[call.to];
     if let Some((place, when)) = installed.filter(|(place, when)| Some(*place) == last && *when + AGAIN < at)
@@ -143,7 +146,8 @@ pub(crate) fn sends_snapshot(group: &mut Group, call: &Call, last: Option<Place>
     }
 }
 
-/// It had another entry there, which it has accepted from a leader, or sent as the leader.
+/// Builds the finding for a leader that sends a different entry where it had `known`, which it had
+/// accepted from a leader or sent as one.
 fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepted: bool) -> Broken {
     let (name, had) = (group.name(leader), entry(known));
     if prev == (Place { term: 0, index: known.index }) {
@@ -166,7 +170,7 @@ fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepte
     stale::mention(group, leader, Broken::new(rule, why))
 }
 
-/// Index and term distinguish an entry from all others.
+/// Checks that entries with the same index and term have the same command.
 fn other_command(group: &mut Group, leader: usize, prev: Place, entries: &[Entry]) -> Option<Broken> {
     let first = prev.index - group.indices.before_first()?;
     let mut found = None;
@@ -186,7 +190,7 @@ fn other_command(group: &mut Group, leader: usize, prev: Place, entries: &[Entry
     Some(Broken::new(Rule::AppendOnly, why))
 }
 
-/// A leader says what is committed.
+/// Checks the commit index that a leader announces.
 fn commits(group: &mut Group, leader: usize, term: u64, commit: i64, at: Duration) -> Option<Broken> {
     let (majority, servers) = (group.majority(), group.servers.len());
     let before_first = group.indices.before_first().filter(|_| group.indices.of_commits_agree())?;
@@ -200,7 +204,7 @@ fn commits(group: &mut Group, leader: usize, term: u64, commit: i64, at: Duratio
     }
     let last = campaign.accepted_by(majority);
     if campaign.matched.iter().filter(|&&last| last >= commit).count() < majority {
-        // Its own copy counts: it must be in storage by now.
+        // The majority includes the leader's own copy, so that copy must be stored by now.
         server.log.acknowledged(commit, server.incarnation);
     }
     let name = &server.name;
@@ -224,7 +228,7 @@ fn commits(group: &mut Group, leader: usize, term: u64, commit: i64, at: Duratio
     Some(Broken::new(Rule::OwnTerm, why))
 }
 
-/// A server has got an answer.
+/// Records a reply that has reached its caller.
 pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
     let Some(reply) = call.reply else { return };
     all_servers::hears(group, call, reply, at);
@@ -254,7 +258,7 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             }
             group.servers[call.from].campaign.refused[call.to] = refused.map(|prev| (prev.index, at));
         }
-        // Whatever it was, it may have been a vote, or a snapshot.
+        // An unrecognized request may have been a request for a vote, or a snapshot.
         Some(Request::Question) | None => {
             campaign.is_unread |= reply.vote == Some(true);
             if call.request.is_none() && call.may_lead {
@@ -265,7 +269,8 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
     }
 }
 
-/// The answer to a request is not seen, or the request is forgotten: from now on it counts as granted, unless it was refused.
+/// Handles a request that is being forgotten or whose reply was not seen. From now on it counts as
+/// granted, unless it is known to have been rejected.
 pub(crate) fn may_hear(group: &mut Group, call: &Call) {
     let campaign = &mut group.servers[call.from].campaign;
     let accepted = match call.request {

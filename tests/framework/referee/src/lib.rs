@@ -1,16 +1,21 @@
-//! The referee: which sentence of Figure 2 or 13 a server breaks, said of any Raft, by what its servers say to each other.
+//! The referee watches the messages between the servers of any Raft implementation, and reports
+//! which rule of Figure 2 or 13 a server breaks.
 //!
-//! Messages are read by the names of their fields (`names.rs`), so nothing needs to be known of how a solution is built, and it need not report anything. Of each
-//! server the referee keeps what it has certainly shown so far. A finding names the sentence and what contradicts it.
+//! Messages are read by the names of their fields (`names.rs`), so the referee needs no knowledge
+//! of a solution's design, and the solution does not have to report anything. For each server, the
+//! referee keeps the facts that its messages have proved so far. A finding names the rule and the
+//! evidence against it.
 //!
 //! **A finding is an inference**, so it fails only a strict run; an official test lists it as a warning. Where two rules would
 //! explain the evidence, the finding names both.
 //!
-//! Each answer is held against what was known *before its request arrived*: whatever threads or queues a server has, that was known to it.
-//! What a message lacks is unknown, and a rule that needs it says nothing.
+//! Each reply is checked against what was known *before its request arrived*, because the server
+//! must have known that much, whatever threads or queues it uses. A field that a message lacks is
+//! treated as unknown, and rules that need it are not checked.
 //!
-//! Events go in, findings come out: this crate knows no clock, no network and no test. A file for each box of the figure has its rules; start with [`Referee::observe`],
-//! then `request_vote`.
+//! The crate takes events and returns findings. It does not depend on a clock, a network or a test.
+//! Each box of the figure has its own file. Start reading at [`Referee::observe`], then
+//! `request_vote`.
 
 mod all_servers;
 mod append_entries;
@@ -49,81 +54,81 @@ use timers::Reason;
 pub use understood::NOT_CHECKED;
 use understood::Understood;
 
-/// What has happened between the servers of a group, by their numbers.
+/// An event in a group of servers. Servers are identified by their numbers.
 #[derive(Clone, Copy)]
 pub enum Seen<'a> {
     /// A server has sent a request.
     Asks {
-        /// Its number: it is that of all that becomes of it.
+        /// The call's ID, which all later events of this call share.
         call: u64,
         /// The sender.
         from: usize,
         /// The receiver.
         to: usize,
-        /// In which of its incarnations, see [`Referee::incarnation`].
+        /// The sender's incarnation; see [`Referee::incarnation`].
         incarnation: u64,
-        /// What it says.
+        /// The contents of the request.
         request: &'a dyn Contents,
     },
-    /// A request has arrived, and its handler begins. That may happen twice.
+    /// A request has arrived and its handler starts. This may happen twice for one call.
     Arrives {
-        /// Its number.
+        /// The call's ID.
         call: u64,
-        /// Where.
+        /// The receiver.
         to: usize,
     },
     /// A handler has returned.
     Answers {
-        /// The number of the request.
+        /// The call's ID.
         call: u64,
-        /// What it has returned.
+        /// The contents of the reply.
         reply: &'a dyn Contents,
     },
     /// A reply has reached its caller.
     Returns {
-        /// The number of the request.
+        /// The call's ID.
         call: u64,
     },
-    /// A server has crashed. What it still does counts for nothing. `is_stored`: it has had storage, and has used it.
+    /// A server has crashed. Anything that the old incarnation still does is ignored.
     Crashes {
-        /// Its number.
+        /// The server's number.
         server: usize,
-        /// Whether it has ever saved anything.
+        /// Whether the server has storage and has ever saved anything to it.
         is_stored: bool,
     },
     /// A server has started.
     Starts {
-        /// Its number.
+        /// The server's number.
         server: usize,
     },
     /// A server says that it leads this term.
     Leads {
-        /// Its number.
+        /// The server's number.
         server: usize,
         /// The term.
         term: u64,
     },
     /// A server has handed an entry to its service.
     Applies {
-        /// Its number.
+        /// The server's number.
         server: usize,
-        /// The entry's index, as services count: the first one ever is 1.
+        /// The entry's index as the service sees it, starting at 1.
         index: u64,
-        /// Its command, as it was given.
+        /// The entry's command, as it was submitted.
         command: &'a [u8],
     },
-    /// A service begins again with its own snapshot.
+    /// A service has restarted from its own snapshot.
     Restores {
         /// The number of its server.
         server: usize,
-        /// The last entry in the snapshot, as services count.
+        /// The index of the snapshot's last entry, as the service sees it.
         index: u64,
     },
     /// A server has given its service a leader's snapshot.
     Resets {
-        /// Its number.
+        /// The server's number.
         server: usize,
-        /// The last entry in the snapshot, as services count.
+        /// The index of the snapshot's last entry, as the service sees it.
         index: u64,
     },
 }
@@ -131,13 +136,13 @@ pub enum Seen<'a> {
 /// A broken rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// Which.
+    /// The rule that was broken.
     pub rule: Rule,
     /// A second rule, if the evidence cannot tell which of the two is broken.
     pub alternative: Option<Rule>,
-    /// The server that has broken it, and what shows that.
+    /// A description of the server that broke the rule, and of the evidence.
     pub why: String,
-    /// The time of the run.
+    /// The time since the start of the run.
     pub at: Duration,
 }
 
@@ -154,17 +159,18 @@ struct Call {
     from: usize,
     to: usize,
     sent: Duration,
-    /// `None`: the paper knows none like it.
+    /// `None` if the request resembles none in the paper.
     request: Option<Request>,
-    /// Its sender has stood for election since it started. If not, a request that the paper does not know is no snapshot.
+    /// Whether the sender has stood for election since it started. If not, an unrecognized request
+    /// cannot be a snapshot.
     may_lead: bool,
-    /// What was known of the other one when it arrived there first.
+    /// What was known about the receiver when the request first arrived.
     before: Option<Before>,
-    /// Of new entries: what the other one has in the place of the entry before them.
+    /// For AppendEntries: the receiver's entry that conflicts with the request's previous entry.
     conflict: Option<Place>,
     /// Its reply, once there is one.
     reply: Option<Reply>,
-    /// The last entry that this may report as accepted.
+    /// The highest index that the reply may report as accepted.
     accepted: i64,
 }
 
@@ -181,16 +187,17 @@ pub struct Referee {
     understood: Understood,
     group: Group,
     calls: FxHashMap<u64, Call>,
-    /// The numbers of requests, oldest first: many are never answered.
+    /// The IDs of the remembered calls, oldest first. Old calls are evicted, because many are never
+    /// answered.
     sent: VecDeque<u64>,
     broken: Option<Rule>,
 }
 
-/// So many requests are remembered.
+/// The maximum number of calls that are remembered.
 const CALLS_MAX: usize = 4096;
 
 impl Referee {
-    /// For servers of these names.
+    /// Creates a referee for servers with these names.
     pub fn new(names: impl IntoIterator<Item = String>) -> Self {
         Referee {
             names: Names::default(),
@@ -202,17 +209,18 @@ impl Referee {
         }
     }
 
-    /// The number of a server's present incarnation.
+    /// Returns the number of a server's current incarnation, which is how often it has crashed.
     pub fn incarnation(&self, server: usize) -> u64 {
         self.group.servers[server].incarnation
     }
 
-    /// How often servers have been in a position to break this rule, and have not.
+    /// Returns how often servers could have broken this rule but obeyed it.
     pub fn kept(&self, rule: Rule) -> u32 {
         if self.understood.is_lacking() { 0 } else { self.group.kept.times(rule) }
     }
 
-    /// A sentence for the student if requests or fields are not recognised. Then some rules are not checked, or none.
+    /// Returns a message for the student if requests or fields were not recognized. In that case
+    /// some or all rules are not checked.
     pub fn not_understood(&self) -> Option<String> {
         let hidden = || self.has_entries_without_commands().then(understood::entries_without_commands);
         self.understood.advice().or_else(hidden)
@@ -224,35 +232,36 @@ impl Referee {
         self.group.has_entries_without_commands
     }
 
-    /// Whether Figure 2's two requests and their replies are read in full. There may be further requests.
+    /// Returns whether Figure 2's two requests and their replies are fully readable. The solution
+    /// may have additional requests.
     pub fn reads_figure_2(&self) -> bool {
         self.understood.is_complete()
     }
 
-    /// The rule that was found broken first.
+    /// Returns the first rule that was found to be broken.
     pub fn broken(&self) -> Option<Rule> {
         self.broken
     }
 
-    /// Takes in what has happened at this time of the run. `Some`: it breaks a rule.
+    /// Processes an event that happened at time `at`. Returns a finding if the event breaks a rule.
     pub fn observe(&mut self, at: Duration, seen: Seen<'_>) -> Option<Finding> {
         let Broken { rule, alternative, why } = match seen {
-            // What a crashed server still says, nobody hears.
+            // Messages from a crashed incarnation are never delivered.
             Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
             Seen::Asks { call, from, to, request, .. } => self.sent(call, (from, to), request, at),
             Seen::Arrives { call, to } => {
                 match self.calls.get(&call) {
                     Some(_) => self.arrived(call, at),
-                    // What it does to the log is unknown.
+                    // The request has been forgotten, so its effect on the log is unknown.
                     None => self.group.servers[to].is_unreadable(),
                 }
                 None
             }
             Seen::Answers { call, reply } => self.answered(call, reply, at),
             Seen::Returns { call } => {
-                // It is kept: a request may arrive once more after its reply.
+                // Keep the call, because its request may arrive again after the reply.
                 match self.calls.get(&call) {
-                    // On threads, a reply may leave in the moment in which its server crashes.
+                    // On real threads, a reply may leave at the moment when its server crashes.
                     Some(call) if call.reply.is_none() => leaders::may_hear(&mut self.group, call),
                     Some(call) => leaders::hears(&mut self.group, call, at),
                     None => {}
@@ -285,7 +294,8 @@ impl Referee {
         Some(Finding { rule, alternative, why, at })
     }
 
-    /// A test has failed at this time of the run. What has looked wrong, though it proves nothing?
+    /// Returns the suspicious behaviour that best explains a test's failure at time `at`. The
+    /// result is a hint and not proof.
     pub fn explain(&mut self, at: Duration) -> Option<Finding> {
         request_vote::look(&mut self.group);
         timers::look(&mut self.group, at);
@@ -295,7 +305,7 @@ impl Referee {
         Some(Finding { rule: found.rule, alternative: None, why: found.why.clone(), at: found.first })
     }
 
-    /// Reads a request, judges it, and remembers it in place of the oldest one.
+    /// Reads and checks a request and remembers it, evicting the oldest call if necessary.
     fn sent(
         &mut self,
         call: u64,
@@ -367,7 +377,8 @@ impl Referee {
             }
         };
         let server = &self.group.servers[call.to];
-        // What arrives twice may be answered as it was the first time, but not by a server that has crashed since.
+        // A duplicate request may get the same reply as the first, unless the server has crashed in
+        // between.
         if call.before.is_none_or(|before| before.incarnation != server.incarnation) {
             (call.before, call.conflict) = (Some(server.before()), conflict);
         }
@@ -404,7 +415,8 @@ impl Referee {
         if let Some(Request::Append { term, .. } | Request::Install { term, .. }) = call.request {
             call.accepted = group.servers[call.to].confirmed.accepted(term);
         }
-        // Of a request that arrives twice, either answer may reach the caller: a vote stays one.
+        // If a request arrives twice, either reply may reach the caller, so a granted vote stays
+        // granted.
         call.reply = call.reply.filter(|first| first.vote == Some(true)).or(Some(known.1));
         broken
     }

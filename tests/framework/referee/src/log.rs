@@ -1,43 +1,45 @@
-//! What a server's log certainly holds, by what it has accepted and sent.
+//! The entries that a server's log is certain to contain, judging by what it has accepted and sent.
 
 use crate::messages::{Entry, Place};
 
-/// The part of a log that is known: terms of neighbouring entries. Whatever may have changed is forgotten, so all of it is true at any time.
+/// The known part of a log, as the terms of consecutive entries. Anything that may have changed is
+/// forgotten, so the contents are always true.
 #[derive(Debug, Default)]
 pub(crate) struct Log {
-    /// Index of the first term.
+    /// The index of the first entry in `terms`.
     first: i64,
     terms: Vec<u64>,
-    /// The last index that it has acknowledged: up to there its storage has the log.
+    /// The last index that the server has acknowledged. Its storage must contain the log up to
+    /// there.
     stored: i64,
-    /// The latest term whose leader may have changed anything.
+    /// The latest term whose leader may have changed the log.
     pub(crate) by: u64,
-    /// How often something may have been taken away.
+    /// How often entries may have been removed.
     pub(crate) cuts: u64,
-    /// In which of its server's incarnations it was acknowledged last.
+    /// The incarnation in which the server last acknowledged entries.
     pub(crate) incarnation: u64,
-    /// A snapshot that agrees with it has come since then.
+    /// Whether a snapshot that matches the log has arrived since then.
     pub(crate) has_snapshot: bool,
 }
 
 impl Log {
-    /// The last entry that it certainly has.
+    /// Returns the last entry that the log certainly contains.
     pub(crate) fn last(&self) -> Option<Place> {
         let term = *self.terms.last()?;
         Some(Place { term, index: self.end() - 1 })
     }
 
-    /// The index behind that.
+    /// Returns the index after the last known entry.
     fn end(&self) -> i64 {
         self.first + self.terms.len() as i64
     }
 
-    /// The term of an entry, if that is known.
+    /// Returns the term of an entry, if it is known.
     pub(crate) fn term(&self, index: i64) -> Option<u64> {
         self.terms.get(usize::try_from(index.checked_sub(self.first)?).ok()?).copied()
     }
 
-    /// The first of these entries in whose place it has another one: its index, and the term there.
+    /// Returns the index and term of the first known entry that conflicts with `prev` or `entries`.
     pub(crate) fn conflict(&self, prev: Place, entries: &[Entry]) -> Option<Place> {
         let terms = std::iter::once(prev.term).chain(entries.iter().map(|entry| entry.term));
         let skipped = (self.first - prev.index).max(0);
@@ -48,12 +50,13 @@ impl Log {
         })
     }
 
-    /// These entries end before the part that is known: whether one of them conflicts, and takes all of it away, nobody can say.
+    /// Returns whether these entries end before the known part. If so, it is impossible to tell
+    /// whether one of them conflicts and truncates the whole known part.
     pub(crate) fn is_beyond(&self, prev: Place, entries: &[Entry]) -> bool {
         prev.index + (entries.len() as i64) < self.first
     }
 
-    /// From this index on, nothing is certain any more.
+    /// Forgets the entries from this index on.
     pub(crate) fn cut(&mut self, from: i64) {
         if from < self.end() {
             self.terms.truncate((from - self.first).max(0) as usize);
@@ -62,7 +65,8 @@ impl Log {
         }
     }
 
-    /// It has these entries, and nothing in their place.
+    /// Records that the log contains these entries. The caller has already cut any conflicting
+    /// entries.
     pub(crate) fn has(&mut self, prev: Place, entries: &[Entry]) {
         if self.terms.is_empty() || !(self.first..=self.end()).contains(&prev.index) {
             (self.first, self.stored) = (prev.index, prev.index - 1);
@@ -75,36 +79,36 @@ impl Log {
         self.terms.extend(entries.iter().skip(known).map(|entry| entry.term));
     }
 
-    /// It has acknowledged its log up to there, in this incarnation.
+    /// Records that the server has acknowledged its log up to `index` in this incarnation.
     pub(crate) fn acknowledged(&mut self, index: i64, incarnation: u64) {
         self.stored = self.stored.max(index);
         (self.incarnation, self.has_snapshot) = (incarnation, false);
     }
 
-    /// Whether it has acknowledged this entry.
+    /// Returns whether the server has acknowledged this entry.
     pub(crate) fn is_acknowledged(&self, index: i64) -> bool {
         index <= self.stored
     }
 
-    /// This is its last entry.
+    /// Records that the log ends with `last`.
     pub(crate) fn ends(&mut self, last: Place) {
         let from = self.conflict(last, &[]).map_or(last.index + 1, |conflict| conflict.index);
         self.cut(from);
         self.has(last, &[]);
     }
 
-    /// Nothing about it is certain any more.
+    /// Forgets all entries.
     pub(crate) fn forget(&mut self) {
         self.cut(self.first);
     }
 
-    /// Nothing about it is certain, now or later.
+    /// Forgets all entries and stops tracking the log for good.
     pub(crate) fn is_lost(&mut self) {
         self.forget();
         self.by = u64::MAX;
     }
 
-    /// It starts again with what it has stored for certain.
+    /// Keeps only the entries that were certainly stored before the crash.
     pub(crate) fn crashed(&mut self) {
         self.cut(self.stored + 1);
     }

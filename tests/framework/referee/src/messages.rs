@@ -1,32 +1,33 @@
-//! What the messages of any Raft say, read by the names of their fields. What a message does not say stays unknown.
+//! Reads the messages of any Raft implementation by the names of their fields. A field that a
+//! message lacks stays unknown.
 
 use crate::names::{Field, Names};
 use labgob::fields::{Contents, Reader, Value};
 
-/// Where an entry stands: by term first, then by index, as logs are compared (§5.4.1).
+/// The position of an entry. Positions are ordered by term and then by index, as logs are (§5.4.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     pub(crate) term: u64,
-    /// As the solution counts. Before the first entry some say 0, and some -1.
+    /// The index in the solution's own numbering. The index before the first entry may be 0 or -1.
     pub(crate) index: i64,
 }
 
-/// An entry that travels.
+/// A log entry in a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
     pub(crate) term: u64,
     /// A hash of its command, if that can be distinguished from the rest.
     pub(crate) command: Option<u64>,
-    /// It has a field for a command, and that field is empty.
+    /// Whether the entry has a command field that is empty.
     pub(crate) is_empty: bool,
 }
 
-/// A request, as far as it is known from the paper.
+/// A request, reduced to the fields that the paper defines.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
-    /// A candidate asks for a vote. `last`: where its log ends.
+    /// A candidate asks for a vote. `last` is the end of its log.
     Vote { term: u64, last: Option<Place> },
-    /// A leader sends entries, or none. `count` is known even where a trace has left some of them out.
+    /// A leader sends zero or more entries. `count` is known even if a trace omits some of them.
     Append {
         term: u64,
         prev: Option<Place>,
@@ -34,25 +35,26 @@ pub(crate) enum Request {
         count: Option<usize>,
         commit: Option<i64>,
     },
-    /// A leader sends a snapshot up to there.
+    /// A leader sends a snapshot up to `last`.
     Install { term: u64, last: Option<Place> },
-    /// It looks like a request for a vote, and may be none, as in pre-vote.
+    /// A request that resembles RequestVote but may not ask for a real vote, such as a pre-vote.
     Question,
 }
 
-/// A reply. What it lacks is unknown.
+/// A reply. Fields that it lacks are `None`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Reply {
     pub(crate) term: Option<u64>,
-    /// Whether it is a vote.
+    /// Whether the vote was granted.
     pub(crate) vote: Option<bool>,
     /// Whether the entries are accepted.
     pub(crate) success: Option<bool>,
-    /// There is no field that says so, but one for what is wrong, and nothing is.
+    /// Whether the reply has an empty conflict field. This means success if there is no `success`
+    /// field.
     pub(crate) is_free_of_conflict: bool,
 }
 
-/// Reads a request. `None`: the paper knows none like it.
+/// Reads a request. Returns `None` if it resembles none in the paper.
 pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Request> {
     let read = Reading::of(contents, names);
     let term = read.number(Field::Term).filter(|_| !read.is_reply())?;
@@ -80,19 +82,21 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
 
 /// What is in a message besides the fields that were recognised.
 pub(crate) struct Rest {
-    /// What the message is called.
+    /// The name of the message.
     pub(crate) method: &'static str,
-    /// Numbers, flags and lists under names that mean nothing here. The number of the sender is one of them.
+    /// The number of integers, flags and lists with unrecognized names. The sender's ID counts as
+    /// one.
     pub(crate) unknown: usize,
-    /// It has entries whose terms cannot be read.
+    /// Whether the message has entries whose terms cannot be read.
     pub(crate) lacks_entry_terms: bool,
-    /// It has a field for a conflict, which may take the place of `success`.
+    /// Whether the message has a conflict field, which may replace `success`.
     pub(crate) has_conflict: bool,
-    /// It looks like a reply.
+    /// Whether the message looks like a reply.
     pub(crate) is_reply: bool,
-    /// It has an index or a term of a log position, so the rest of that position must be there too.
+    /// Whether the message has the index or the term of a log position, in which case it should
+    /// have both.
     pub(crate) has_position: bool,
-    /// It has a list that was not recognised.
+    /// Whether the message has a list that was not recognised.
     pub(crate) has_other_list: bool,
 }
 
@@ -106,7 +110,7 @@ const POSITIONS: [Field; 6] = [
     Field::LastIncludedTerm,
 ];
 
-/// Reads a message once more, for what could not be read.
+/// Reads a message again to describe the parts that were not recognised.
 pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Rest {
     let read = Reading::of(contents, names);
     let is_reply = read.is_reply();
@@ -141,31 +145,35 @@ enum Known {
     Number(i128),
 }
 
-/// The name of a number in a list: so many more elements have not been recorded.
+/// The name of a pseudo-element of a list, whose value is the number of elements that were not
+/// recorded.
 pub(crate) const LEFT_OUT: &str = "…";
 
 /// A message that is being read.
 struct Reading<'n> {
     names: &'n mut Names,
-    /// What all of it is in.
+    /// The name of the outermost struct or variant.
     method: &'static str,
     depth: usize,
-    /// With the depth at which each stands: what is further out is the message's own, and not that of a part.
+    /// The recognised values with their nesting depths. The outermost value wins, because deeper
+    /// ones belong to a part of the message.
     values: [Option<(usize, Known)>; Field::COUNT],
-    /// It says yes to something that the paper does not know.
+    /// Whether the message has a marker that the paper does not define, such as a true pre-vote
+    /// flag.
     is_marked: bool,
     /// See [`Rest`].
     unknown: usize,
     has_conflict: bool,
     has_other_list: bool,
-    /// The depth at which another list than that of entries stands, while it is read. Nothing in it is the message's own.
+    /// While a list other than the entries is being read, its depth. Its contents are not fields of
+    /// the message itself.
     other_list: Option<usize>,
     entries: Option<Vec<Entry>>,
     /// How many entries have been read, with a term or without.
     count: Option<usize>,
-    /// So many more entries there were, see [`LEFT_OUT`].
+    /// The number of entries that were not recorded; see [`LEFT_OUT`].
     left_out: usize,
-    /// The depth at which the list of entries stands, while it is read.
+    /// While the list of entries is being read, its depth.
     list: Option<usize>,
     entry: EntryReading,
 }
@@ -174,7 +182,7 @@ struct Reading<'n> {
 struct EntryReading {
     term: Option<u64>,
     command: Command,
-    /// The depth at which its command stands, while that is read.
+    /// While the entry's command is being read, its depth.
     inside: Option<usize>,
     has_command: bool,
     has_command_field: bool,
@@ -246,7 +254,7 @@ impl<'n> Reading<'n> {
         }
     }
 
-    /// A part of an entry.
+    /// Reads one value inside an entry.
     fn part(&mut self, name: &'static str, value: Value<'_>) {
         let field = self.names.field(name);
         let entry = &mut self.entry;
@@ -272,16 +280,16 @@ impl<'n> Reading<'n> {
                 let is_empty = has_command_field && !has_command;
                 entries.push(Entry { term, command: has_command.then_some(command.0), is_empty });
             }
-            // Entries without terms say nothing.
+            // Entries without terms cannot be checked.
             _ => self.entries = None,
         }
     }
 }
 
-/// By so many bytes a command is known.
+/// The number of leading bytes of a command that are hashed.
 const BYTES_MAX: usize = 64;
 
-/// The hash of a command. It is the same for bytes and for a list of them.
+/// The hash of a command. A byte string and a list of the same bytes have the same hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Command(pub(crate) u64, usize);
 
@@ -304,7 +312,7 @@ impl Command {
         }
     }
 
-    /// FNV-1a.
+    /// Adds a number to the FNV-1a hash.
     fn number(&mut self, number: u64) {
         if self.1 < BYTES_MAX {
             self.0 = (self.0 ^ number).wrapping_mul(0x0100_0000_01b3);
@@ -331,7 +339,7 @@ impl Reader for Reading<'_> {
             Some(list) if self.depth == list && name == LEFT_OUT => {
                 self.left_out = if let Value::Number(more) = value { more as usize } else { 0 };
             }
-            // An entry without parts has no term.
+            // An entry that is a plain value has no term.
             Some(list) if self.depth == list => self.end_entry(),
             Some(_) => self.part(name, value),
             None if self.other_list.is_some() => {}

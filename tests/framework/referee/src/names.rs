@@ -1,4 +1,5 @@
-//! Which field of the paper a solution's field is. Case and underscores do not matter, and a few other names are understood as well.
+//! Maps a solution's field names to the paper's fields. Case and underscores are ignored, and a few
+//! synonyms are accepted.
 
 use rustc_hash::FxHashMap;
 
@@ -16,9 +17,9 @@ pub(crate) enum Field {
     Success,
     LastIncludedIndex,
     LastIncludedTerm,
-    /// Of a reply: why it is none. Its absence is a yes.
+    /// The reason for a rejection in a reply. An empty value means success.
     Conflict,
-    /// A question that is no vote.
+    /// Marks a request as a pre-vote rather than a real vote.
     PreVote,
     Command,
 }
@@ -27,28 +28,29 @@ impl Field {
     pub(crate) const COUNT: usize = Field::Command as usize + 1;
 }
 
-/// Letters of the longest name that is looked up.
+/// The maximum length of a name that is looked up.
 const LETTERS_MAX: usize = 24;
 
-/// Looks names up. Each stands at one place of the program, by which it is known again: there are as many of them as entries travel.
+/// Caches lookups by the address of the name, which is a static string. The cache matters because
+/// names are looked up for every entry that is sent.
 #[derive(Default)]
 pub(crate) struct Names {
     known: FxHashMap<usize, Option<Field>>,
 }
 
 impl Names {
-    /// The field of this name.
+    /// Returns the field with this name.
     pub(crate) fn field(&mut self, name: &'static str) -> Option<Field> {
         if name.is_empty() {
             return None;
         }
-        // One name may begin at the place of another one.
+        // Include the length, because two names may start at the same address.
         let place = name.as_ptr().addr().wrapping_mul(256) + name.len();
         *self.known.entry(place).or_insert_with(|| field(name))
     }
 }
 
-/// The field of this name.
+/// Returns the field with this name, without using the cache.
 fn field(name: &str) -> Option<Field> {
     let mut letters = [0; LETTERS_MAX];
     let mut length = 0;

@@ -1,4 +1,5 @@
-//! *RequestVote RPC*: which candidate gets a vote, and what a candidate shows of itself by asking.
+//! Checks the *RequestVote RPC*: which candidate may get a vote, and what a request reveals about
+//! its candidate.
 
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use crate::{
     timers::{self, Reason},
 };
 
-/// A server asks for votes: it is a candidate in `term`, has voted for itself, and its log ends with `last`.
+/// Checks a request for a vote. It shows that the sender is a candidate in `term`, has voted for
+/// itself, and has a log that ends with `last`.
 pub(crate) fn asked(
     group: &mut Group,
     call: &Call,
@@ -37,7 +39,7 @@ pub(crate) fn asked(
         candidate.end_campaign();
         candidate.campaign = Campaign::new(term, servers);
     }
-    // Since then no leader has changed its log.
+    // Trust `last` only if no leader can have changed the log since the election began.
     if agree
         && term > candidate.log.by
         && let Some(last) = last
@@ -50,7 +52,7 @@ pub(crate) fn asked(
     broken.or_else(|| votes_for_itself.then(|| vote(group, call.from, call.from, term, at))?)
 }
 
-/// A candidate shows what it still knows from before its last crash.
+/// Counts the persistence rules as obeyed if a candidate still has its state from before a crash.
 fn remembered(group: &Group, candidate: &Server) {
     if candidate.term.term > 0 && candidate.term.incarnation != candidate.incarnation {
         group.kept.note(Rule::StoredTerm);
@@ -60,7 +62,7 @@ fn remembered(group: &Group, candidate: &Server) {
     }
 }
 
-/// A candidate's term is a new one: higher than any that it was in before it crashed.
+/// Checks that a candidate's term is higher than any term that it was in before it crashed.
 fn forgotten_term(group: &Group, candidate: usize, term: u64) -> Option<Broken> {
     let server = &group.servers[candidate];
     let Moment { term: before, at, incarnation } = server.term;
@@ -74,7 +76,8 @@ fn forgotten_term(group: &Group, candidate: usize, term: u64) -> Option<Broken> 
     Some(Broken::new(Rule::StoredTerm, why))
 }
 
-/// What it has accepted, no later leader has taken away. So its log cannot end before that.
+/// Checks that a candidate's log does not end before an entry that it has accepted and that no
+/// later leader can have removed.
 fn forgotten_entries(group: &Group, candidate: usize, term: u64, last: Place) -> Option<Broken> {
     let server = &group.servers[candidate];
     let known = server.log.last()?;
@@ -95,7 +98,8 @@ fn forgotten_entries(group: &Group, candidate: usize, term: u64, last: Place) ->
     Some(stale::mention(group, candidate, Broken::new(rule, why)))
 }
 
-/// What has happened to a log since entries were acknowledged that it does not seem to have any more.
+/// Returns the event, a crash or a snapshot, that may explain why a server has lost acknowledged
+/// entries, with the corresponding rule.
 fn lost(server: &Server) -> Option<(Rule, &'static str)> {
     if server.log.incarnation != server.incarnation {
         return Some((Rule::StoredLog, ", before it crashed"));
@@ -106,7 +110,7 @@ fn lost(server: &Server) -> Option<(Rule, &'static str)> {
         .then_some((Rule::KeepBehindSnapshot, ", before a snapshot came that agrees with it"))
 }
 
-/// A server has said whether a candidate gets its vote.
+/// Checks a server's reply to a request for its vote.
 pub(crate) fn answered(
     group: &mut Group,
     call: &Call,
@@ -130,7 +134,8 @@ pub(crate) fn answered(
     broken
 }
 
-/// A vote is refused in a term that is new to the voter, though its log is not ahead: why?
+/// Examines a refusal. It is suspicious if the term is new to the voter and the voter's log is not
+/// ahead.
 fn refused(
     group: &mut Group,
     call: &Call,
@@ -139,7 +144,8 @@ fn refused(
     at: Duration,
 ) {
     let voter = &group.servers[call.to];
-    // A vote may have been saved whose reply was never sent; or, before a crash, one for itself whose requests were not.
+    // It may have saved a vote whose reply was never sent, or voted for itself and crashed before
+    // sending its requests.
     let may_have_voted = voter.contested >= term || before.term.incarnation != voter.incarnation;
     let has_reason = voter.votes.contains_key(&term) || voter.campaign.term >= term || may_have_voted;
     let is_behind = voter.log.last().is_some_and(|known| last < known)
@@ -165,7 +171,7 @@ fn refused(
     }
 }
 
-/// A request for a vote has reached a server.
+/// Records that a request for a vote has reached a server.
 pub(crate) fn arrived(group: &mut Group, call: &Call, term: u64) {
     let voter = &mut group.servers[call.to];
     match voter.asked_by {
@@ -175,7 +181,8 @@ pub(crate) fn arrived(group: &mut Group, call: &Call, term: u64) {
     }
 }
 
-/// A test has failed: which refusals still have no reason? A voter may have been a candidate whose requests had not left yet.
+/// After a test has failed, notes the refusals that are still unexplained. A refusal is explained
+/// if the voter turns out to have been a candidate whose requests had not left yet.
 pub(crate) fn look(group: &mut Group) {
     for number in 0..group.servers.len() {
         for (candidate, term, at) in std::mem::take(&mut group.servers[number].refusals) {
@@ -193,13 +200,14 @@ pub(crate) fn look(group: &mut Group) {
     }
 }
 
-/// Whether a voter's log may be ahead of `last` by entries that no message has shown: a leader has some before it sends them.
+/// Returns whether a voter's log may be ahead of `last` by entries that no message has shown. A
+/// leader appends entries before it sends them.
 fn may_hide_entries(voter: &Server, last: Place) -> bool {
     let Some(end) = voter.end_max else { return voter.log.by > 0 };
     voter.log.by > last.term && voter.log.last().is_none_or(|known| known.index < end)
 }
 
-/// What a voter had shown before that forbids the vote it has just refused.
+/// Returns the rule and the earlier evidence that justify a refusal that a voter has just sent.
 pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> {
     let (Some(Request::Vote { term, last }), Some(before), Some(reply)) =
         (&call.request, call.before, call.reply)
@@ -259,7 +267,8 @@ fn old_candidate(group: &Group, call: &Call, term: u64, (before, reply): (Before
     )
 }
 
-/// The candidate's log ends before an entry that the voter had all the time.
+/// Detects a vote for a candidate whose log ends before an entry that the voter had throughout the
+/// call.
 fn behind(group: &Group, call: &Call, last: Place, before: Before) -> Option<Broken> {
     let known = before.last?;
     let is_certain = group.indices.of_votes_agree() && before.cuts == group.servers[call.to].log.cuts;

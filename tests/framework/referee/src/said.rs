@@ -1,4 +1,4 @@
-//! A message as a trace has it, read back from the words of `labgob::fields::in_words`.
+//! Parses a message in a trace from the text that `labgob::fields::in_words` wrote.
 
 use std::sync::{LazyLock, Mutex, PoisonError};
 
@@ -7,7 +7,7 @@ use rustc_hash::FxHashSet;
 
 use crate::messages::LEFT_OUT;
 
-/// So many elements of a list are recorded, see `labgob::fields::in_words`.
+/// The number of list elements that a trace records; see `labgob::fields::in_words`.
 const ELEMENTS: u64 = 6;
 
 /// A message of a recorded run.
@@ -15,7 +15,7 @@ const ELEMENTS: u64 = 6;
 pub struct Said<'a> {
     /// Service and method of the request, such as `RaftService.request_vote`.
     pub method: &'a str,
-    /// What it says, such as `term=3 candidate_id=1`.
+    /// The message's contents, such as `term=3 candidate_id=1`.
     pub text: &'a str,
 }
 
@@ -46,7 +46,8 @@ impl Contents for Said<'_> {
     }
 }
 
-/// Reads one part, or its beginning: whether others are in it, and what follows.
+/// Reads one value, or the opening of a struct or list. Returns whether it was an opening, and the
+/// remaining text.
 fn part<'a>(text: &'a str, reader: &mut dyn Reader) -> (bool, &'a str) {
     let (name, rest) = word(text);
     match rest.chars().next() {
@@ -59,12 +60,12 @@ fn part<'a>(text: &'a str, reader: &mut dyn Reader) -> (bool, &'a str) {
     }
 }
 
-/// Up to the next sign that means something.
+/// Splits `text` at the first delimiter.
 fn word(text: &str) -> (&str, &str) {
     text.split_at(text.find([' ', '=', '(', ')', '[', ']', '"', '<']).unwrap_or(text.len()))
 }
 
-/// Reads a value; returns what follows.
+/// Reads a value and returns the remaining text.
 fn value<'a>(name: &'static str, text: &'a str, reader: &mut dyn Reader) -> &'a str {
     if let Some(quoted) = text.strip_prefix('"') {
         let mut is_escaped = false;
@@ -83,7 +84,7 @@ fn value<'a>(name: &'static str, text: &'a str, reader: &mut dyn Reader) -> &'a 
     }
     let (word, rest) = word(text);
     reader.value(name, plain(word));
-    // A sign that belongs to nothing is passed over.
+    // Skip a stray delimiter.
     if word.is_empty() { rest.get(1..).unwrap_or_default() } else { rest }
 }
 
@@ -103,7 +104,7 @@ fn plain(word: &str) -> Value<'_> {
     }
 }
 
-/// The same name, at one place for good: there it is known again.
+/// Interns `name`, so that it has one permanent address by which lookups can be cached.
 fn kept(name: &str) -> &'static str {
     static NAMES: LazyLock<Mutex<FxHashSet<&'static str>>> = LazyLock::new(Mutex::default);
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
@@ -147,8 +148,8 @@ mod tests {
         AppendEntries { args: Args },
     }
 
-    /// Goal: the referee understands a recorded message as it has understood the message itself. Method: texts with all signs that mean something, entries with
-    /// parts, and more of them than a trace writes out.
+    /// Goal: the referee reads a recorded message exactly as it reads the original. Method: use
+    /// strings that contain delimiters, structured entries, and more entries than a trace records.
     #[test]
     fn a_recorded_message_says_the_same() {
         let said = |entries: u64, bytes| {
@@ -175,7 +176,7 @@ mod tests {
         assert_eq!((answer.term, answer.vote), (Some(7), Some(false)));
     }
 
-    /// Goal: a line that somebody has damaged ends, and breaks nothing.
+    /// Goal: parsing a corrupt line terminates and does not panic.
     #[test]
     fn whatever_stands_there_is_read_to_its_end() {
         for text in

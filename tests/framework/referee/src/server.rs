@@ -1,4 +1,4 @@
-//! What a server has certainly shown so far.
+//! The facts that a server's messages have proved so far.
 
 use std::time::Duration;
 
@@ -6,59 +6,62 @@ use rustc_hash::FxHashMap;
 
 use crate::{Rule, log::Log, messages::Place, stale::StaleRequest, timers::Reason};
 
-/// More requests than this under way to a server are not followed one by one.
+/// The maximum number of pending requests to one server that are tracked individually.
 const PENDING_MAX: usize = 64;
 
-/// A server, as others see it.
+/// A server, as seen from the outside.
 pub(crate) struct Server {
     pub(crate) name: String,
     /// How often it has crashed.
     pub(crate) incarnation: u64,
-    /// When it has crashed last.
+    /// When it last crashed.
     pub(crate) crashed_at: Option<Duration>,
     /// The highest term that it must have been in, and when it was.
     pub(crate) term: Moment,
-    /// By term: the candidate that has got its vote, and when.
+    /// For each term, the candidate that it voted for, and when.
     pub(crate) votes: FxHashMap<u64, (usize, Duration)>,
-    /// The highest term in which it has been asked for its vote, and by whom first.
+    /// The highest term in which it was asked for its vote, and the first candidate that asked.
     pub(crate) asked_by: (u64, usize),
     /// The highest term in which more than one candidate may have asked it.
     pub(crate) contested: u64,
-    /// Votes that it has refused for no known reason: to whom, in which term, and when.
+    /// Its unexplained refusals to vote, as candidate, term and time.
     pub(crate) refusals: Vec<(usize, u64, Duration)>,
-    /// It sends requests to itself, too: then its candidacy is no vote yet.
+    /// Whether it also sends requests to itself. If so, its candidacy does not imply a vote for
+    /// itself.
     pub(crate) asks_itself: bool,
     pub(crate) log: Log,
-    /// The last entry of a snapshot that has come in this incarnation, and is not known to agree with its log.
+    /// The last entry of a snapshot that arrived in this incarnation and is not known to match its
+    /// log.
     pub(crate) conflicting_snapshot: Option<Place>,
     /// The last request of an older term that would have changed its log, until the log is seen again.
     pub(crate) stale: Option<StaleRequest>,
-    /// No entry behind this one can be in its log. `None`: that is unknown.
+    /// An upper bound for the last index of its log, or `None` if none is known.
     pub(crate) end_max: Option<i64>,
-    /// How often somebody has sent it entries or a snapshot.
+    /// How many requests with entries or a snapshot it has received.
     pub(crate) appends: u64,
     pub(crate) campaign: Campaign,
     pub(crate) confirmed: Confirmed,
-    /// It may know that entries up to there are committed.
+    /// The highest index that it may know to be committed.
     pub(crate) commit_max: i64,
-    /// Why it does not stand for election, and since when. `None`: it is dead.
+    /// The last event that postponed its next election, and its time. `None` if the server is down.
     pub(crate) put_off: Option<(Reason, Duration)>,
-    /// When it has last sent or got a request that may take the place of a candidacy, or of a leader's message.
+    /// When it last sent or received an unrecognized request, which may stand in for a candidacy or
+    /// for a leader's message.
     pub(crate) other_request: Duration,
-    /// Another server has answered it in this higher term.
+    /// The highest term above that of its own campaign that it has received in a reply, and when.
     pub(crate) outdated: Option<(u64, Duration)>,
     pub(crate) applied: Applied,
-    /// The last term in which it has sent something as the leader, and when it began to.
+    /// The last term in which it sent a request as the leader, and when it first did so.
     pub(crate) leads: Option<(u64, Duration)>,
-    /// The last entry that it has sent as that leader.
+    /// The last index that it has sent in that term.
     pub(crate) sent: Option<i64>,
-    /// The highest term that it has answered in.
+    /// The highest term in its replies.
     pub(crate) answered_term: u64,
     /// The highest term of a leader that it has answered with a lower term.
     pub(crate) answered_below: u64,
 }
 
-/// A term at a time, in one of a server's incarnations.
+/// A term that a server was in, with the time and incarnation in which that was observed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Moment {
     pub(crate) term: u64,
@@ -66,26 +69,30 @@ pub(crate) struct Moment {
     pub(crate) incarnation: u64,
 }
 
-/// What a server has got for its candidacy, and as the leader after that.
+/// The replies that a server has received as a candidate, and then as the leader of the same term.
 #[derive(Default)]
 pub(crate) struct Campaign {
     pub(crate) term: u64,
-    /// The servers that have voted for it, as far as it has heard.
+    /// For each server, whether the candidate has received its vote.
     pub(crate) votes: Vec<bool>,
-    /// Up to which entry each server can have accepted its log, as far as it has heard.
+    /// For each server, the last entry that it can have accepted, judging by the replies that the
+    /// leader has received.
     pub(crate) matched: Vec<i64>,
-    /// The servers that it has asked for a vote, and since when.
+    /// For each server, whether it has been asked for its vote. `began` is the time of the first
+    /// request.
     pub(crate) asked: Vec<bool>,
     pub(crate) began: Option<Duration>,
-    /// By server: entries behind this index it has refused, and when.
+    /// For each server, the previous log index of the request that it has just rejected, and when.
     pub(crate) refused: Vec<Option<(i64, Duration)>>,
-    /// By server: the lowest index that it has refused since it last accepted entries, and in how many steps of one entry the leader has come there.
+    /// For each server, the lowest index that it has rejected since it last accepted entries, and
+    /// the number of single-entry steps by which the leader got there.
     pub(crate) lowest: Vec<Option<(i64, u32)>>,
-    /// By server: its last answer was to a snapshot up to this entry, and came at this time.
+    /// For each server whose last reply acknowledged a snapshot, the snapshot's last entry and the
+    /// time of the reply.
     pub(crate) installed: Vec<Option<(Place, Duration)>>,
-    /// It has got an answer that cannot be read.
+    /// Whether it has received a reply that cannot be read.
     pub(crate) is_unread: bool,
-    /// It has been found to lead by right.
+    /// Whether it has been found to be the legitimate leader.
     pub(crate) leads: bool,
 }
 
@@ -103,23 +110,24 @@ impl Campaign {
         }
     }
 
-    /// The last entry that so many servers can have accepted, the leader itself included.
+    /// Returns the last entry that `servers` servers, including the leader, can have accepted.
     pub(crate) fn accepted_by(&self, servers: usize) -> i64 {
         let mut accepted = self.matched.clone();
         accepted.sort_unstable_by(|one, other| other.cmp(one));
-        // The leader has it all.
+        // The leader itself has every entry.
         servers.checked_sub(2).map_or(i64::MAX, |place| accepted[place])
     }
 }
 
-/// What a server has committed for certain, and what its service has got of that.
+/// The entries that a server has certainly committed, and how many of them its service has
+/// received.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Applied {
-    /// The last entry that it has said to be committed, or accepted as that.
+    /// The highest commit index that it has announced or accepted.
     confirmed: Option<i64>,
     committed: i64,
     applied: i64,
-    /// Since when it lacks something.
+    /// Since when the service has been behind without making progress.
     since: Option<Duration>,
 }
 
@@ -137,37 +145,38 @@ impl Applied {
         self.since = (self.committed > self.applied).then_some(at);
     }
 
-    /// The last entry that it has committed for certain.
+    /// Returns the last entry that the server has certainly committed.
     pub(crate) fn committed(&self) -> Option<i64> {
         self.confirmed
     }
 
-    /// The last entry that the service has.
+    /// Returns the last entry that the service has received.
     pub(crate) fn last(&self) -> i64 {
         self.applied
     }
 
-    /// What is committed and applied, if that has not been the same since before `at`.
+    /// Returns the committed and the applied index, if the service has been stuck behind since
+    /// before `at`.
     pub(crate) fn lacks_since(&self, at: Duration) -> Option<(i64, i64)> {
         self.since.filter(|since| *since < at).map(|_| (self.committed, self.applied))
     }
 }
 
-/// How far a follower's log is the leader's.
+/// How far a follower's log is confirmed to match the leader's.
 #[derive(Default)]
 pub(crate) struct Confirmed {
     /// The leader's term.
     term: u64,
     /// The last entry that the follower has accepted.
     accepted: i64,
-    /// Requests whose handlers have not returned: their numbers, and the last entry that each brings.
+    /// The requests whose handlers have not returned, as call ID and last index.
     pending: Vec<(u64, i64)>,
     /// The leader's highest commit index.
     commit: i64,
 }
 
 impl Confirmed {
-    /// A leader's request has arrived.
+    /// Records that a leader's request has arrived.
     pub(crate) fn arrives(&mut self, call: u64, term: u64, last: i64, commit: i64) {
         if term > self.term {
             *self = Confirmed { term, accepted: i64::MIN, pending: Vec::new(), commit };
@@ -182,7 +191,7 @@ impl Confirmed {
         }
     }
 
-    /// Its handler has returned.
+    /// Records that a request's handler has returned.
     pub(crate) fn answers(&mut self, call: u64, is_accepted: bool) {
         if let Some(place) = self.pending.iter().position(|(pending, _)| *pending == call) {
             let (_, last) = self.pending.remove(place);
@@ -192,7 +201,8 @@ impl Confirmed {
         }
     }
 
-    /// The last entry that the leader of this term may hear of as accepted. Of an earlier leader, that is no longer known.
+    /// Returns the last entry that the follower may report as accepted to the leader of `term`. For
+    /// an earlier leader this is no longer known, so there is no bound.
     pub(crate) fn accepted(&self, term: u64) -> i64 {
         if term != self.term {
             return i64::MAX;
@@ -200,7 +210,7 @@ impl Confirmed {
         self.pending.iter().map(|(_, last)| *last).fold(self.accepted, i64::max)
     }
 
-    /// The last entry that the follower may take for committed.
+    /// Returns the last entry that the follower may consider committed.
     pub(crate) fn committed(&self) -> i64 {
         self.commit.min(self.accepted(self.term))
     }
@@ -237,14 +247,16 @@ impl Server {
         }
     }
 
-    /// Something has reached it that is not remembered or not understood. It may have changed its log, and what is committed.
+    /// Records the arrival of a forgotten or unreadable request, which may have changed the log and
+    /// the commit index.
     pub(crate) fn is_unreadable(&mut self) {
         self.log.is_lost();
         (self.end_max, self.commit_max) = (None, i64::MAX);
         self.appends += 1;
     }
 
-    /// A request has reached it that the paper does not know. That of a leader may bring a snapshot.
+    /// Records the arrival of a request that the paper does not define. If it is from a leader, it
+    /// may carry a snapshot.
     pub(crate) fn gets_other_request(&mut self, may_be_leaders: bool, at: Duration) {
         (self.other_request, self.end_max) = (at, None);
         self.log.forget();
@@ -262,14 +274,15 @@ impl Server {
         replied.is_some_and(|term| term < known.term).then_some(Rule::RisingTerm)
     }
 
-    /// It is or was in this term.
+    /// Records that the server is or was in this term.
     pub(crate) fn was_in(&mut self, term: u64, at: Duration) {
         if term > self.term.term {
             self.term = Moment { term, at, incarnation: self.incarnation };
         }
     }
 
-    /// What it has committed as the leader it may report much later.
+    /// Ends the current campaign. A former leader may reveal much later what it committed, so the
+    /// bound on its commit index is kept.
     pub(crate) fn end_campaign(&mut self) {
         let servers = self.campaign.votes.len();
         let campaign = std::mem::replace(&mut self.campaign, Campaign::new(0, servers));
@@ -279,13 +292,13 @@ impl Server {
         }
     }
 
-    /// What is known of it at this moment.
+    /// Returns a copy of what is currently known about the server.
     pub(crate) fn before(&self) -> Before {
         let Server { incarnation, term, appends, .. } = *self;
         Before { incarnation, term, last: self.log.last(), cuts: self.log.cuts, appends }
     }
 
-    /// It will go on with what it has stored. Before Lab 2C that is nothing.
+    /// Records a crash. The server keeps only what it has stored, which before Lab 2C is nothing.
     pub(crate) fn crashed(&mut self, is_stored: bool) {
         self.incarnation += 1;
         (self.put_off, self.outdated, self.applied, self.leads) = (None, None, Applied::default(), None);
@@ -296,14 +309,14 @@ impl Server {
         } else {
             let (name, incarnation, appends) =
                 (std::mem::take(&mut self.name), self.incarnation, self.appends);
-            // What it was about to apply may still be on its way.
+            // Entries that it was about to apply may still reach the service.
             let servers = self.campaign.votes.len();
             *self = Server { incarnation, appends, commit_max: i64::MAX, ..Server::new(name, servers) };
         }
     }
 }
 
-/// What was known of a server when a request arrived there: its answer must fit.
+/// What was known about a server when a request arrived. Its reply must be consistent with this.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Before {
     pub(crate) incarnation: u64,

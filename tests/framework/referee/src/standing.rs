@@ -1,47 +1,48 @@
-//! What a server is doing about the leadership, and what has become of its requests for votes: the answer to why it does not lead.
+//! A server's role in elections and the outcome of its requests for votes, which help to explain
+//! why it is not the leader.
 
 use std::time::Duration;
 
 use crate::{Call, Referee, Rule, messages::Request, request_vote, server::Server, timers::Reason};
 
-/// Whether a server leads, or else what it has done last.
+/// Whether a server is the leader or, if not, what it did last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
     /// It has crashed, or has never been started.
     Down,
-    /// It has started, and nothing else.
+    /// It has started and done nothing since.
     Started {
-        /// When.
+        /// When it started.
         at: Duration,
     },
     /// It leads this term.
     Leads {
         /// The term.
         term: u64,
-        /// When it has first sent something as the leader.
+        /// When it first sent a request as the leader.
         since: Duration,
     },
-    /// It has led this term, and knows of a higher one.
+    /// It was the leader, but knows of a higher term.
     Deposed {
-        /// The term that it has led.
+        /// The term in which it was the leader.
         term: u64,
-        /// The highest one that it knows of.
+        /// The highest term that it knows of.
         newer: u64,
     },
     /// It has heard from the leader of its term.
     Follows {
         /// The leader's number.
         leader: usize,
-        /// When it has heard from it last.
+        /// When it last heard from the leader.
         last: Duration,
     },
-    /// It has given its vote to another one.
+    /// It has voted for another server.
     Voted {
-        /// That one's number.
+        /// The candidate's number.
         candidate: usize,
-        /// In which term.
+        /// The term of the vote.
         term: u64,
-        /// When.
+        /// When it voted.
         at: Duration,
     },
     /// It has asked for votes.
@@ -55,14 +56,14 @@ pub struct Ballot {
     pub candidate: usize,
     /// The receiver.
     pub voter: usize,
-    /// For which term.
+    /// The term of the election.
     pub term: u64,
-    /// What the voter has said, if it has, and that can be read.
+    /// Whether the vote was granted, or `None` if there is no readable reply.
     pub is_granted: Option<bool>,
 }
 
 impl Referee {
-    /// What a server is doing now, by its messages.
+    /// Returns what a server is currently doing, judging by its messages.
     pub fn standing(&self, server: usize) -> Standing {
         let server = &self.group.servers[server];
         let newest = newest_term(server);
@@ -102,7 +103,7 @@ impl Referee {
         }
     }
 
-    /// The request of this number, if it asks for a vote.
+    /// Describes this call, if it is a request for a vote.
     pub fn ballot(&self, call: u64) -> Option<Ballot> {
         let call = self.calls.get(&call)?;
         let Some(Request::Vote { term, .. }) = call.request else { return None };
@@ -110,12 +111,14 @@ impl Referee {
         Some(Ballot { candidate: call.from, voter: call.to, term, is_granted })
     }
 
-    /// Why the vote of this request was refused: what the voter had shown before, and the rule. To be asked as soon as it has answered; `None`: nothing shows it.
+    /// Returns the rule and the earlier evidence that explain why this call's vote was refused, or
+    /// `None` if nothing explains it. Call this as soon as the voter has replied.
     pub fn why_refused(&self, call: u64) -> Option<(Rule, String)> {
         request_vote::why_refused(&self.group, self.calls.get(&call)?)
     }
 
-    /// Whether this request is one that the paper knows, and so is its reply, if there is one.
+    /// Returns whether this call's request, and its reply if there is one, are messages that the
+    /// paper defines.
     pub fn is_known(&self, call: u64) -> bool {
         let is_known = |call: &Call| {
             !matches!(call.request, Some(Request::Question) | None)
@@ -125,7 +128,7 @@ impl Referee {
     }
 }
 
-/// The highest term that a server has shown to know of.
+/// Returns the highest term that a server has demonstrably seen.
 fn newest_term(server: &Server) -> u64 {
     let heard = server.outdated.map_or(0, |(term, _)| term);
     server.term.term.max(server.answered_term).max(heard)

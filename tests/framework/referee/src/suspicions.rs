@@ -5,10 +5,11 @@ use std::{cmp::Reverse, time::Duration};
 
 use crate::Rule;
 
-/// So long before a failure it must have been seen.
+/// A suspicion counts only if it was last observed at most this long before the failure.
 const RECENT: Duration = Duration::from_secs(5);
 
-/// What explains a failure best comes first; and how often it must have been seen.
+/// The rules in order of how well they explain a failure, each with the number of observations
+/// required.
 const RANKS: [(Rule, usize); 12] = [
     (Rule::EntryBefore, 1),
     (Rule::DiscardLog, 1),
@@ -24,23 +25,23 @@ const RANKS: [(Rule, usize); 12] = [
     (Rule::Random, 3),
 ];
 
-/// Everything of the kind that has been seen in a run.
+/// All suspicions of a run.
 #[derive(Default)]
 pub(crate) struct Suspicions(Vec<Suspicion>);
 
-/// What a server has done once, or again and again.
+/// One kind of suspicious behaviour that a server has shown at least once.
 pub(crate) struct Suspicion {
     pub(crate) rule: Rule,
     server: usize,
     times: usize,
     pub(crate) first: Duration,
     last: Duration,
-    /// Of the first time.
+    /// The description of the first occurrence.
     pub(crate) why: String,
 }
 
 impl Suspicions {
-    /// Notes what a server has done.
+    /// Records suspicious behaviour of a server.
     pub(crate) fn note(&mut self, server: usize, at: Duration, rule: Rule, why: impl FnOnce() -> String) {
         match self.0.iter_mut().find(|known| (known.rule, known.server) == (rule, server)) {
             Some(known) => (known.times, known.last) = (known.times + 1, at),
@@ -48,7 +49,7 @@ impl Suspicions {
         }
     }
 
-    /// The one that explains a failure at this time best.
+    /// Returns the suspicion that best explains a failure at time `at`.
     pub(crate) fn best(&self, at: Duration) -> Option<&Suspicion> {
         let rank = |known: &&Suspicion| {
             let place = RANKS.iter().position(|(rule, _)| *rule == known.rule)?;

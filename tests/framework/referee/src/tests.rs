@@ -1,4 +1,5 @@
-//! Each rule is found broken where it is, and not where a correct design looks like it.
+//! Tests that each rule is reported when it is broken, and not when a correct design merely looks
+//! similar.
 
 mod designs;
 mod other_names;
@@ -25,12 +26,12 @@ struct Voted {
     vote_granted: bool,
 }
 
-/// A group of three that is watched.
+/// A group of servers, three by default, that a referee watches.
 struct Watched {
     referee: Referee,
     calls: u64,
     found: Vec<Finding>,
-    /// Chooses fields that get a name of their own.
+    /// A seed that selects fields to rename, so that the referee does not recognize them.
     hidden: Option<u64>,
 }
 
@@ -57,7 +58,7 @@ impl Watched {
         call
     }
 
-    /// A request that is answered at once.
+    /// Sends a request and delivers its reply at once.
     fn exchange(&mut self, from: usize, to: usize, request: &impl Serialize, reply: &impl Serialize) {
         let call = self.ask(from, to, request);
         self.see(Seen::Answers { call, reply: &Hidden(reply, self.hidden) });
@@ -74,7 +75,8 @@ impl Watched {
     }
 }
 
-/// Goal: one vote a term, over crashes too. Method: two candidates of a term, a voter that is one of them, and those that may be asked twice.
+/// Goal: a server votes only once per term, even across crashes. Method: try two candidates in one
+/// term, a voter that is itself a candidate, and cases in which a second vote is allowed.
 #[test]
 fn a_server_votes_once_a_term() {
     let mut watched = Watched::new();
@@ -134,7 +136,7 @@ struct Appended {
     success: bool,
 }
 
-/// Entries of these terms behind an entry of index and term.
+/// Builds a request with entries of these terms, following the entry with the given index and term.
 fn append(
     term: u64,
     (prev_log_index, prev_log_term): (u64, u64),
@@ -146,7 +148,8 @@ fn append(
 }
 
 impl Watched {
-    /// Server `leader` is elected in `term` by server 2, and its log ends there.
+    /// Elects `leader` in `term` with the vote of server 2. Its log ends at the given index and
+    /// term.
     fn elect(&mut self, leader: usize, term: u64, (last_log_index, last_log_term): (u64, u64)) {
         let request = Vote { term, last_log_index, last_log_term };
         self.exchange(leader, 2, &request, &Voted { term, vote_granted: true });
@@ -166,12 +169,13 @@ impl Watched {
     }
 }
 
-/// Goal: nobody is accused of having lost what a later leader may have taken away. Method: only the end of a log is known; the later leader's entries come before
-/// that, and their answer is lost.
+/// Goal: no server is accused of losing entries that a later leader may have removed. Method: only
+/// the end of a log is known; the later leader's entries come before that, and the reply to them is
+/// lost.
 #[test]
 fn a_conflict_may_be_before_what_is_known() {
     let mut run = Watched::of(5);
-    // What it has from before is unknown.
+    // After the crash, the earlier contents of its log are unknown.
     run.crash(1);
     let vote = |term, (last_log_index, last_log_term)| Vote { term, last_log_index, last_log_term };
     let elect = |run: &mut Watched, leader, term, last| {
@@ -206,7 +210,8 @@ struct PreVote {
     pre_vote: bool,
 }
 
-/// Goal: a server that asks before an election whether it would win is no suspect. Method: one of the answers comes after the election has begun.
+/// Goal: a server that uses pre-vote is not accused. Method: one of the replies arrives after the
+/// real election has begun.
 #[test]
 fn a_pre_vote_may_be_answered_late() {
     let mut run = Watched::new();
@@ -224,7 +229,8 @@ fn a_pre_vote_may_be_answered_late() {
     assert_eq!(run.found, []);
 }
 
-/// Goal: a request that arrives once more after its reply hides nothing that comes later. Method: its receiver leads next, and so has entries that nobody sent it.
+/// Goal: a request that arrives again after its reply does not distort later checks. Method: its
+/// receiver is the next leader, and so has entries that no server sent to it.
 #[test]
 fn a_request_may_arrive_after_its_reply() {
     let mut run = Watched::new();
@@ -239,7 +245,8 @@ fn a_request_may_arrive_after_its_reply() {
     assert_eq!(run.found, []);
 }
 
-/// Goal: an answer counts however many requests have been sent since its own. Method: a vote, then an entry, whose answers come after a flood.
+/// Goal: a reply counts, however many requests were sent after its own request. Method: a flood of
+/// requests follows a request for a vote, and another follows an entry.
 #[test]
 fn an_answer_to_a_forgotten_request_may_have_come() {
     let mut run = Watched::new();

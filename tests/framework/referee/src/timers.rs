@@ -1,24 +1,25 @@
-//! *Followers* and *Candidates*: when a server stands for election. All of it is a matter of times, so nothing here is proof.
+//! Checks *Followers* and *Candidates*: when a server starts an election. These checks depend on
+//! timing, so they only produce suspicions.
 
 use std::time::Duration;
 
 use crate::{Rule, group::Group};
 
-/// Shorter than any election timeout that goes with ten heartbeats a second.
+/// Shorter than any election timeout that is compatible with ten heartbeats per second.
 const SOON: Duration = Duration::from_millis(90);
-/// Longer than any that goes with a new leader within five seconds.
+/// Longer than any election timeout that elects a new leader within five seconds.
 const LONG: Duration = Duration::from_millis(1500);
-/// Requests that leave at once may still be so far apart.
+/// Requests up to this far apart count as simultaneous.
 const AT_ONCE: Duration = Duration::from_millis(40);
 
-/// Why a server does not stand for election now.
+/// The event that last postponed a server's next election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
     Started,
     /// It has heard from the leader of its term.
     Leader(usize),
     Voted,
-    /// It has stood for election, or leads.
+    /// It has started an election, or is the leader.
     Itself,
 }
 
@@ -30,7 +31,7 @@ pub(crate) struct Candidacy {
     pub(crate) at: Duration,
 }
 
-/// A server has a reason not to stand for election for a while.
+/// Records an event that postpones a server's next election.
 pub(crate) fn put_off(group: &mut Group, server: usize, reason: Reason, at: Duration) {
     let server = &mut group.servers[server];
     let before = server.put_off.replace((reason, at));
@@ -44,7 +45,7 @@ pub(crate) fn put_off(group: &mut Group, server: usize, reason: Reason, at: Dura
     }
 }
 
-/// A candidate asks a server for its vote.
+/// Checks the timing of a candidate's request for a vote.
 pub(crate) fn asks(group: &mut Group, candidate: usize, to: usize, term: u64, at: Duration) {
     if group.elections.last().is_none_or(|last| last.at + LONG < at) {
         group.elections.clear();
@@ -91,7 +92,8 @@ fn too_soon(group: &mut Group, candidate: usize, before: Option<(Reason, Duratio
     group.suspicions.note(candidate, at, Rule::PutOff, why);
 }
 
-/// A test has failed: what has not happened?
+/// After a test has failed, looks for votes that were never requested and elections that never
+/// started.
 pub(crate) fn look(group: &mut Group, at: Duration) {
     for number in 0..group.servers.len() {
         let server = &group.servers[number];
@@ -122,7 +124,7 @@ pub(crate) fn look(group: &mut Group, at: Duration) {
     split(group, at);
 }
 
-/// Elections that nobody wins, because several stand at the same time.
+/// Looks for split votes caused by several servers starting elections at the same time.
 fn split(group: &mut Group, at: Duration) {
     let all = &group.elections;
     let is_split = |one: &&Candidacy| {

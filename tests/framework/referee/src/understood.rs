@@ -1,4 +1,5 @@
-//! How much of a solution's messages the referee understands. Where it does not, silence proves nothing, and the student must hear what to rename.
+//! Tracks how much of a solution's messages the referee can read. Where it cannot, the absence of
+//! findings proves nothing, and the student must be told what to rename.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ use crate::{
     names::Names,
 };
 
-/// How a report says that a solution is not understood, or only in part.
+/// The phrase by which a report says that some or all of a solution's messages were unreadable.
 pub const NOT_CHECKED: &str = "of Figure 2 were not checked";
 
 const RENAME: &str = "Name the fields of requests, replies and entries as the figure does, if only by #[serde(rename = \"prev_log_index\")]";
@@ -35,25 +36,27 @@ enum Replies {
     Readable,
 }
 
-/// Which requests a group has sent.
+/// The kinds of message that a group has sent, and which of them were readable.
 #[derive(Default)]
 pub(crate) struct Understood {
     has_votes: bool,
     has_appends: bool,
-    /// The methods of requests that the paper does not know.
+    /// The methods of requests that the paper does not define.
     unknown: BTreeSet<&'static str>,
-    /// One of those may have been a leader's, so logs and commits are not followed any more.
+    /// Whether an unknown request may have come from a leader. If so, logs and commits are no
+    /// longer tracked.
     has_lost_logs: bool,
-    /// One of those looks like a reply, so the referee misses votes or acknowledgements.
+    /// Whether an unknown request looks like a reply. If so, the referee misses votes or
+    /// acknowledgements.
     has_one_way_replies: bool,
     vote_replies: Replies,
     append_replies: Replies,
-    /// Fields that seem to be there under another name, and where.
+    /// The fields that seem to exist under another name, as message and field names.
     unread: BTreeSet<(&'static str, &'static str)>,
 }
 
 impl Understood {
-    /// Notes a request, what it was read as, and whether its sender may lead.
+    /// Records a request, how it was read, and whether its sender may be a leader.
     pub(crate) fn note_request(
         &mut self,
         (read, may_lead): (Option<&Request>, bool),
@@ -90,7 +93,7 @@ impl Understood {
         self.unread.extend(rest.lacks_entry_terms.then_some((rest.method, "term of an entry")));
     }
 
-    /// Notes the reply to a request, and what both were read as.
+    /// Records the reply to a request, and how both were read.
     pub(crate) fn note_reply(
         &mut self,
         (request, reply): (&Request, Reply),
@@ -134,12 +137,12 @@ impl Understood {
         self.has_one_way_replies || [self.vote_replies, self.append_replies].contains(&Replies::Blank)
     }
 
-    /// Whether Figure 2's two requests and their replies are read in full.
+    /// Returns whether Figure 2's two requests and their replies are fully readable.
     pub(crate) fn is_complete(&self) -> bool {
         !self.is_lacking() && self.unread.is_empty()
     }
 
-    /// What is not understood, and what the student can do about it.
+    /// Describes what could not be read and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
         let matters = self.is_lacking() || self.has_lost_logs;
         let unknown = self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));

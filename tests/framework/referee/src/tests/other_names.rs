@@ -1,4 +1,4 @@
-//! Solutions whose messages have names of their own.
+//! Tests with solutions whose messages use other names than the paper's.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
@@ -6,7 +6,7 @@ use labgob::fields::{Reader, Value};
 
 use super::*;
 
-/// A message in which a fifth of the fields, chosen by a seed, have names that mean nothing.
+/// A message in which a fifth of the fields, chosen by a seed, have unrecognizable names.
 pub(super) struct Hidden<'a, T>(pub(super) &'a T, pub(super) Option<u64>);
 
 struct Hiding<'a> {
@@ -75,8 +75,8 @@ fn started() -> Watched {
     watched
 }
 
-/// Goal: what is not understood is not held against a server, and the student hears of it. Method: a correct election and commit, with one request or
-/// both under other names.
+/// Goal: unreadable messages are not held against a server, and the student is told about them.
+/// Method: run a correct election and commit, with one or both requests renamed.
 #[test]
 fn a_solution_that_is_not_understood_is_not_accused() {
     for (are_votes_known, are_appends_known, unknown) in [
@@ -103,7 +103,8 @@ fn a_solution_that_is_not_understood_is_not_accused() {
     }
 }
 
-/// Goal: whichever fields have names of their own, a correct Raft is not accused. Method: all correct runs, with 2,000 choices of such fields.
+/// Goal: a correct Raft is never accused, whichever fields are renamed. Method: repeat every
+/// correct run with 2,000 choices of renamed fields.
 #[test]
 fn no_choice_of_names_makes_a_correct_run_wrong() {
     for (number, (_, run)) in runs::all().into_iter().enumerate().filter(|(_, (rule, _))| rule.is_none()) {
@@ -120,8 +121,9 @@ fn no_choice_of_names_makes_a_correct_run_wrong() {
     }
 }
 
-/// Goal: the student hears which field to rename, and until then nobody is suspected. Method: messages as a trace has them, each with one fault; those of
-/// Lab 2A, which lack fields by right.
+/// Goal: the student is told which field to rename, and until then no server is suspected. Method:
+/// use messages in trace form, each with one fault, and Lab 2A messages, which may legitimately
+/// lack fields.
 #[test]
 fn a_field_under_another_name_is_reported() {
     const PUSH: &str =
@@ -187,7 +189,8 @@ fn serde_gives_a_field_the_name_of_the_paper() {
     assert_eq!(watched.referee.not_understood(), None);
 }
 
-/// Goal: a further request may be a leader's, or a candidate's. Method: nothing else is sent for seconds.
+/// Goal: an unknown request may stand in for a leader's or a candidate's request. Method: send
+/// nothing else for several seconds.
 #[test]
 fn a_server_is_not_silent_while_it_exchanges_other_requests() {
     for request in [Own::Transplant { term: 1, floor: 9 }, Own::PreVote { term: 2 }] {
@@ -203,7 +206,8 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
     }
 }
 
-/// Goal: a greeting takes nothing away from the checks. Method: a server that has just started sends one; then a leader commits alone.
+/// Goal: a greeting does not disable any check. Method: a server that has just started sends one,
+/// and then a leader commits without a majority.
 #[test]
 fn a_request_of_a_new_server_is_no_snapshot() {
     let mut watched = started();
@@ -214,7 +218,8 @@ fn a_request_of_a_new_server_is_no_snapshot() {
     assert_eq!((watched.rules(), watched.referee.not_understood()), (vec![Rule::Replicated], None));
 }
 
-/// Goal: a leader's log grows, whatever else has reached it. Method: servers greet each other first, as real ones do; the first follower leads later.
+/// Goal: a leader's log may grow, whatever other requests it has received. Method: servers greet
+/// each other first, as real servers do, and the first follower later becomes the leader.
 #[test]
 fn a_further_request_leaves_no_wrong_end_of_the_log() {
     let mut watched = started();

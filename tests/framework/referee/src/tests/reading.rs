@@ -1,4 +1,4 @@
-//! Messages are read however a solution has packed them.
+//! Tests that messages are read correctly however a solution structures them.
 
 use serde::Serialize;
 
@@ -40,8 +40,9 @@ enum Call {
     Hello { to: u64 },
 }
 
-/// Goal: messages are understood however a solution has packed them. Method: names in another spelling, an index before the first that is -1, arguments with and
-/// without a type of their own.
+/// Goal: messages are understood however a solution structures them. Method: use other spellings of
+/// the names, -1 as the index before the first entry, and arguments with and without their own
+/// struct.
 #[test]
 fn requests_are_known_by_their_fields() {
     let entries = vec![Item { term: 2, command: vec![1] }, Item { term: 3, command: vec![1] }];

@@ -1,11 +1,11 @@
-//! Short runs that break a rule, and runs that only look like it.
+//! Short runs that break a rule, and similar runs that do not.
 
 use super::*;
 
-/// A run that breaks a rule, and its name. `None`: it looks like that, and breaks none.
+/// A run and the rule that it breaks, or `None` if it only appears to break one.
 pub(super) type Run = (Option<Rule>, fn(&mut Watched));
 
-/// Which servers vote, and which one leads.
+/// Runs about voting and leadership.
 const VOTES: &[Run] = &[
     (Some(Rule::OldCandidate), |run| {
         run.elect(0, 3, (0, 0));
@@ -31,7 +31,7 @@ const VOTES: &[Run] = &[
         run.send(0, 1, &append(3, (0, 0), &[3], 0), true);
         run.ask(0, 1, &append(3, (1, 0), &[], 0));
     }),
-    // On threads, the voter crashes while its vote leaves.
+    // On real threads, the voter can crash while its vote is being sent.
     (None, |run| {
         let call = run.ask(0, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
         run.crash(2);
@@ -60,7 +60,7 @@ const VOTES: &[Run] = &[
     }),
 ];
 
-/// What stays in a log.
+/// Runs about which entries stay in a log.
 const LOGS: &[Run] = &[
     // A request of the old leader leaves after the new leader's snapshot has come.
     (None, |run| {
@@ -111,7 +111,7 @@ const LOGS: &[Run] = &[
     }),
 ];
 
-/// What is committed.
+/// Runs about committing entries.
 const COMMITS: &[Run] = &[
     // A follower learns of commits by a snapshot, and then leads.
     (None, |run| {
@@ -134,7 +134,7 @@ const COMMITS: &[Run] = &[
         run.exchange(0, 1, &snapshot, &Installed { term: 1 });
         run.ask(0, 2, &append(1, (1, 1), &[], 1));
     }),
-    // A reply says yes by having no conflict.
+    // A reply signals success by having no conflict.
     (None, |run| {
         #[derive(Serialize)]
         struct Fits {
@@ -196,12 +196,13 @@ const COMMITS: &[Run] = &[
     }),
 ];
 
-/// All runs of this file.
+/// Returns all runs in this file.
 pub(super) fn all() -> Vec<Run> {
     [VOTES, LOGS, COMMITS].concat()
 }
 
-/// Goal: each rule has a run that breaks it, and one that comes close. Method: groups of three, in which server 0 leads first.
+/// Goal: each rule has a run that breaks it and a run that nearly does. Method: use groups of
+/// three, in which server 0 is the first leader.
 #[test]
 fn each_rule_can_be_broken() {
     for (number, (rule, run)) in all().into_iter().enumerate() {

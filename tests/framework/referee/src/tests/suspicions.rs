@@ -1,8 +1,9 @@
-//! What proves nothing is said only when a test has failed.
+//! Tests that suspicions are reported only after a test has failed.
 
 use super::*;
 
-/// A leader sends the same snapshot again and again; perhaps because the entries behind it are refused.
+/// A leader sends the same snapshot repeatedly. If `is_refused`, the entries after it are rejected
+/// each time.
 fn snapshots(run: &mut Watched, is_refused: bool) {
     run.elect(0, 1, (0, 0));
     for _ in 0..3 {
@@ -15,13 +16,14 @@ fn snapshots(run: &mut Watched, is_refused: bool) {
     }
 }
 
-/// A follower refuses thirty requests, each of which begins so many entries before the last one.
+/// A follower rejects thirty requests, each of which starts `step` entries before the previous one.
 fn refusals(run: &mut Watched, step: u64) {
     run.elect(0, 2, (99, 1));
     (0..30).for_each(|count| run.send(0, 2, &append(2, (99 - count * step, 1), &[], 0), false));
 }
 
-/// Server 0 has three entries of term 1, and gets a snapshot up to entry 2 from the leader of term 2, where that is of term 2. It is said to be of `term`.
+/// Server 0 has three entries of term 1 and receives a snapshot up to entry 2 from the leader of
+/// term 2. That entry has term 2 in the leader's log, but the snapshot claims `term`.
 fn conflicting_snapshot(run: &mut Watched, term: u64) {
     run.elect(0, 1, (0, 0));
     run.ask(0, 1, &append(1, (0, 0), &[1, 1, 1], 0));
@@ -31,7 +33,7 @@ fn conflicting_snapshot(run: &mut Watched, term: u64) {
     run.exchange(1, 0, &snapshot, &Installed { term: 2 });
 }
 
-/// It asks both others for their votes, with a log that ends there.
+/// Server 0 asks both others for their votes, with a log that ends at this index and term.
 fn stands(run: &mut Watched, (last_log_index, last_log_term): (u64, u64)) {
     run.calls += 200;
     for to in [1, 2] {
@@ -39,7 +41,7 @@ fn stands(run: &mut Watched, (last_log_index, last_log_term): (u64, u64)) {
     }
 }
 
-/// The rule that explains a run that has failed at this time, in milliseconds.
+/// The rule expected to explain a failure, the time of the failure in milliseconds, and the run.
 type Failed = (Option<Rule>, u64, fn(&mut Watched));
 
 const RUNS: &[Failed] = &[
@@ -76,7 +78,7 @@ const RUNS: &[Failed] = &[
             run.vote(0, 2, term, false);
         }
     }),
-    // Its vote has gone to a rival, by a reply that was not sent.
+    // It has voted for a rival, but the reply was never sent.
     (None, 500, |run| {
         for term in [3, 4] {
             for to in [0, 2] {
@@ -95,7 +97,7 @@ const RUNS: &[Failed] = &[
         run.vote(0, 1, 4, false);
         run.vote(0, 2, 4, false);
     }),
-    // Of a follower, all is known.
+    // A follower's log is fully known, so its refusals are suspicious.
     (Some(Rule::FreeVote), 500, |run| {
         run.elect(1, 1, (0, 0));
         run.send(1, 2, &append(1, (0, 0), &[], 0), true);
@@ -142,7 +144,8 @@ const RUNS: &[Failed] = &[
     }),
 ];
 
-/// Goal: what looks wrong is reported when a test fails, and only then. Method: runs that end with a failure.
+/// Goal: suspicious behaviour is reported when a test fails, and only then. Method: use runs that
+/// end in a failure.
 #[test]
 fn a_failure_is_explained() {
     for (number, (rule, at, run)) in RUNS.iter().enumerate() {

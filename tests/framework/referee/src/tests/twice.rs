@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// Goal: a leader is not accused of lacking a vote that it has got. Method: a voter grants it, and refuses the copy of the request.
+/// Goal: a leader is not accused of lacking a vote that it has received. Method: a voter grants the
+/// vote and then refuses the duplicate request.
 #[test]
 fn either_answer_may_reach_the_candidate() {
     let mut run = Watched::new();
