@@ -1,4 +1,4 @@
-//! How far something long has come, on standard error: a bar on a terminal, and a line now and then in a file.
+//! Progress reports on standard error: a bar on a terminal, and an occasional line otherwise.
 
 use std::{
     fmt::Write,
@@ -10,34 +10,34 @@ use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, P
 
 use crate::output::note;
 
-/// In braces what indicatif fills in, and [`left`]; `UNIT` is what is counted.
+/// The bar's template. indicatif and [`left`] fill in the braces, and `UNIT` names what is counted.
 const TEMPLATE: &str = "{bar:30} {pos}/{len} UNIT  {msg}  {elapsed}{left}";
 
-/// The same where nobody knows how much there will be.
+/// The template for an unknown total.
 const COUNTED: &str = "{spinner} {pos} UNIT  {elapsed}";
 
-/// Between two lines where there is no terminal.
+/// The interval between progress lines if standard error is not a terminal.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 
-/// How far something long has come.
+/// Shows the progress of a long task.
 pub struct Bar {
     bar: ProgressBar,
-    /// What is counted, and when that was said last. `None`: nobody is to hear of it.
+    /// The unit, and when the last progress line was printed. `None` if no lines are printed.
     said: Option<(String, Mutex<Instant>)>,
 }
 
 impl Bar {
-    /// No bar at all, for what is over in a moment.
+    /// Creates a bar that shows nothing, for short tasks.
     pub fn hidden() -> Self {
         Self { bar: ProgressBar::hidden(), said: None }
     }
 
-    /// A bar for so many things of a kind.
+    /// Creates a bar that counts up to `length` items of the given unit.
     pub fn of(length: u64, unit: &str) -> Self {
         Self::drawn(Some(length), TEMPLATE, unit)
     }
 
-    /// A count of things of a kind, of which nobody knows how many there will be.
+    /// Creates a counter for items whose total is unknown.
     pub fn counting(unit: &str) -> Self {
         Self::drawn(None, COUNTED, unit)
     }
@@ -48,16 +48,16 @@ impl Bar {
         let style = ProgressStyle::with_template(&template.replace("UNIT", unit));
         let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
         bar.set_style(style.with_key("left", |state: &ProgressState, text: &mut dyn Write| {
-            // A bar cannot fail, and could report it nowhere.
+            // Ignore errors, because the bar has nowhere to report them.
             text.write_str(&left(state.pos(), state.eta())).unwrap_or_default();
         }));
-        // Things that take minutes would leave the time on it standing still.
+        // Redraw every second, so that the elapsed time advances while one item takes minutes.
         bar.enable_steady_tick(Duration::from_secs(1));
         let said = bar.is_hidden().then(|| (unit.to_owned(), Mutex::new(Instant::now())));
         Self { bar, said }
     }
 
-    /// So many things are over.
+    /// Reports that `done` items are finished.
     pub fn show(&self, done: u64, message: String) {
         self.bar.set_position(done);
         let Some((unit, last)) = &self.said else { return self.bar.set_message(message) };
@@ -70,7 +70,7 @@ impl Bar {
         }
     }
 
-    /// Writes something else without the bar in its way.
+    /// Hides the bar while `write` prints other output.
     pub fn suspend<T>(&self, write: impl FnOnce() -> T) -> T {
         self.bar.suspend(write)
     }
@@ -81,7 +81,7 @@ impl Bar {
     }
 }
 
-/// How long the rest takes. Before the first thing is over, nobody knows.
+/// Formats the estimated remaining time, which is unknown until the first item has finished.
 fn left(done: u64, estimate: Duration) -> String {
     if done == 0 { String::new() } else { format!(" (eta {:#})", HumanDuration(estimate)) }
 }

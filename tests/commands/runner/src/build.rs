@@ -1,4 +1,4 @@
-//! How cargo makes the suites' programs.
+//! Builds the suites' programs with Cargo.
 
 use std::{
     env, io,
@@ -10,7 +10,7 @@ use protocol::course::lab_with;
 use tokio::process::Command;
 use xtask::cargo::{JSON_MESSAGES, Metadata, last_executable};
 
-/// The programs that tests of these suites need: they themselves, and what they start.
+/// Returns the programs that these suites need: the suites themselves, and the programs they start.
 pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
     let started = |suite: &'a str| lab_with(suite).map_or(&[][..], |lab| lab.programs);
     let with_programs = |suite| std::iter::once(suite).chain(started(suite).iter().copied());
@@ -20,14 +20,15 @@ pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
     programs
 }
 
-/// Cargo's arguments that build these programs. The whole workspace is named with them: only then has each third-party crate the same
-/// features whatever is built, and is compiled once. The build driver does the same.
+/// Returns the Cargo arguments that build these programs. `--workspace` gives each third-party
+/// crate the same features whichever programs are built, so it is compiled only once. The build
+/// driver does the same.
 pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
     ["build", "--workspace"].into_iter().chain(programs.iter().flat_map(|name| ["--bin", *name])).collect()
 }
 
-/// Builds these programs, in the workspace at `root`. Returns the folder where they stand; `None`: they
-/// did not build, and cargo has said why.
+/// Builds these programs in the workspace at `root`, and returns their folder. Returns `None` if
+/// the build failed, in which case Cargo has printed the errors.
 ///
 /// # Errors
 /// If cargo cannot be started.
@@ -35,8 +36,8 @@ pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>
     folder_of(cargo(root, &arguments(programs))).await
 }
 
-/// The same for a copy of a workspace, whose crates must have a version of their own. Its programs come into `target`; third-party crates are those in
-/// `shared`, which need not be built again.
+/// Like `build`, for a copy of a workspace, whose crates must have a distinct version. The programs
+/// go into `target`. Third-party crates are reused from `shared`.
 ///
 /// # Errors
 /// If cargo cannot be started.
@@ -51,7 +52,8 @@ pub async fn of_copy(
     folder_of(command).await
 }
 
-/// The same for the unit tests of the crate in `folder`, with all its features. Returns their program.
+/// Like `of_copy`, but builds the unit tests of the crate in `folder` with all its features, and
+/// returns their executable.
 ///
 /// # Errors
 /// If cargo cannot be started.
@@ -68,7 +70,8 @@ pub async fn unit_tests(
     program_of(command).await
 }
 
-/// Builds them with all that a debugger wants to know, and our own crates as they are written, next to the usual ones in `shared`.
+/// Builds these programs with full debug information, and our own crates without optimization. The
+/// artifacts are kept next to the usual ones in `shared`.
 ///
 /// # Errors
 /// If cargo cannot be started.
@@ -84,7 +87,7 @@ pub async fn for_debugger(
     folder_of(command).await
 }
 
-/// The same as [`build`], without a word on standard error: if they do not build, what cargo says is the answer.
+/// Like [`build`], but prints nothing. If the build fails, Cargo's errors are returned instead.
 ///
 /// # Errors
 /// If cargo cannot be started.
@@ -116,16 +119,16 @@ fn cargo(root: &Path, arguments: &[&str]) -> Command {
     command
 }
 
-/// Lets cargo build, and asks where to.
+/// Runs a build and returns the folder of its executables.
 async fn folder_of(command: Command) -> io::Result<Option<PathBuf>> {
     Ok(program_of(command).await?.and_then(|program| program.parent().map(Path::to_owned)))
 }
 
-/// Lets cargo build, and asks for the last program.
+/// Runs a build and returns the path of the last executable.
 async fn program_of(mut command: Command) -> io::Result<Option<PathBuf>> {
-    // Errors are written for people all the same, and we learn where the programs are.
+    // The JSON messages give the paths of the executables. Errors are still rendered as text.
     command.arg(JSON_MESSAGES);
-    // `output` would keep the errors to itself.
+    // Use `spawn`, because `output` would capture the errors instead of showing them.
     let child = command.stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().map_err(|error| {
         let program = command.as_std().get_program().display();
         io::Error::new(

@@ -1,7 +1,8 @@
-//! Official tests as cargo's own: found, run and reported by `cargo test`, `cargo nextest run` and an editor's *Run*, under their names.
+//! Exposes the official tests as ordinary Rust tests, so that `cargo test`, `cargo nextest run` and
+//! an editor's *Run* can find, run and report them by name.
 //!
-//! Each is one run in a process of its own, as `lab test` does it. The seed is `LAB_SEED`, or a new one, which is printed if the test fails; the
-//! clock is `LAB_CLOCK`.
+//! Each test is one run in its own process, as with `lab test`. `LAB_SEED` sets the seed. Without
+//! it a random seed is used, and printed if the test fails. `LAB_CLOCK` sets the clock.
 
 use std::{env, path::Path, process::Command};
 
@@ -10,8 +11,9 @@ use tokio::runtime::Builder;
 
 use crate::{child, failure, order::order, seed, words::clock_option, workspace};
 
-/// A `#[test]` for each official test of a suite: its program, then for each part a module, the part, and the names. For a name with spaces,
-/// write `_`. One test more compares the list with the program's own.
+/// Defines a `#[test]` for each official test of a suite. The arguments are the suite's program and
+/// then, for each part, a module name, the part, and the test names. Write `_` for a space in a
+/// name. An additional test checks that this list matches the program's own.
 #[macro_export]
 macro_rules! official {
     ($program:expr; $($module:ident $part:literal: $($name:ident)+;)+) => {
@@ -35,7 +37,7 @@ macro_rules! official {
     };
 }
 
-/// Does one run of an official test, and panics with its report if it fails.
+/// Runs an official test once, and panics with its report if it fails.
 pub fn run(program: &str, part: &str, identifier: &str) {
     let cases = cases(program);
     let name = name(identifier);
@@ -44,7 +46,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     let (seed, clock) = (seed_of_environment(), clock_of_environment());
     let spec = order(case, seed, clock, TraceMode::Off, None);
     let mut command = tokio::process::Command::new(program);
-    // Its files are named from there, as `make` does.
+    // Run from the workspace root, as `make` does, because file names are relative to it.
     command.current_dir(workspace::find().unwrap_or_else(|| Path::new(".").to_owned()));
     let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be built");
     let ended = runtime.block_on(child::run(command, &spec, None));
@@ -62,7 +64,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     }
 }
 
-/// Panics unless `here` are all official tests of the program.
+/// Panics unless `here` lists exactly the program's official tests.
 pub fn compare(program: &str, here: &[(&str, &str)]) {
     let here: Vec<(&str, String)> = here.iter().map(|(part, identifier)| (*part, name(identifier))).collect();
     let cases = cases(program);

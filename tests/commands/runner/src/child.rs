@@ -1,4 +1,4 @@
-//! One run: one process, watched from its start to its end.
+//! Performs one run in a child process, and supervises it from start to exit.
 
 use std::{
     io::{self, Write},
@@ -24,36 +24,39 @@ use crate::{
     verdict::{Exit, Talk, judge, not_started},
 };
 
-/// A run ends itself at its limit. If it cannot even do that, its guard is silent, and we end it this much after its time.
+/// A run's watchdog normally ends it at its time limit. If the watchdog goes silent, we kill the
+/// run this long after the limit.
 const GUARD_DELAY: Duration = Duration::from_secs(3);
-/// On a machine that is busy, a run gets its processor time in more time on the wall, and its guard keeps us waiting; but no longer than
-/// so many times its limit.
+/// On a busy machine a run needs more wall time to use up its CPU time, and its watchdog asks us to
+/// keep waiting. We wait at most this many times the run's limit.
 const BUSY_MAX: u32 = 40;
-/// How long a process may take to end after it has reported its result, or was killed. If it waits for its turn, this is processor time.
+/// How long a process may take to exit after reporting its result or being killed. If the process
+/// is waiting for a CPU, this is measured in CPU time.
 const EXIT_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// What became of a run.
+/// The outcome of a run.
 pub struct Ended {
-    /// The result that counts.
+    /// The verified result.
     pub record: RunRecord,
     /// What it printed, apart from what was passed on in [`Step`]s.
     pub output: Output,
 }
 
-/// A section of a run began or ended.
+/// The start or end of a section of a run.
 pub struct Step {
-    /// What was printed since the step before.
+    /// The output since the previous step.
     pub printed: Output,
     /// Which section, and how it ended.
     pub message: Message,
 }
 
-/// The receiver of the steps of one run. If nobody listens any more, the run is about to be killed.
+/// A callback that receives the steps of one run. If its listener is gone, the run is about to be
+/// killed.
 pub type Live = dyn Fn(Step) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
 
-/// Does one run. If the future is dropped, the process and all it started are killed.
+/// Performs one run. If the future is dropped, the process and all its descendants are killed.
 ///
-/// `command` is the program to start, or that of a guard with the program as its argument.
+/// `command` starts either the suite's program, or a sandbox helper with that program as argument.
 pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended {
     let started = Instant::now();
     let killed = killed_for_memory();
@@ -71,12 +74,13 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
 
 struct Process {
     child: Child,
-    // The run also takes the end of this socket for our death: it must stay open until the run ends.
+    // Keep this open until the run ends, because the run takes a closed socket to mean that we
+    // died.
     socket: Source<UnixStream>,
     stdout: Source<ChildStdout>,
     stderr: Source<ChildStderr>,
     talk: Talk,
-    /// The result is there; only the process has to end.
+    /// Whether the result has arrived, so that the process only has to exit.
     reported: bool,
     output: Output,
     group: Group,
@@ -85,18 +89,18 @@ struct Process {
 impl Process {
     fn start(mut command: Command, spec: &RunSpec) -> io::Result<Self> {
         let (mut ours, theirs) = net::UnixStream::pair()?;
-        // A few hundred bytes fit into any socket buffer, so this cannot block, and the run need not wait for
-        // it.
+        // A few hundred bytes fit into any socket buffer, so this cannot block, and the run need
+        // not wait for its specification.
         ours.write_all(&spec.to_line())?;
         command
             .arg(RUN_ARGUMENT)
-            // What is left out of a handout may ask it, see `handout`.
+            // Code that a handout leaves out may read this variable. See `handout`.
             .env("LAB_PART", &spec.part)
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            // A group of its own: Ctrl-C on the terminal reaches us alone, and one kill reaches all it
-            // starts.
+            // With its own process group, the run does not receive the terminal's Ctrl-C, and one
+            // kill reaches all its descendants.
             .process_group(0)
             .kill_on_drop(true);
         let (mut child, group) = family::start(&mut command)?;
@@ -116,7 +120,7 @@ impl Process {
         })
     }
 
-    /// Listens until the process has ended, by itself or by force.
+    /// Reads the process's messages and output until it exits or is killed.
     async fn watch(&mut self, spec: &RunSpec, live: Option<&Live>) -> Exit {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + GUARD_DELAY;
         let last = Instant::now() + limit * BUSY_MAX;
@@ -131,7 +135,7 @@ impl Process {
                 status = self.child.wait() => break Exit::Ended(status),
                 () = &mut deadline => {
                     let Pulse { is_awake, used: now } = self.group.pulse();
-                    // Perhaps it has never had its turn.
+                    // The process may be late only because it has not been given a CPU.
                     let is_starved = is_awake && now.saturating_sub(*used.get_or_insert(now)) < EXIT_TIME_MAX;
                     if !is_starved || Instant::now() >= last {
                         break self.overdue().await;
@@ -143,14 +147,15 @@ impl Process {
                 signs = self.talk.signs();
                 deadline.as_mut().reset((Instant::now() + limit).min(last));
             }
-            // Once it has reported it has nothing left to do but to end.
+            // After reporting its result, the process only has to exit, so shorten the deadline.
             if self.talk.finished() && !self.reported {
                 self.reported = true;
                 let earlier = deadline.deadline().min(Instant::now() + EXIT_TIME_MAX);
                 deadline.as_mut().reset(earlier);
             }
         };
-        // What it left behind must not outlive it, nor write into the pipes that are now emptied.
+        // Kill leftover processes, so they cannot outlive the run or write to the pipes drained
+        // below.
         self.group.kill();
         let rest = self.socket.drain();
         self.hear(&rest, spec, live).await;
@@ -159,7 +164,7 @@ impl Process {
     }
 
     async fn overdue(&mut self) -> Exit {
-        // If it was this process that stood still, the run may have ended in good time.
+        // If it was this process that was stalled, the run may have exited in time.
         if let Ok(Some(status)) = self.child.try_wait() {
             return Exit::Ended(Ok(status));
         }
@@ -168,12 +173,13 @@ impl Process {
         Exit::Killed
     }
 
-    /// Takes in what came over the socket, and passes it on together with what was printed before.
+    /// Parses bytes from the socket, and forwards each message together with the output before it.
     async fn hear(&mut self, bytes: &[u8], spec: &RunSpec, live: Option<&Live>) {
         for message in self.talk.hear(bytes, spec) {
             let Some(live) = live else { continue };
-            // Output comes through other pipes. What is there when a section ends was printed in it, more or
-            // less; what is there when one begins may already be its own, and belongs under its title.
+            // Output arrives through separate pipes. When a section ends, the pending output
+            // roughly belongs to that section. When one begins, the pending output may already be
+            // the new section's, so it is left to appear under its title.
             let printed = match message {
                 Message::Passed(_) => self.take_output(),
                 _ => Output::default(),

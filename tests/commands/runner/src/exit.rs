@@ -4,13 +4,13 @@
 pub const PASSED: u8 = 0;
 /// At least one run failed.
 pub const FAILED: u8 = 1;
-/// The question itself was wrong.
+/// The command line was invalid.
 pub const USAGE: u8 = 2;
-/// What is to be tested does not build.
+/// The code under test does not build.
 pub const BUILD_FAILED: u8 = 3;
-/// No test is called that.
+/// No test matches the pattern.
 pub const NOTHING_MATCHED: u8 = 4;
 /// The test framework is at fault: non-determinism, or a run that could not be started because the machine lacks something.
 pub const HARNESS_FAULT: u8 = 5;
-/// Nobody reads our output any more; what a shell reports for a process ended by SIGPIPE.
+/// Our output was closed by its reader. Shells report this code for a process killed by SIGPIPE.
 pub const BROKEN_PIPE: u8 = 141;

@@ -1,18 +1,18 @@
-//! A failure as people read it.
+//! Formats failures for human readers.
 
 use protocol::{Failure, FailureKind};
 
 use crate::output::indented;
 
-/// What a `todo!` of a handout panics with.
+/// The start of the panic message of a handout's `todo!`.
 const NOT_YET: &str = "not yet implemented: Lab ";
 
-/// A failure without what only the test framework knows of it: events and replay.
+/// Formats a failure, without the events and the replay command that the test framework adds.
 pub fn report_of(name: &str, failure: &Failure) -> String {
     let mut text = String::new();
     if failure.kind == FailureKind::Apply {
-        // The original aborts the whole package here, without a `--- FAIL` line. Ours keeps the words it
-        // aborts with, for scripts that look for them, but names the test and goes on with the others.
+        // The course's Go tests abort the whole package here, without a `--- FAIL` line. We print
+        // the same message for scripts that look for it, but also name the test and continue.
         let first = failure.message.lines().next().unwrap_or_default();
         text += &format!("apply error: {}\n", first.trim_start_matches("apply error: "));
     }
@@ -25,23 +25,24 @@ pub fn report_of(name: &str, failure: &Failure) -> String {
         text += &format!("    during: {}\n", failure.step);
     }
     if is_to_be_written(failure) {
-        // What the servers did has nothing to do with it.
+        // The servers' state is irrelevant to an unimplemented function.
         return text;
     }
     failure.places.iter().chain(&failure.servers).fold(text, |text, line| text + &indented(line, 4))
 }
 
-/// Whether the test has run into a function that a handout leaves to be written.
+/// Returns whether the test reached a function that the handout leaves for the student to write.
 pub fn is_to_be_written(failure: &Failure) -> bool {
     failure.kind == FailureKind::Panic && failure.message.starts_with(NOT_YET)
 }
 
-/// The line by which Go says that a test has failed.
+/// Returns the line that Go prints for a failed test.
 pub fn fail_line(name: &str, seconds: f64) -> String {
     format!("--- FAIL: {name} ({seconds:.2}s)\n")
 }
 
-/// As Go does it: four spaces and the place, further lines four more.
+/// Formats the message as Go does: the first line has four spaces and the source location, and
+/// further lines have eight spaces.
 fn message(failure: &Failure) -> String {
     let place = match failure.file.as_str() {
         "" => String::new(),
@@ -51,7 +52,7 @@ fn message(failure: &Failure) -> String {
     format!("    {place}{first}\n") + &indented(rest, 8)
 }
 
-/// The name of a kind in one line of text; JSON has its own spelling.
+/// Returns the name of a failure kind for text output. JSON uses different spellings.
 pub fn name(kind: FailureKind) -> &'static str {
     match kind {
         FailureKind::Check => "check",

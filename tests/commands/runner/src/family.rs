@@ -14,15 +14,16 @@ use tokio::process::{Child, Command};
 
 use crate::pulse::{self, Pulse};
 
-/// Those that we have started, until their group is killed.
+/// The PIDs of the processes that we have started, each kept until its group is killed.
 static STARTED: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
 
-/// Their numbers. While this is held, none is started.
+/// Locks and returns the PIDs of our children. No process is started while the lock is held.
 pub fn started() -> MutexGuard<'static, BTreeSet<i32>> {
     STARTED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Starts a process as one of ours, which leads a process group. Strays are not looked for in the meantime.
+/// Starts a process as the leader of a new group and records its PID. The lock keeps the search for
+/// stray processes from running in between.
 pub fn start(command: &mut Command) -> io::Result<(Child, Group)> {
     let mut started = started();
     let child = command.process_group(0).spawn()?;
@@ -33,20 +34,20 @@ pub fn start(command: &mut Command) -> io::Result<(Child, Group)> {
 
 /// A process group that we have started, killed when dropped.
 ///
-/// If its leader has been reaped and left nobody behind there is nothing to kill; its number cannot have gone to
-/// another process in that instant, since numbers are given out in turn.
+/// If the leader has been reaped and no other member remains, there is nothing to kill. The ID
+/// cannot have been reused in that instant, because PIDs are assigned sequentially.
 pub struct Group(Option<Pid>);
 
 impl Group {
-    /// What its processes are doing.
+    /// Samples the activity of the group's processes.
     pub(crate) fn pulse(&self) -> Pulse {
         self.0.map(pulse::of).unwrap_or_default()
     }
 
-    /// Ends all its processes.
+    /// Kills all processes in the group.
     pub fn kill(&mut self) {
         if let Some(group) = self.0.take() {
-            // The usual answer is that there is no such group any more.
+            // This usually fails, because the group no longer exists.
             killpg(group, Signal::SIGKILL).ok();
             started().remove(&group.as_raw());
         }

@@ -1,27 +1,29 @@
-//! Runs of suites' programs, as their parent sees them: which tests there are, one run in a process of its own, and what is to be believed of it.
+//! The parent's side of running tests: lists the suites' tests, performs each run in its own
+//! process, and verifies the result.
 //!
-//! | file | its question |
+//! | file | job |
 //! | --- | --- |
-//! | `suites` | which programs have tests, and which tests are these? |
-//! | `stale` | is a program still what its sources say? |
-//! | `build` | how does cargo make them? |
-//! | `select` | which tests does a pattern mean? |
-//! | `order` | what order does a run get? |
-//! | `child`, `source`, `family`, `pulse` | what did one process do, and what has it left? |
-//! | `verdict` | does that count as passed? |
-//! | `machine` | was it for want of something, and what fixes it? |
-//! | `workspace`, `seed` | where are we, and with which seed does one begin? |
-//! | `by_name` | how do cargo, nextest and an editor call an official test? |
-//! | `failure`, `words` | how is it printed? |
-//! | `replace` | may a result be written to this file? |
-//! | `usage`, `exit`, `output`, `signals`, `bar` | how does a command speak to people, and how does it end? |
+//! | `suites` | finds the test programs and lists their tests |
+//! | `stale` | detects a program that is older than its sources |
+//! | `build` | builds the programs with Cargo |
+//! | `select` | resolves a pattern to tests |
+//! | `order` | builds the specification of a run |
+//! | `child`, `source`, `family`, `pulse` | supervise a process, read its output, and clean up |
+//! | `verdict` | decides whether a run passed |
+//! | `machine` | recognizes a lack of resources, and suggests a fix |
+//! | `workspace`, `seed` | find the workspace, and choose a first seed |
+//! | `by_name` | lets Cargo, nextest and editors run an official test |
+//! | `failure`, `words` | format results |
+//! | `replace` | checks whether a result may overwrite a file |
+//! | `usage`, `exit`, `output`, `signals`, `bar` | arguments, exit codes, output, signals, progress
+//! |
 //!
-//! A student's code may panic, exit, abort, print a forged success or never come back. So it is never trusted
-//! to report on itself: each run is a process group of its own, its result comes over a private socket
-//! together with a secret, and whatever else happens is a failure of that one run.
+//! A student's code may panic, exit, abort, print a forged success or hang, so it is never trusted
+//! to report on itself. Each run has its own process group, and its result arrives over a private
+//! socket together with a secret. Any other outcome is a failure of that one run.
 //!
-//! This crate must not know any lab, nor which runs are wanted: that is for the commands `lab` and `lab-staff`. Start reading at
-//! [`child::run`].
+//! This crate must not depend on any lab, or decide which runs to perform. The commands `lab` and
+//! `lab-staff` do that. Start reading at [`child::run`].
 
 pub mod bar;
 pub mod build;

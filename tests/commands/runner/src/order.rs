@@ -1,15 +1,16 @@
-//! The order for one run.
+//! Builds the specification of one run.
 
 use std::time::Duration;
 
 use protocol::{Clock, Play, RunSpec, TestCase, TraceMode};
 
-/// Of processor time: ten times what the slowest official test takes on the virtual clock on a slow machine.
+/// The CPU time limit on the virtual clock: ten times what the slowest official test takes on a
+/// slow machine.
 const PATIENCE_VIRTUAL: Duration = Duration::from_secs(60);
 /// The 120 seconds (Lab 1: 180) that a test may take on the real clock, and time to start and stop on a busy machine.
 const PATIENCE_REAL: Duration = Duration::from_secs(200);
 
-/// How long a run by this clock may take: of processor time on the virtual clock, of wall time on the real one.
+/// Returns a run's default time limit: CPU time on the virtual clock, wall time on the real one.
 fn patience(clock: Clock) -> Duration {
     match clock {
         Clock::Virtual => PATIENCE_VIRTUAL,
@@ -17,8 +18,9 @@ fn patience(clock: Clock) -> Duration {
     }
 }
 
-/// The order for a run of this test, with a secret of its own. `clock` is what was asked for; a test may know only one. `wall_limit`: if not
-/// the usual one, see [`RunSpec::wall_limit_seconds`].
+/// Returns the specification of one run of this test, with a fresh secret. `clock` is the requested
+/// clock, which a test that supports only one clock overrides. `wall_limit` replaces the default
+/// limit; see [`RunSpec::wall_limit_seconds`].
 pub fn order(
     case: &TestCase,
     seed: u64,

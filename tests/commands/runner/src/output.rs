@@ -1,4 +1,4 @@
-//! Writing to people: notes on standard error, results on standard output.
+//! Terminal output: notes go to standard error, and results to standard output.
 
 use std::{
     fmt::Write as _,
@@ -10,12 +10,12 @@ use crate::{
     machine::lack_of,
 };
 
-/// Writes a line to standard error. If nobody listens there, there is nobody to complain to either.
+/// Writes a line to standard error. Errors are ignored, because there is nowhere to report them.
 pub fn note(line: &str) {
     writeln!(io::stderr(), "{line}").ok();
 }
 
-/// Writes a line to standard output, at once.
+/// Writes a line to standard output and flushes it.
 pub fn line(text: &str) -> io::Result<()> {
     let mut out = io::stdout();
     writeln!(out, "{text}")?;
@@ -30,7 +30,7 @@ pub fn indented(text: &str, width: usize) -> String {
     })
 }
 
-/// A number with its thousands apart: 41,233.
+/// Formats a number with thousands separators, as in 41,233.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
@@ -43,7 +43,8 @@ pub fn grouped(number: u64) -> String {
     text
 }
 
-/// Output that cannot be written is no fault of the tests. A closed pipe is silent, as everywhere in Unix. Returns the exit code.
+/// Reports an I/O error and returns its exit code, since failing to write output is not a test
+/// failure. A broken pipe is silent, as is usual on Unix.
 pub fn complain(error: &io::Error) -> u8 {
     if error.kind() == io::ErrorKind::BrokenPipe {
         return BROKEN_PIPE;

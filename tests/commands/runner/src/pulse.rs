@@ -1,4 +1,5 @@
-//! Whether a process that does not end does something, or only never has its turn: on a busy machine, both take time on the wall.
+//! Tells whether a process that has not exited is working or only waiting for a CPU. On a busy
+//! machine, both take wall time.
 
 use std::{fs, path::Path, process::Command, time::Duration};
 
@@ -7,9 +8,9 @@ use nix::unistd::{Pid, SysconfVar, sysconf};
 /// What the processes of a group are doing.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Pulse {
-    /// Whether one of their threads has the processor, or waits for it.
+    /// Whether any of their threads is running or runnable.
     pub(crate) is_awake: bool,
-    /// Processor time that those which live have used so far.
+    /// The CPU time that the living processes have used so far.
     pub(crate) used: Duration,
 }
 
@@ -71,7 +72,7 @@ struct Stat {
 
 fn stat(folder: &Path) -> Option<Stat> {
     let text = fs::read_to_string(folder.join("stat")).ok()?;
-    // A name may have anything in it, this parenthesis too.
+    // Split at the last parenthesis, because the process name may contain one too.
     let fields: Vec<&str> = text.rsplit_once(") ")?.1.split(' ').collect();
     let ticks = |field: usize| fields.get(field)?.parse::<u64>().ok();
     Some(Stat {

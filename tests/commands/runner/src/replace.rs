@@ -1,4 +1,5 @@
-//! Files that people name for results: what is there already is replaced only if it is an earlier result.
+//! Protects files that users name for output. A file is overwritten only if it is an earlier
+//! result.
 
 use std::{fs::File, io::Read, path::Path};
 
@@ -9,17 +10,18 @@ pub const VIEW_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Trace</
 /// The text near the top of a page about a history.
 pub const HISTORY_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Linearizability</title>";
 
-/// The mark of a result stands within so many bytes.
+/// A result's marker is within this many bytes of the start of the file.
 const TOP_BYTES: u64 = 1024;
 
-/// Whether a result may be written to `file`: nothing is there, or it is empty, or no regular file (`/dev/null`), or has `mark` near its top.
+/// Checks that a result may be written to `file`. That is the case if the file does not exist, is
+/// empty, is not a regular file (`/dev/null`), or has `mark` near its start.
 ///
 /// # Errors
-/// Why not, in a sentence that names the file.
+/// Returns a sentence that names the file and says why it may not be overwritten.
 pub fn may_replace(file: &Path, mark: &str) -> Result<(), String> {
     let cannot = |error| format!("{} cannot be looked at: {error}", file.display());
     let is_regular = match file.metadata() {
-        // The code that writes it says what is wrong.
+        // If something is wrong with the path, the code that writes the file will report it.
         Err(_) => return Ok(()),
         Ok(found) => found.is_file(),
     };

@@ -1,7 +1,7 @@
-//! A seed for who has not named one.
+//! Chooses a seed if the user has not given one.
 
-/// Short enough to be typed, and exact in every JSON reader: those that know only floating point stop at
-/// 2^53.
+/// Returns a random seed that is short enough to type. It is also exact in every JSON reader,
+/// including those that use floating point and are exact only up to 2^53.
 pub fn random() -> u64 {
     u64::from(rand::random::<u32>())
 }

@@ -1,4 +1,4 @@
-//! Which tests does a pattern mean?
+//! Resolves patterns on the command line to tests.
 
 use std::fmt;
 
@@ -7,24 +7,24 @@ use regex_lite::Regex;
 
 /// How many names are suggested when nothing matched.
 const SUGGESTIONS_MAX: usize = 4;
-/// Names less alike than this are not worth suggesting.
+/// Names with a lower similarity than this are not suggested.
 const LIKENESS_MIN: f64 = 0.6;
-/// Nor are names that much less alike than the best.
+/// Names are not suggested if their similarity is more than this below the best match's.
 const LIKENESS_GAP_MAX: f64 = 0.1;
 
-/// Why a pattern means no test.
+/// Why a pattern matches no test.
 #[derive(Debug, PartialEq)]
 pub enum Unmatched {
     /// There is no such test in this build.
     Nothing {
         /// What was asked for.
         pattern: String,
-        /// Names that were probably meant, the most alike first.
+        /// Names that were probably meant, the most similar first.
         nearest: Vec<String>,
-        /// All parts there are.
+        /// All parts in this build.
         parts: Vec<String>,
     },
-    /// Not a regular expression either.
+    /// The pattern is not a name, and not a valid regular expression either.
     BadExpression {
         /// What was asked for.
         pattern: String,
@@ -50,10 +50,11 @@ impl fmt::Display for Unmatched {
     }
 }
 
-/// The tests that any of `patterns` means, in the order of `all`. Without a pattern: the whole catalogue.
+/// Returns the tests that match any of `patterns`, in the order of `all`. Without a pattern,
+/// returns the tests of all parts.
 ///
 /// # Errors
-/// If one of the patterns means no test.
+/// If one of the patterns matches no test.
 pub fn select(all: &[TestCase], patterns: &[String], extra: bool) -> Result<Vec<TestCase>, Unmatched> {
     if patterns.is_empty() {
         return Ok(keep(all, |case| in_part(case, extra)));
@@ -75,14 +76,14 @@ fn keep(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec<TestCase
     all.iter().filter(|case| condition(case)).copied().collect()
 }
 
-/// Whether a part stands for this test.
+/// Returns whether naming the test's part selects this test.
 fn in_part(case: &TestCase, extra: bool) -> bool {
     matches!(case.kind, Kind::Official | Kind::Threaded)
         || (extra && matches!(case.kind, Kind::Extra | Kind::Scenario))
 }
 
-/// Indices of the tests one pattern means. The first reading that fits wins: part, name, something within a part, function,
-/// expression.
+/// Returns the indices of the tests that one pattern matches. The first interpretation that matches
+/// wins: a part, a test name, a pattern within a part, a function name, or a regular expression.
 fn matching(all: &[TestCase], pattern: &str, extra: bool) -> Result<Vec<usize>, Unmatched> {
     let readings = [of_part, of_name, within_part, of_function];
     for reading in readings {
@@ -99,7 +100,7 @@ fn indices(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec<usize
     (0..all.len()).filter(|index| condition(&all[*index])).collect()
 }
 
-/// Whether the test is of the part, or of the lab, that is called so.
+/// Returns whether the test belongs to the part or lab called `name`.
 fn belongs_to(case: &TestCase, name: &str) -> bool {
     let is_lab = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
     case.part.eq_ignore_ascii_case(name) || (is_lab && case.part.starts_with(name))
@@ -107,7 +108,7 @@ fn belongs_to(case: &TestCase, name: &str) -> bool {
 
 fn of_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     let found = indices(all, |case| belongs_to(case, pattern) && in_part(case, extra));
-    // A part that consists of extra tests only can mean nothing else.
+    // If a part has only extra tests, naming it must mean those.
     if found.is_empty() {
         indices(all, |case| belongs_to(case, pattern) && in_part(case, true))
     } else {
@@ -119,7 +120,8 @@ fn of_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     indices(all, |case| case.name == pattern)
 }
 
-/// `4A/TestBasic`, `3/Linearizable`: the course has given some names twice, and a part of a name may fit into several labs.
+/// Matches patterns such as `4A/TestBasic` and `3/Linearizable`. They are needed because the course
+/// uses some names twice, and a fragment of a name may match in several labs.
 fn within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     let Some((part, rest)) = pattern.split_once('/') else { return Vec::new() };
     let there = indices(all, |case| belongs_to(case, part));
@@ -132,7 +134,7 @@ fn of_function(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     indices(all, |case| case.kind != Kind::Fixture && case.function_name() == wanted)
 }
 
-/// As `go test -run` and cargo read it: a part of a name is enough.
+/// Matches a regular expression. As with `go test -run` and Cargo, part of a name is enough.
 fn of_expression(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatched> {
     let bad = |error: regex_lite::Error| Unmatched::BadExpression {
         pattern: pattern.to_owned(),
@@ -143,7 +145,7 @@ fn of_expression(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatche
 }
 
 fn nothing(all: &[TestCase], pattern: &str) -> Unmatched {
-    // What was looked for in one part may be in another.
+    // Suggest names from all parts, because the test may be in another part than the one given.
     let name = pattern.split_once('/').map_or(pattern, |(_, rest)| rest);
     Unmatched::Nothing { pattern: pattern.to_owned(), nearest: nearest(all, name), parts: parts(all) }
 }
@@ -161,7 +163,7 @@ fn parts(all: &[TestCase]) -> Vec<String> {
 fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
     let cases = || all.iter().filter(|case| in_part(case, true));
     let score = |name: &str| (likeness(name, pattern), name.to_owned());
-    // Of the two names of a test the nearer one, and that of the course if they are equally near.
+    // Use the closer of a test's two names, and the course's name in a tie.
     let of_case = |case: &TestCase| {
         let (name, function) = (score(case.name), score(case.function_name()));
         if function.0 > name.0 { function } else { name }
@@ -169,13 +171,13 @@ fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
     let parts = parts(all);
     let mut scored: Vec<(f64, String)> =
         parts.iter().map(|part| score(part)).chain(cases().map(of_case)).collect();
-    // A stable sort: what is equally near stays in the course's order.
+    // The sort is stable, so equally similar names stay in the course's order.
     scored.sort_by(|a, b| b.0.total_cmp(&a.0));
     let score_min = scored.first().map_or(0.0, |best| best.0 - LIKENESS_GAP_MAX).max(LIKENESS_MIN);
     let near = scored.into_iter().filter(|(score, _)| *score >= score_min);
     let mut names: Vec<String> = Vec::new();
     for (_, name) in near {
-        // The course has given some names twice.
+        // The course uses some names twice.
         if !names.contains(&name) {
             names.push(name);
         }
@@ -184,22 +186,23 @@ fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
     names
 }
 
-/// A pattern that means this test and no other among `known`, in a line that a shell and make can read.
+/// Returns a pattern that matches only this test among `known`, and is safe for a shell and make.
 pub fn pattern<'a>(case: &TestCase, known: impl IntoIterator<Item = &'a TestCase>) -> String {
-    // In an expression a dot fits a space, which make would take for the end of the name.
+    // Make would end the name at a space. In a regular expression, a dot matches the space instead.
     let name = case.name.replace(' ', ".");
     let namesake = |other: &TestCase| other.name == case.name && other.part != case.part;
     if known.into_iter().any(namesake) { format!("{}/{name}", case.part) } else { name }
 }
 
-/// The name that was probably meant by `typed`; none, if none is like it.
+/// Returns the name that `typed` was probably meant to be, or `None` if no name is similar.
 pub fn most_alike<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> Option<&'a str> {
     let scored = names.map(|name| (likeness(name, typed), name));
     let nearest = scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score >= LIKENESS_MIN);
     nearest.map(|(_, name)| name)
 }
 
-/// From 0 to 1. A name that contains what was typed is nearer than any that is merely spelt alike.
+/// Returns a similarity from 0 to 1. A name that contains the pattern ranks above any name that is
+/// only spelled similarly.
 fn likeness(name: &str, pattern: &str) -> f64 {
     let (name, pattern) = (name.to_lowercase(), pattern.to_lowercase());
     if pattern.len() > 2 && name.contains(&pattern) {
@@ -264,12 +267,12 @@ mod tests {
     fn a_name_that_is_there_twice_can_be_distinguished_by_its_part() {
         means("4A/TestBasic", &["TestBasic"]);
         means("4a/TestBasic", &["TestBasic"]);
-        // As `make test-4A TEST=4A/TestBasic` says it.
+        // This is the pattern that `make test-4A TEST=4A/TestBasic` produces.
         means("4A/4A/TestBasic", &["TestBasic"]);
         assert!(names(&["2A/TestBasic"], false).is_err());
     }
 
-    /// Who asks for something in one part does not want what has nearly the same name in another.
+    /// A search within one part must not match a similar name in another part.
     #[test]
     fn a_part_of_a_name_can_be_looked_for_in_one_part_or_lab() {
         means("Basic", &["TestBasic", "TestBasic3A", "TestBasic"]);

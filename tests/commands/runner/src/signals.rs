@@ -1,4 +1,4 @@
-//! Being asked to stop.
+//! Handles the signals that ask a command to stop.
 
 use std::io;
 
@@ -12,7 +12,7 @@ pub struct Signals {
 }
 
 impl Signals {
-    /// From now on these signals do not end the process.
+    /// Installs handlers, so that these signals no longer kill the process.
     pub fn new() -> io::Result<Self> {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,
@@ -21,7 +21,7 @@ impl Signals {
         })
     }
 
-    /// Waits for one of them and returns the exit code for it, as a shell would: 128 + number.
+    /// Waits for a signal and returns the exit code that a shell would report: 128 plus its number.
     pub async fn next(&mut self) -> u8 {
         tokio::select! {
             _ = self.interrupt.recv() => 130,

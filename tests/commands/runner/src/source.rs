@@ -1,4 +1,4 @@
-//! What comes out of a run's process: bytes, read as they come or all that is there.
+//! Reads the output of a run's process, either as it arrives or all that is available at once.
 
 use std::{future, os::fd::AsFd};
 
@@ -8,7 +8,8 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 /// How much of each output stream of a run is kept.
 const KEPT_BYTES_MAX: usize = 64 << 10;
 const CHUNK_BYTES: usize = 16 << 10;
-/// Far more than a pipe can hold, but an end: a process that is still alive could write for ever.
+/// The most that one drain reads. It is far more than a pipe holds, but a limit is needed because a
+/// living process could write forever.
 const DRAINED_BYTES_MAX: usize = 1 << 20;
 
 /// The reading end of a pipe or socket.
@@ -23,11 +24,12 @@ impl<T: AsyncRead + AsFd + Unpin> Source<T> {
         Self { stream, open: true }
     }
 
-    /// The next bytes. Pending for ever after the end, so that it can stay in a `select!`. Cancel safe.
+    /// Returns the next bytes. After the end of the stream it stays pending, so that it can remain
+    /// in a `select!`. It is cancel safe.
     pub async fn next(&mut self) -> Vec<u8> {
         let mut buffer = vec![0; CHUNK_BYTES];
         if self.open {
-            // A process that was killed resets its socket: an end like any other.
+            // A killed process resets its socket. Treat that as a normal end of the stream.
             let length = self.stream.read(&mut buffer).await.unwrap_or(0);
             if length > 0 {
                 buffer.truncate(length);
@@ -38,10 +40,10 @@ impl<T: AsyncRead + AsFd + Unpin> Source<T> {
         future::pending().await
     }
 
-    /// All bytes that are there already.
+    /// Returns all bytes that are available now.
     ///
-    /// Past tokio, which reads only after its reactor has seen the data: when a run has ended, or has
-    /// reported a section, everything it wrote before belongs in front of that.
+    /// This bypasses tokio, which reads only after its reactor has seen the data. When a run exits
+    /// or reports a section, everything that it wrote earlier must be shown before that event.
     pub fn drain(&self) -> Vec<u8> {
         let (mut all, mut buffer) = (Vec::new(), [0; CHUNK_BYTES]);
         while self.open && all.len() < DRAINED_BYTES_MAX {
@@ -54,7 +56,7 @@ impl<T: AsyncRead + AsFd + Unpin> Source<T> {
     }
 }
 
-/// The end of a stream of output, however long the stream was.
+/// The last bytes of an output stream of any length.
 #[derive(Debug, Default)]
 pub struct Tail {
     bytes: Vec<u8>,
@@ -65,7 +67,8 @@ impl Tail {
     /// Appends `bytes`, and forgets the oldest ones if it gets too long.
     pub fn push(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
-        // Cutting at twice the size moves every byte once on average, not once per push.
+        // Trim only at twice the limit, so that each byte is moved once on average, not on every
+        // push.
         if self.bytes.len() > 2 * KEPT_BYTES_MAX {
             self.cut();
         }
@@ -82,7 +85,8 @@ impl Tail {
         String::from_utf8_lossy(&self.bytes).into_owned()
     }
 
-    /// What was kept as text, with a note in front if it is not all, and a line break at its end.
+    /// Returns the kept bytes as text that ends with a line break, preceded by a note if earlier
+    /// bytes were dropped.
     pub fn text(mut self, name: &str) -> String {
         self.cut();
         let mut text = String::new();
@@ -107,7 +111,8 @@ pub struct Output {
 }
 
 impl Output {
-    /// Both streams, one after the other: they came through different pipes.
+    /// Returns standard output followed by standard error. They came through different pipes, so
+    /// their relative order is unknown.
     pub fn text(self) -> String {
         self.stdout.text("standard output") + &self.stderr.text("standard error")
     }

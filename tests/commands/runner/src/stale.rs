@@ -1,11 +1,12 @@
-//! Whether a program is still what its sources say.
+//! Detects a program that is older than its sources.
 
 use std::{
     fs,
     path::{Path, PathBuf},
 };
 
-/// A source file that is newer than `program`. Cargo has written next to it which files it was made from.
+/// Returns a source file that is newer than `program`, according to Cargo's dep-info file next to
+/// it.
 pub(crate) fn newer_source(program: &Path) -> Option<PathBuf> {
     let built = fs::metadata(program).and_then(|file| file.modified()).ok()?;
     let list = fs::read_to_string(program.with_extension("d")).ok()?;
@@ -15,7 +16,7 @@ pub(crate) fn newer_source(program: &Path) -> Option<PathBuf> {
     sources(&list).into_iter().find(is_newer)
 }
 
-/// The files behind the colon; a space in a name has a backslash before it.
+/// Parses the file names after the colon. Spaces in names are escaped with a backslash.
 fn sources(list: &str) -> Vec<PathBuf> {
     let Some((_, files)) = list.lines().next().and_then(|line| line.split_once(": ")) else {
         return Vec::new();

@@ -1,7 +1,8 @@
-//! The programs that have tests, and the catalogue of all of them.
+//! Finds the test programs (suites) and lists all their tests.
 //!
-//! A suite's program is called after its crate, `raft-suite` and so on, and is in the folder of this program. Whatever else ends in `-suite`
-//! there counts too: tests of one's own need no entry anywhere.
+//! A suite's program is named after its crate, such as `raft-suite`, and is in the same folder as
+//! this program. Every file there whose name ends in `-suite` counts, so a custom suite does not
+//! have to be registered anywhere.
 
 use std::{
     env,
@@ -23,22 +24,24 @@ use protocol::{
 
 use crate::{exit::HARNESS_FAULT, machine, output::note, stale};
 
-/// Suites that are elsewhere: a folder.
+/// The environment variable that names another folder of suites.
 const ELSEWHERE: &str = "LAB_SUITES";
 
-/// The crate with the tests of a part; the foundation's for whatever is no part of a lab.
+/// Returns the crate with the tests of a part, or the foundation's if the part belongs to no lab.
 pub fn of_part(part: &str) -> &'static str {
     lab_of(part).suite
 }
 
-/// The crates with the tests that a pattern may mean: by the part in front of a slash or at the end of a name; all of them, if it has none.
+/// Returns the crates whose tests a pattern may match, judging by the part before a slash or at the
+/// end of a name. If the pattern names no part, returns all crates.
 pub fn of_pattern(pattern: &str) -> Vec<&'static str> {
     if is_my_test(pattern) {
         return vec![MY_TESTS];
     }
     let front = pattern.split('/').next().unwrap_or_default();
     let is_lab = front.len() == 1;
-    // Names of Lab 1 have no part at their end: `TestConcurrent1` is the first of two in the foundation.
+    // Lab 1's test names do not end in their part. `TestConcurrent1`, for example, is the first of
+    // two foundation tests.
     let is_named = |part: &str| part.len() > 1 && pattern.ends_with(part);
     let is_meant = |part: &&str| {
         part.eq_ignore_ascii_case(front) || (is_lab && part.starts_with(front)) || is_named(part)
@@ -57,15 +60,15 @@ pub fn all_crates() -> impl Iterator<Item = &'static str> {
 pub struct Suite {
     /// Its name.
     pub name: String,
-    /// What it says of itself.
+    /// The listing that the program printed.
     pub listing: Listing,
     place: PathBuf,
     image: Image,
 }
 
 impl Suite {
-    /// The program as it was when it was asked for its tests. A build may replace its file while a soak goes on; all runs of one call are
-    /// runs of the same code.
+    /// Returns a command that runs the program as it was when its tests were listed. A build may
+    /// replace the file during a soak, but all runs of one invocation should use the same code.
     pub fn command(&self) -> Command {
         self.image.note_if_replaced();
         let mut command = Command::new(&self.image.path);
@@ -73,7 +76,8 @@ impl Suite {
         command
     }
 
-    /// A source file that is newer than the program, if there is one: then its runs say nothing about that file.
+    /// Returns a source file that is newer than the program, if any. Runs do not reflect its
+    /// changes.
     pub fn stale(&self) -> Option<PathBuf> {
         stale::newer_source(&self.place)
     }
@@ -88,7 +92,8 @@ struct Image {
 impl Image {
     fn open(place: &Path) -> io::Result<Image> {
         let file = File::open(place)?;
-        // Linux has a name for an open file, whatever becomes of the one in the folder.
+        // On Linux, this path refers to the open file even after the original is replaced or
+        // deleted.
         let open = PathBuf::from(format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd()));
         let path = if open.exists() { open } else { place.to_owned() };
         Ok(Image { path, file })
@@ -105,7 +110,7 @@ impl Image {
     }
 }
 
-/// The suites next to this program, asked once per process.
+/// Returns the suites next to this program. They are queried once per process.
 pub fn all() -> &'static [Suite] {
     static ALL: OnceLock<Vec<Suite>> = OnceLock::new();
     ALL.get_or_init(|| folder().map(|folder| in_folder(&folder)).unwrap_or_default())
@@ -116,7 +121,7 @@ pub fn cases() -> Vec<TestCase> {
     cases_of(all())
 }
 
-/// All tests of these suites. What every suite has is there once.
+/// Returns all tests of these suites. A test that every suite contains is listed once.
 pub fn cases_of(suites: &[Suite]) -> Vec<TestCase> {
     let mut cases: Vec<TestCase> = Vec::new();
     for case in suites.iter().flat_map(|suite| &suite.listing.tests) {
@@ -132,7 +137,7 @@ pub fn of(case: &TestCase) -> Option<&'static Suite> {
     all().iter().find(|suite| suite.listing.tests.contains(case))
 }
 
-/// Where suites are.
+/// Returns the folder of the suites.
 ///
 /// # Errors
 /// If the system does not report where this program is.
@@ -144,7 +149,7 @@ pub fn folder() -> io::Result<PathBuf> {
     Ok(program.parent().map_or_else(PathBuf::new, Path::to_owned))
 }
 
-/// Makes `command`, a `lab`, take its suites from `folder`.
+/// Makes `command`, which runs `lab`, take its suites from `folder`.
 pub fn elsewhere<'a>(
     command: &'a mut tokio::process::Command,
     folder: &Path,
@@ -152,7 +157,7 @@ pub fn elsewhere<'a>(
     command.env(ELSEWHERE, folder)
 }
 
-/// The suites in a folder. All are asked for their tests at the same time: each takes a few milliseconds.
+/// Returns the suites in a folder. They are queried in parallel, as each takes a few milliseconds.
 pub fn in_folder(folder: &Path) -> Vec<Suite> {
     let asked: Vec<_> = programs(folder).into_iter().map(|place| (ask(&place), place)).collect();
     let answered = asked.into_iter().filter_map(|(asked, place)| {
@@ -162,7 +167,8 @@ pub fn in_folder(folder: &Path) -> Vec<Suite> {
     answered.collect()
 }
 
-/// A suite that is broken leaves the others; a machine that cannot even start it leaves none.
+/// Reports a suite that could not be queried. The others remain usable, unless the machine lacks
+/// the resources to start one, in which case the process exits.
 fn complain(place: &Path, error: &str) {
     note(&format!("note: {} has no tests to offer: {error}", place.display()));
     if let Some(lack) = machine::lack_in(error, true) {
@@ -188,7 +194,7 @@ fn name(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// A question that has been put.
+/// A running process that was asked to list its tests.
 struct Question {
     image: Image,
     child: std::process::Child,
@@ -198,7 +204,7 @@ fn ask(place: &Path) -> Result<Question, String> {
     let image = Image::open(place).map_err(|error| error.to_string())?;
     let mut command = Command::new(&image.path);
     command.arg(LIST_ARGUMENT).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    // What it complains of becomes one line.
+    // Disable backtraces, because any error output is joined into one line.
     command.env("RUST_BACKTRACE", "0");
     let child = command.spawn().map_err(|error| error.to_string())?;
     Ok(Question { image, child })

@@ -1,4 +1,4 @@
-//! Reading a command line so that a wrong one is answered with what would have been right.
+//! Parses command lines, and shows the correct usage after a mistake.
 
 use std::{env, time::Duration};
 
@@ -16,7 +16,8 @@ pub fn parse<T: FromArgMatches>(mut command: Command) -> T {
     parsed.unwrap_or_else(|error| with_usage(error, &mut command).exit())
 }
 
-/// clap takes an empty environment variable for a value. For people and CI files it means "not set".
+/// Treats empty environment variables as unset, as users and CI files expect. clap would take them
+/// as values.
 pub fn without_empty_variables(command: Command) -> Command {
     command.mut_args(|arg| {
         let empty = arg.get_env().and_then(env::var_os).is_some_and(|value| value.is_empty());
@@ -24,7 +25,7 @@ pub fn without_empty_variables(command: Command) -> Command {
     })
 }
 
-/// The clocks, with what they are.
+/// Returns a parser for clock names, with help text for each clock.
 pub fn clock() -> impl TypedValueParser<Value = Clock> {
     let help = |clock| match clock {
         Clock::Virtual => {
@@ -37,10 +38,11 @@ pub fn clock() -> impl TypedValueParser<Value = Clock> {
         .map(|name| Clock::ALL.into_iter().find(|clock| clock.name() == name).unwrap_or(Clock::Virtual))
 }
 
-/// clap leaves the usage out where only a value is wrong; it may be a word away from what was meant.
+/// Adds the usage to errors about a bad value, where clap omits it. The command may be only one
+/// word away from what was meant.
 fn with_usage(mut error: clap::Error, command: &mut Command) -> clap::Error {
     let Some(name) = env::args().nth(1).filter(|_| wrong_value(error.kind())) else { return error };
-    // The whole command in front, which clap knows only after it has read a line.
+    // clap knows a subcommand's full name, for the usage line, only after it has been built.
     command.build();
     if let Some(called) = command.find_subcommand_mut(&name) {
         error.insert(ContextKind::Usage, ContextValue::StyledStr(called.render_usage()));
@@ -52,13 +54,13 @@ fn wrong_value(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::ValueValidation | ErrorKind::InvalidValue)
 }
 
-/// Reads an option's number of seconds.
+/// Parses an option's number of seconds.
 ///
 /// # Errors
-/// What would be right.
+/// Returns a message that says which values are valid.
 pub fn seconds(text: &str) -> Result<Duration, String> {
     let seconds: f64 = text.parse().map_err(|_| "not a number of seconds".to_owned())?;
-    // The upper limit keeps every later sum of times in range; it is eleven days.
+    // The upper limit, about eleven days, keeps later sums of times from overflowing.
     if seconds > 0.0 && seconds <= 1e6 {
         Ok(Duration::from_secs_f64(seconds))
     } else {

@@ -1,4 +1,4 @@
-//! Passed or not: what a run said, and how its process ended, against each other.
+//! Decides whether a run passed, by checking what it reported against how its process exited.
 
 use std::{io, os::unix::process::ExitStatusExt, process::ExitStatus, time::Duration};
 
@@ -11,22 +11,22 @@ const LINE_BYTES_MAX: usize = 16 << 20;
 
 /// How the process of a run ended.
 pub(crate) enum Exit {
-    /// By itself, or by somebody else's signal.
+    /// It exited by itself, or was killed by a signal from another process.
     Ended(io::Result<ExitStatus>),
-    /// By the kernel, for want of memory. No run so far has held more bytes than this.
+    /// The kernel's OOM killer killed it. Contains the peak memory, in bytes, of any run so far.
     OutOfMemory(u64),
-    /// By us, because it did not end in time.
+    /// We killed it, because it did not exit in time.
     Killed,
 }
 
 impl Exit {
-    /// Whether somebody has ended it by the one signal that no process can hear.
+    /// Returns whether another process or the kernel killed it with SIGKILL.
     pub(crate) fn is_by_force(&self) -> bool {
         matches!(self, Exit::Ended(Ok(status)) if status.signal() == Some(9))
     }
 }
 
-/// Everything a run has said so far.
+/// The messages that a run has sent so far.
 #[derive(Default)]
 pub(crate) struct Talk {
     /// The line that is still coming in.
@@ -34,9 +34,9 @@ pub(crate) struct Talk {
     begun: Option<String>,
     sections: Vec<Section>,
     record: Option<RunRecord>,
-    /// A result came that was not ours to believe.
+    /// Whether a result arrived with the wrong secret, test or seed.
     forged: bool,
-    /// How often the run's guard has said that it is awake.
+    /// The number of heartbeats from the run's watchdog.
     signs: u32,
 }
 
@@ -46,18 +46,19 @@ impl Talk {
         self.record.is_some()
     }
 
-    /// How often the run's guard has said that it is awake. No proof: the code under test can write to any open file.
+    /// Returns the number of heartbeats from the run's watchdog. They prove nothing, because the
+    /// code under test can write to any open file.
     pub(crate) fn signs(&self) -> u32 {
         self.signs
     }
 
-    /// Takes in bytes from the socket and returns the messages about sections which they complete.
+    /// Consumes bytes from the socket, and returns the section messages that they complete.
     pub(crate) fn hear(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<Message> {
         let mut messages = Vec::new();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.line.extend_from_slice(piece);
             if piece.ends_with(b"\n") {
-                // What is no message is not ours: the code under test can write to any open file.
+                // Ignore malformed lines, because the code under test can write to any open file.
                 let message = Message::from_line(&self.line).ok();
                 messages.extend(message.and_then(|message| self.note(message, spec)));
             }
@@ -93,9 +94,9 @@ impl Talk {
         }
     }
 
-    /// A failure that the parent has found: all that is known of the place is the section.
+    /// Builds the record of a failure that the parent detected. Only the current section is known.
     fn failed(self, kind: FailureKind, message: String, spec: &RunSpec, wall: Duration) -> RunRecord {
-        // Not `sum`, which makes -0 of nothing.
+        // Avoid `sum`, which returns -0 for an empty list.
         let seconds = self.sections.iter().fold(0.0, |sum, section| sum + section.seconds);
         let running = self.begun.filter(|title| self.sections.last().is_none_or(|last| last.title != *title));
         let message = if self.forged { message + "; it sent a forged result" } else { message };
@@ -105,7 +106,7 @@ impl Talk {
     }
 }
 
-/// The result that counts, and whose fault it is: what the machine lacks is nobody's.
+/// Returns the final result of a run. A lack of resources is blamed on the machine, not the code.
 pub(crate) fn judge(spec: &RunSpec, talk: Talk, exit: &Exit, printed: &str, wall: Duration) -> RunRecord {
     let mut record = believed(spec, talk, exit, wall);
     if let Some(failure) = &mut record.failure {
@@ -115,15 +116,15 @@ pub(crate) fn judge(spec: &RunSpec, talk: Talk, exit: &Exit, printed: &str, wall
             failure.message = if before_it_began { lack } else { format!("{lack}\n{}", failure.message) };
             failure.kind = FailureKind::Machine;
         } else if before_it_began {
-            // Not for want of anything: so it is the test framework.
+            // No resource was lacking, so the fault must be the test framework's.
             failure.kind = FailureKind::Harness;
         }
     }
     record
 }
 
-/// What is to be believed. An exit code alone proves nothing, and neither does a record alone: the process
-/// must also have ended as one does that has nothing to hide.
+/// Checks a run's record against its exit status. Neither proves success alone, so a run passes
+/// only if it reported success and its process then exited cleanly.
 fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunRecord {
     let Some(record) = talk.record.take() else {
         let (kind, message) = silent(exit, wall);
@@ -144,7 +145,7 @@ fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunR
     }
 }
 
-/// A run that ended without a result.
+/// Classifies a run that ended without reporting a result.
 fn silent(exit: &Exit, wall: Duration) -> (FailureKind, String) {
     match exit {
         Exit::Ended(Ok(status)) => {
@@ -161,13 +162,14 @@ fn silent(exit: &Exit, wall: Duration) -> (FailureKind, String) {
     }
 }
 
-/// A run that takes more than any may count on has ended by its own doing; for one that takes less, the machine has too little.
+/// Classifies an OOM kill. The run is at fault if it used more memory than every run may expect,
+/// and otherwise the machine has too little.
 fn out_of_memory(held: u64) -> (FailureKind, String) {
     let kind = if held < MEMORY_MIN { FailureKind::Machine } else { FailureKind::Died };
     (kind, format!("{KILLED_FOR_MEMORY}, when it held up to {} MB", held >> 20))
 }
 
-/// A run that never began.
+/// Returns the record of a run that could not be started.
 pub(crate) fn not_started(spec: &RunSpec, error: &io::Error) -> RunRecord {
     let (kind, message) = match machine::lack_of(error) {
         Some(lack) => (FailureKind::Machine, format!("the run could not be started; {lack}")),

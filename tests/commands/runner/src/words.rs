@@ -1,8 +1,8 @@
-//! The words in which the course's own tests report, and ours.
+//! The text of test reports, both that of the course's own tests and our additions.
 
 use protocol::{Clock, Section};
 
-/// How a person calls a clock.
+/// Returns a clock's name, for messages.
 pub fn clock_name(clock: Clock) -> &'static str {
     match clock {
         Clock::Virtual => "virtual clock",
@@ -10,7 +10,7 @@ pub fn clock_name(clock: Clock) -> &'static str {
     }
 }
 
-/// What must be added to a replay to get the same clock.
+/// Returns the option that a replay command needs to use the same clock.
 pub fn clock_option(clock: Clock) -> &'static str {
     match clock {
         Clock::Virtual => "",
@@ -18,13 +18,14 @@ pub fn clock_option(clock: Clock) -> &'static str {
     }
 }
 
-/// The line by which a section begins.
+/// Returns the line that starts a section.
 pub fn title_line(title: &str) -> String {
     // Lab 1's titles are sentences already.
     if title.ends_with('.') { format!("{title}\n") } else { format!("{title} ...\n") }
 }
 
-/// The line by which a section ends well. The original prints its warnings without a line break.
+/// Returns the line that ends a passing section. The course's tests print their warnings without a
+/// line break.
 pub fn passed_line(section: &Section) -> String {
     format!("{}{}\n", section.warning, section.line)
 }
@@ -34,16 +35,18 @@ pub fn pass_line(title: &str, name: &str, seconds: f64) -> String {
     if title.is_empty() { format!("--- PASS: {name} ({seconds:.2}s)\n") } else { String::new() }
 }
 
-/// How Lab 1 is called where Go would name a package: its tests are a script, which ends in other words.
+/// The package name used for Lab 1. The course tests it with a script, whose last lines differ from
+/// Go's.
 const SCRIPT: &str = "6.824/mr";
 
-/// The lines by which the tests of a package end. `whole`: all its official tests were run.
+/// Returns the lines that end a package's tests. `whole` means that all its official tests ran.
 pub fn package_end(package: &str, seconds: f64, failed: bool, whole: bool) -> String {
     if package == SCRIPT {
         return match (failed, whole) {
             (true, _) => "*** FAILED SOME TESTS\n".into(),
             (false, true) => "*** PASSED ALL TESTS\n".into(),
-            // The script cannot run a part of its tests.
+            // The course's script has no message for this case, because it always runs all its
+            // tests.
             (false, false) => String::new(),
         };
     }
@@ -60,7 +63,7 @@ mod tests {
 
     use super::*;
 
-    /// Goal: scripts for the course's tests find its words, also those that no quick run prints.
+    /// Goal: scripts for the course's tests find its messages, even those that no quick run prints.
     #[test]
     fn rare_words_of_the_course_are_kept() {
         assert_eq!(
