@@ -1,12 +1,15 @@
-//! The staff's side of `lab`: test the tests themselves. The crate [`handout`] hands labs out, and [`grading`] grades what comes back.
+//! The staff's side of `lab`. This crate tests the tests themselves. The crate [`handout`] creates
+//! handouts, and [`grading`] grades submissions.
 //!
 //! | folder | command | what it does |
 //! | --- | --- | --- |
-//! | `zoo` | `lab zoo` | breaks the reference in classic ways, and sees which test detects it |
-//! | `statistics` | `lab statistics` | the figures of the official tests, compared with the course's |
+//! | `zoo` | `lab zoo` | puts classic bugs into the reference, and finds the test that detects each
+//! |
+//! | `statistics` | `lab statistics` | compares the official tests' figures with the course's |
 //!
-//! A handout has nothing of this. Like `lab`, this program holds no lab's code, nor any test's: what it grades becomes programs of their own,
-//! which the crate `runner` starts and judges.
+//! Handouts do not include this crate. Like `lab`, this program contains no lab code and no test
+//! code. Whatever it grades is built into separate programs, which the crate `runner` starts and
+//! judges.
 
 mod cli;
 mod hand_out;
@@ -19,9 +22,9 @@ use runner::{machine, output::complain};
 
 pub use handout;
 
-/// Runs the command given on the command line and says how the process should end.
+/// Runs the command given on the command line and returns its exit code.
 pub fn main() -> ExitCode {
-    // Before anything else is set up: a guard begins on a clean slate.
+    // If started as the sandbox helper, enter it before any other setup.
     grading::guard_if_meant();
     machine::explain_panics();
     let code = match cli::parse() {

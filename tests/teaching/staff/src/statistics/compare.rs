@@ -1,4 +1,5 @@
-//! Where our figures differ from the course's by more than half, and whether somebody has said why.
+//! Finds figures that differ from the course's by more than half, and checks that each is
+//! explained.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use serde::Deserialize;
 /// The figures of one section of a test, in the order in which the official testers print them.
 pub(super) const FIGURES: [Figure; 4] = [Figure::Seconds, Figure::Rpcs, Figure::Bytes, Figure::Operations];
 
-/// One of the numbers behind `... Passed --`.
+/// One of the numbers printed after `... Passed --`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Figure {
@@ -16,7 +17,7 @@ pub(super) enum Figure {
     Rpcs,
     /// Printed in Lab 2 only.
     Bytes,
-    /// Commands committed in Lab 2, calls of clients in Lab 3.
+    /// Committed commands in Lab 2, or client calls in Lab 3.
     Operations,
 }
 
@@ -24,14 +25,14 @@ pub(super) enum Figure {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Course {
-    /// Why we differ, by a short name.
+    /// The explanations of our differences, by short name.
     pub(super) reason: BTreeMap<String, Reason>,
     section: Vec<Known>,
-    /// How long the tests of a part took together.
+    /// The total duration of each part's tests, in seconds.
     pub(super) part: BTreeMap<String, f64>,
 }
 
-/// Why one figure differs, wherever it is named.
+/// An explanation of why one figure differs, which applies to every section that refers to it.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Reason {
@@ -52,7 +53,7 @@ struct Known {
     why: Vec<String>,
 }
 
-/// Our figures: of each section those of all runs, in the order of the course.
+/// Our figures from all runs, grouped by section in the course's order.
 #[derive(Debug, Default)]
 pub(super) struct Measured {
     sections: Vec<(String, Vec<[f64; 4]>)>,
@@ -61,11 +62,11 @@ pub(super) struct Measured {
     runs: BTreeMap<String, u64>,
 }
 
-/// One section of a test, theirs and ours.
+/// One section of a test, with the course's figures and ours.
 #[derive(Debug)]
 pub(super) struct Row {
     pub(super) title: String,
-    /// Theirs, as far as they were published, and the median of ours.
+    /// For each published figure, the course's value and our median.
     pub(super) pairs: BTreeMap<Figure, (f64, f64)>,
     /// The names of the reasons that were given, each with the figure that it is about.
     pub(super) why: Vec<(String, Figure)>,
@@ -93,7 +94,7 @@ impl Course {
 }
 
 impl Measured {
-    /// Takes the figures of one run.
+    /// Records the figures of one run.
     pub(super) fn add(&mut self, record: &RunRecord) {
         for section in &record.sections {
             let figures =
@@ -108,7 +109,7 @@ impl Measured {
         *runs += 1;
     }
 
-    /// The lower one of the two in the middle, if there are two.
+    /// Returns the median of a figure. For an even count, it is the lower of the two middle values.
     fn median(&self, title: &str, figure: Figure) -> Option<f64> {
         let (_, all) = self.sections.iter().find(|(known, _)| known == title)?;
         let mut values: Vec<f64> = all.iter().map(|figures| figures[figure as usize]).collect();
@@ -123,18 +124,19 @@ impl Measured {
     }
 }
 
-/// By more than half of theirs.
+/// Returns whether our value differs from the course's by more than half.
 pub(super) fn differs((theirs, ours): (f64, f64)) -> bool {
     (ours - theirs).abs() > theirs / 2.0
 }
 
-/// By less than a quarter of theirs. In between a reason may be given: other seeds have other medians.
+/// Returns whether our value is within a quarter of the course's. Between a quarter and a half, a
+/// reason is optional, because other seeds give other medians.
 fn agrees((theirs, ours): (f64, f64)) -> bool {
     (ours - theirs).abs() < theirs / 4.0
 }
 
 impl Row {
-    /// What is wrong with the reasons that were given: one is missing, or one explains nothing.
+    /// Returns a message for each reason that is missing, and for each that explains no difference.
     pub(super) fn complaints(&self) -> Vec<String> {
         let title = &self.title;
         if self.pairs.is_empty() {
@@ -168,7 +170,8 @@ mod tests {
         }
     }
 
-    /// Goal: every difference is explained, and nothing else. Method: one row on each side of the border, with and without a reason.
+    /// Goal: exactly the real differences are explained. Method: try a row on each side of the
+    /// threshold, with and without a reason.
     #[test]
     fn more_than_half_wants_a_reason() {
         assert!(row(150.0, &[]).complaints().is_empty() && row(50.0, &[]).complaints().is_empty());
@@ -179,7 +182,8 @@ mod tests {
         assert!(row(120.0, &[Figure::Rpcs]).complaints()[0].contains("do not differ"));
     }
 
-    /// Goal: the stored figures belong to tests that exist. Method: every test that has an official title is there, and every reason is known.
+    /// Goal: the stored figures belong to tests that exist. Method: check that every test with an
+    /// official title is listed, and that every reason is defined.
     #[test]
     fn the_published_figures_are_of_our_tests() {
         let course = Course::read();

@@ -1,10 +1,10 @@
-//! `lab statistics`: the figures behind `... Passed --`, compared with those that the course has published.
+//! `lab statistics`: compares the figures after `... Passed --` with the course's published ones.
 //!
 //! | file | job |
 //! | --- | --- |
 //! | `course.toml` | the course's figures, and why ours differ |
-//! | `compare` | finds differences without a reason |
-//! | `page` | lines for the terminal, and the page of the documentation |
+//! | `compare` | finds unexplained differences |
+//! | `page` | formats the terminal output and the documentation page |
 
 mod compare;
 mod page;
@@ -27,7 +27,7 @@ use super::cli;
 /// The labs whose tests have figures, or at least a duration.
 const LABS: [&str; 3] = ["2", "3", "4"];
 
-/// One result of `lab test --format jsonl`; its last line is none.
+/// One result line of `lab test --format jsonl`. The final summary line does not have this form.
 #[derive(Deserialize)]
 struct Run {
     status: String,
@@ -52,7 +52,7 @@ pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
     Ok(if complaints.is_empty() { PASSED } else { FAILED })
 }
 
-/// All official tests on the virtual clock; nothing, and a word about it, if one of them fails.
+/// Runs all official tests on the virtual clock. If one fails, prints a note and returns `None`.
 fn measure(options: &cli::Statistics) -> io::Result<Option<Measured>> {
     let mut lab = Command::new(std::env::current_exe()?.with_file_name("lab"));
     lab.args(["test", "--format", "jsonl", "--clock", "virtual", "--seed", &options.seed.to_string()]);

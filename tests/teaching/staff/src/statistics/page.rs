@@ -1,4 +1,4 @@
-//! The page of the documentation, and the same in short for a terminal.
+//! Formats the documentation page, and a shorter version for the terminal.
 
 use std::{collections::BTreeSet, fmt::Write};
 
@@ -13,7 +13,7 @@ use super::{
 const PREFACE: &str = include_str!("page.md");
 const FITS: &str = "a String takes everything";
 
-/// One line for a terminal: theirs and ours.
+/// Formats the course's figures and ours as one line for the terminal.
 pub(super) fn plainly(row: &Row) -> String {
     let pairs = row.pairs.iter().map(|(figure, (theirs, ours))| {
         format!("{} {} / {}", name(*figure), number(*figure, *theirs), number(*figure, *ours))
@@ -58,7 +58,7 @@ fn table(text: &mut String, title: &str, operations: &str, rows: &[&Row], letter
     text.push('\n');
 }
 
-/// Theirs and ours; in bold what differs by more than half.
+/// Formats the course's value and ours, in bold if they differ by more than half.
 fn cell(figure: Figure, pair: Option<(f64, f64)>) -> String {
     let Some((theirs, ours)) = pair else { return String::new() };
     let both = format!("{} / {}", number(figure, theirs), number(figure, ours));
@@ -85,7 +85,7 @@ fn number(figure: Figure, value: f64) -> String {
     if figure == Figure::Seconds { format!("{value:.1}") } else { grouped(value.round() as u64) }
 }
 
-/// The name of a reason on the page.
+/// Returns the letter that labels a reason on the page.
 fn letter(place: usize) -> char {
     ('a'..='z').nth(place).unwrap_or('?')
 }

@@ -1,13 +1,14 @@
-//! `lab zoo`: mutation tests. Breaks the reference in one classic way after the other, and looks which test detects it.
+//! `lab zoo`: mutation tests. Puts one classic bug at a time into the reference, and finds out
+//! which test detects it.
 //!
 //! | file | job |
 //! | --- | --- |
 //! | `patch` | reads the mutants |
 //! | `workspace` | puts a mutant into a copy of the reference, and builds it |
-//! | `trial`, `unit` | find the first test of a lab that fails; the unit test, or the script |
-//! | `results` | results, of this call and of earlier ones |
-//! | `search` | what is found without a test, and how small a failure becomes |
-//! | `page` | lines for the terminal, and the page of the documentation |
+//! | `trial`, `unit` | find the first failing lab test, or the failing unit test or script |
+//! | `results` | stores the results of this invocation and earlier ones |
+//! | `search` | measures what exploration finds without tests, and how far failures shrink |
+//! | `page` | formats the terminal output and the documentation page |
 
 mod page;
 mod patch;
@@ -41,22 +42,23 @@ use self::{
 };
 use super::cli;
 
-/// Where the mutants are, below the workspace.
+/// The folder of mutants, relative to the workspace.
 const FOLDER: &str = "tests/teaching/mutants";
-/// Seeds that something harmless must pass.
+/// The number of seeds that a harmless change must pass.
 const HARMLESS_SEEDS: u64 = 20;
-/// The same for tests that live by the real clock: a minute each time.
+/// The number of runs that a harmless change must pass on the real clock, at a minute each.
 const HARMLESS_RUNS: u64 = 1;
-/// So often a mutant is looked for by tests that live by the real clock. On it a seed repeats nothing, and a mutant that needs more counts as undetected.
+/// The number of runs in which real-clock tests may detect a mutant. Seeds are not reproducible on
+/// that clock, and a mutant that needs more runs counts as undetected.
 const REAL_TIME_RUNS: u64 = 3;
 
-/// Why nothing was done, or not all.
+/// Why the command stopped early.
 enum Stop {
-    /// The command line was wrong, or a patch does not fit.
+    /// The command line was invalid, or a patch does not apply.
     Refused(String),
     /// The reference does not build with these patches.
     NoBuild(String),
-    /// Files cannot be written, programs cannot be started.
+    /// A file could not be written, or a program could not be started.
     Io(io::Error),
 }
 
@@ -72,13 +74,13 @@ impl From<String> for Stop {
     }
 }
 
-/// Tries every mutant that is meant, and returns the exit code.
+/// Tests every selected mutant, and returns the exit code.
 pub(super) fn run(options: cli::Zoo) -> io::Result<u8> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let ended = runtime.block_on(async {
         let mut signals = Signals::new()?;
         tokio::select! {
-            // Dropping the other side ends what it has started. The copy is put right by the next call.
+            // Dropping the other future stops its processes. The next invocation restores the copy.
             code = signals.next() => Ok(code),
             code = conduct(&options) => code,
         }
@@ -103,7 +105,7 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
     let root = handout::find().ok_or_else(|| Stop::Refused("no workspace found here or above".into()))?;
     let all = patch::read_all(&root.join(FOLDER))?;
     let patches = patch::choose(&all, &options.names)?;
-    // All of them first: a stale patch should not show after half an hour.
+    // Check all patches first, so that a stale one is not discovered after half an hour.
     for patch in &patches {
         patch.changes(&root)?;
     }
@@ -126,7 +128,7 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
             }
             None => match attempt(options, &root, patch).await {
                 Ok(outcome) => results.add(outcome)?,
-                // The others are worth knowing all the same.
+                // Continue, because the results of the other mutants are still useful.
                 Err(Stop::NoBuild(name)) => {
                     unbuilt.push(name);
                     continue;
@@ -146,7 +148,7 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
 
 /// Writes each mutant as a submission of its own.
 fn hand_in(root: &Path, patches: &[&Patch], class: &Path) -> Result<u8, Stop> {
-    // What another call has left there would be graded with the rest.
+    // Require a new folder, because leftovers from another invocation would be graded too.
     fs::create_dir(class).map_err(|error| format!("{} cannot be made: {error}", class.display()))?;
     let of_labs: Vec<_> = patches.iter().filter(|patch| patch.group != Group::Given).collect();
     for patch in &of_labs {
@@ -219,7 +221,7 @@ fn report(
     line(&page::summary(rows))?;
     let as_it_should = |(patch, outcome): &(&Patch, Outcome)| match &outcome.verdicts.all {
         Verdict::Detected(detection) => patch.group != Group::Harmless && patch.is_named_by(detection),
-        // An undetected mutant says why.
+        // An undetected mutant must explain why in `uncaught`.
         Verdict::Undetected { .. } => patch.group == Group::Harmless || patch.uncaught.is_some(),
     };
     Ok(if rows.iter().all(as_it_should) { PASSED } else { FAILED })

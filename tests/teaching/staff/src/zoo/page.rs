@@ -1,4 +1,4 @@
-//! The results: a line per mutant as it goes, a summary, and the page of the documentation.
+//! Formats the results: a progress line per mutant, a summary, and the documentation page.
 
 use std::fmt::Write;
 
@@ -14,7 +14,7 @@ const PREFACE: &str = include_str!("page.md");
 
 type Row<'a> = (&'a Patch, Outcome);
 
-/// One mutant, as soon as it is known.
+/// Formats the result of one mutant, which is printed as soon as it is known.
 pub(super) fn line(outcome: &Outcome) -> String {
     let Outcome { mutant, verdicts, seconds, build_seconds, .. } = outcome;
     let Verdicts { all, plain, official } = verdicts;
@@ -36,7 +36,7 @@ pub(super) fn line(outcome: &Outcome) -> String {
     format!("{mutant}: {what} [built in {build_seconds:.0} s, {seconds:.0} s in all]")
 }
 
-/// Whether the test runs without being asked for.
+/// Returns whether the test runs by default, without `--extra`.
 fn is_plain(detection: &Detection) -> bool {
     detection.early || matches!(detection.kind, Kind::Official | Kind::Threaded)
 }
@@ -58,7 +58,7 @@ fn shortly(verdict: &Verdict) -> String {
     }
 }
 
-/// What was unexpected, and the figures.
+/// Lists the unexpected results, followed by the totals.
 pub(super) fn summary(rows: &[Row<'_>]) -> String {
     let mut lines = Vec::new();
     for (patch, outcome) in rows {
@@ -113,13 +113,13 @@ fn figures(rows: &[Row<'_>]) -> String {
     text
 }
 
-/// How many mutants were detected, by more and by fewer tests.
+/// How many mutants each set of tests detected.
 struct Detected {
-    /// By any test: how many seeds it took, of each.
+    /// The number of seeds needed for each mutant that any test detected.
     seeds: Vec<u64>,
-    /// By what runs without being asked for.
+    /// The number detected by the tests that run by default.
     plain: usize,
-    /// By the official ones alone.
+    /// The number detected by the official tests alone.
     official: usize,
 }
 
@@ -143,13 +143,13 @@ fn seeds_of_failure(verdict: &Verdict) -> Option<u64> {
     }
 }
 
-/// The lower one of the two in the middle, if there are two.
+/// Returns the median. For an even count, it is the lower of the two middle values.
 fn median(mut numbers: Vec<u64>) -> Option<u64> {
     numbers.sort_unstable();
     numbers.get(numbers.len().checked_sub(1)? / 2).copied()
 }
 
-/// Mutants whose effect is worth a guess.
+/// The mutants offered as exercises, in which the reader guesses the effect.
 pub(super) const EXERCISES: [&str; 20] = [
     "raft/figure8-rule-missing",
     "raft/half-is-a-majority",
@@ -173,7 +173,8 @@ pub(super) const EXERCISES: [&str; 20] = [
     "moves/delete-by-shard",
 ];
 
-/// The page of the documentation. So many mutants are left out: they have not been tried as they are now.
+/// Renders the documentation page. `untried` is the number of mutants that are omitted because
+/// their current version has no result.
 pub(super) fn markdown(rows: &[Row<'_>], all: &[Patch], untried: usize) -> String {
     let mut text = PREFACE.to_owned();
     let others = if untried == 0 { String::new() } else { format!(" {untried} more have no result yet.") };

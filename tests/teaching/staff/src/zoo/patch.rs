@@ -1,4 +1,4 @@
-//! A mutant: one error, as edits of the reference.
+//! A mutant: one bug, expressed as edits to the reference.
 
 use std::{
     collections::BTreeMap,
@@ -17,7 +17,7 @@ use super::results::Detection;
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Patch {
-    /// Folder and file without its ending: `raft/figure8-rule-missing`.
+    /// The folder and file name without its extension, such as `raft/figure8-rule-missing`.
     #[serde(skip)]
     pub(super) name: String,
     #[serde(skip)]
@@ -25,35 +25,37 @@ pub(super) struct Patch {
     /// What is wrong, in words.
     #[serde(rename = "name")]
     pub(super) title: String,
-    /// The rule that it breaks; of something harmless, why it breaks none.
+    /// The rule that it breaks or, for a harmless change, why it breaks none.
     pub(super) rule: String,
     /// Where the rule is stated: a section of the paper, or of the lab.
     pub(super) section: String,
-    /// Which tests are relevant, as `lab test --extra` takes them. Without any, the unit tests of the crate that is changed are.
+    /// The relevant tests, as patterns for `lab test --extra`. If empty, the unit tests of the
+    /// changed crate are used.
     #[serde(default)]
     pub(super) tests: Vec<String>,
-    /// What runs instead of both, for errors that only real processes or sockets show.
+    /// A script that replaces both kinds of test, for bugs that need real processes or sockets.
     pub(super) script: Option<Script>,
-    /// The tests that should detect it; the one that does first is among them.
+    /// The tests that should detect it. The first test that fails must be among them.
     #[serde(default)]
     pub(super) expect: Vec<String>,
-    /// Why no test detects it, if none does: what a test would have to do.
+    /// If no test detects it, explains why, and what a test would have to do.
     pub(super) uncaught: Option<String>,
-    /// What `lab logs --first-bad` says of the failing run's trace, in part: the first event that is wrong by itself. Without it that event
-    /// is not known, and the moment at which the test failed is good enough.
+    /// Text that `lab logs --first-bad` must print for the failing run's trace, describing the
+    /// first event that is wrong in itself. If absent, that event is unknown, and reporting the
+    /// moment when the test failed is acceptable.
     pub(super) first_bad: Option<String>,
     #[serde(default, rename = "edit")]
     edits: Vec<Edit>,
-    /// Edits that come before those: [`UNGUARDED`].
+    /// The edits from [`UNGUARDED`], which are applied before the mutant's own.
     #[serde(skip)]
     unguarded: Rc<[Edit]>,
 }
 
-/// A shell's lines that test a mutant, in the copy of the workspace.
+/// Shell commands that test a mutant in the copy of the workspace.
 #[derive(Debug, Deserialize, Hash)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Script {
-    /// Must succeed: what does not compile is no proof.
+    /// Must succeed, because a mutant that does not compile proves nothing.
     pub(super) build: String,
     /// Must fail.
     pub(super) run: String,
@@ -62,13 +64,14 @@ pub(super) struct Script {
 /// What the mutants of a folder change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub(super) enum Group {
-    /// What students write, in the reference.
+    /// The reference's version of the code that students write.
     Lab,
-    /// The same in the alternative implementations.
+    /// The alternative implementations of that code.
     Alternative,
-    /// What no student writes. The reference's own guards stay: its unit tests rely on them.
+    /// Code that students do not write. The reference's internal checks are kept, because its unit
+    /// tests rely on them.
     Given,
-    /// Nothing that matters: they must pass all tests.
+    /// Nothing that affects correctness, so these changes must pass all tests.
     #[default]
     Harmless,
 }
@@ -90,11 +93,12 @@ pub(super) const FOLDERS: [(&str, Group, &str); 13] = [
     ("harmless", Group::Harmless, "What is harmless"),
 ];
 
-/// Takes away what the reference checks of itself: a student's code has no such guards, and a test must detect a mutant without them. Comes
-/// before the edits of every mutant, the harmless ones too; the alternative implementations have none.
+/// The file of edits that remove the reference's internal checks. A student's code has no such
+/// checks, so the tests must detect a mutant without them. These edits precede those of every lab
+/// mutant and harmless change. The alternative implementations have no such checks to remove.
 const UNGUARDED: &str = "unguarded.toml";
 
-/// The file of that name.
+/// The contents of `unguarded.toml`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Unguarded {
@@ -106,9 +110,9 @@ struct Unguarded {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Edit {
-    /// From the root of the workspace.
+    /// The path, relative to the root of the workspace.
     file: PathBuf,
-    /// Is in that file exactly once.
+    /// The text to replace, which must occur exactly once in the file.
     find: String,
     replace: String,
 }
@@ -147,13 +151,13 @@ fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, String> {
     toml::from_str(&text).map_err(|error| cannot(&error))
 }
 
-/// The mutants of these names, or of these folders; without a name all.
+/// Returns the mutants with these names or in these folders, or all of them if `names` is empty.
 pub(super) fn choose<'a>(all: &'a [Patch], names: &[String]) -> Result<Vec<&'a Patch>, String> {
     let is_meant = |patch: &Patch, name: &str| {
         let (folder, inside) = patch.name.split_once('/').unwrap_or_default();
         let in_folder =
             |known: &str| name.trim_end_matches('/') == known || name == format!("{known}/{inside}");
-        // Two folders were one in a release: people may have commands with its name.
+        // A release had these two folders as one, and users' commands may still contain its name.
         inside == name
             || in_folder(folder)
             || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")
@@ -168,10 +172,11 @@ pub(super) fn choose<'a>(all: &'a [Patch], names: &[String]) -> Result<Vec<&'a P
 }
 
 impl Patch {
-    /// The files as this mutant has them.
+    /// Returns the changed files with this mutant applied.
     ///
     /// # Errors
-    /// If an edit does not fit the reference: then the patch is stale, and says so by its name and file.
+    /// If an edit no longer applies to the reference. The message names the stale patch and the
+    /// file.
     pub(super) fn changes(&self, reference: &Path) -> Result<Changes, String> {
         let mut changes = Changes::new();
         let common = (1..).zip(&*self.unguarded).map(|(number, edit)| (UNGUARDED.to_owned(), number, edit));
@@ -195,13 +200,13 @@ impl Patch {
         Ok(changes)
     }
 
-    /// Whether `lab logs --first-bad` has found what there is to find in the trace of this failure.
+    /// Returns whether `lab logs --first-bad` found the expected event in this failure's trace.
     pub(super) fn is_named_by(&self, detection: &Detection) -> bool {
         let wanted = self.first_bad.as_deref().unwrap_or_default();
         detection.first_bad.as_ref().is_none_or(|said| !said.is_empty() && said.contains(wanted))
     }
 
-    /// The crate whose unit tests are relevant, if no test of a lab is.
+    /// Returns the crate whose unit tests apply, if the mutant names no lab tests.
     pub(super) fn unit_tested(&self) -> Option<&Path> {
         let file = &self.edits.first().filter(|_| self.tests.is_empty())?.file;
         let has_sources = |folder: &&Path| {
@@ -215,7 +220,7 @@ impl Patch {
         build::programs(self.tests.iter().flat_map(|pattern| suites::of_pattern(pattern)))
     }
 
-    /// Changes with everything that decides what comes of it.
+    /// Returns a hash of the parts of the mutant that determine its result.
     pub(super) fn digest(&self) -> String {
         let mut hasher = DefaultHasher::new();
         (&self.tests, &self.first_bad).hash(&mut hasher);

@@ -1,4 +1,5 @@
-//! The result of each mutant, kept in a file, so that an interrupted call can be resumed. Published results are next to the mutants, for other machines.
+//! Stores each mutant's result in a file, so that an interrupted invocation can be resumed.
+//! Published results are stored next to the mutants, for use on other machines.
 
 use std::{
     fs::{self, OpenOptions},
@@ -14,32 +15,32 @@ use super::{Stop, patch::Patch};
 
 /// Where the copies, traces and results are kept.
 pub(super) const HERE: &str = "target/zoo";
-/// What earlier calls have found, wherever they were: one result per line.
+/// The published results of earlier invocations on any machine, one per line.
 const PUBLISHED: &str = "tests/teaching/mutants/results.jsonl";
 
-/// What came of one patch.
+/// The result of testing one mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Outcome {
     /// Its name.
     #[serde(rename = "bug")]
     pub(super) mutant: String,
-    /// Its digest: the result of another patch is no result of this one.
+    /// The patch's digest. The result is invalid once the patch has changed.
     pub(super) patch: String,
     #[serde(flatten)]
     pub(super) verdicts: Verdicts,
-    /// Wall time until it was built, and in all.
+    /// The wall time of the build. `seconds` is the total wall time.
     pub(super) build_seconds: f64,
     pub(super) seconds: f64,
 }
 
-/// The verdicts of more and of fewer tests.
+/// The verdicts of three sets of tests, from the largest to the smallest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Verdicts {
-    /// Of all relevant tests.
+    /// The verdict of all relevant tests.
     pub(super) all: Verdict,
-    /// Of what `make test-…` runs by itself.
+    /// The verdict of the tests that `make test-…` runs by default.
     pub(super) plain: Verdict,
-    /// Of the official ones alone.
+    /// The verdict of the official tests alone.
     pub(super) official: Verdict,
 }
 
@@ -50,7 +51,7 @@ pub(super) enum Verdict {
     Detected(Detection),
     #[serde(rename = "survived")]
     Undetected {
-        /// So many of every relevant test.
+        /// The number of seeds that every relevant test passed.
         seeds: u64,
     },
 }
@@ -60,9 +61,9 @@ pub(super) enum Verdict {
 pub(super) struct Detection {
     pub(super) test: String,
     pub(super) part: String,
-    /// The course's, or else one of ours.
+    /// Whether the test is the course's or one of ours.
     pub(super) kind: Kind,
-    /// One of ours that runs after a green part without being asked for.
+    /// Whether it is an extra test that runs by default after its part passes.
     pub(super) early: bool,
     pub(super) seed: u64,
     /// How many seeds it took.
@@ -70,11 +71,12 @@ pub(super) struct Detection {
     /// The first line of its message.
     #[serde(rename = "headline")]
     pub(super) message: String,
-    /// What `lab logs --first-bad` says of its trace; nothing of a run on the real clock, which is not recorded.
+    /// What `lab logs --first-bad` reports for the trace. `None` for a run on the real clock, which
+    /// is not recorded.
     pub(super) first_bad: Option<String>,
 }
 
-/// The file with all of them, one per line; of one mutant, the last counts.
+/// The file of results, one per line. If a mutant has several, the last one counts.
 pub(super) struct Results {
     path: PathBuf,
     all: Vec<Outcome>,
@@ -82,8 +84,8 @@ pub(super) struct Results {
 }
 
 impl Results {
-    /// What is known in the workspace at `root`: published with the page, or found here since. No other call may run meanwhile: two would put their
-    /// mutants into one copy, and each find the other's.
+    /// Loads the published and local results of the workspace at `root`, and locks out other
+    /// invocations. Two at once would put their mutants into the same copy and detect each other's.
     pub(super) fn open(root: &Path) -> Result<Self, Stop> {
         let folder = root.join(HERE);
         fs::create_dir_all(&folder)?;
@@ -99,13 +101,13 @@ impl Results {
         Ok(Results { path, all, _lock: lock })
     }
 
-    /// The result of this very patch, if there is one.
+    /// Returns the result of this exact version of the patch, if there is one.
     pub(super) fn known(&self, patch: &Patch) -> Option<Outcome> {
         let digest = patch.digest();
         self.all.iter().rfind(|known| known.mutant == patch.name && known.patch == digest).cloned()
     }
 
-    /// Writes a result down.
+    /// Records a result.
     pub(super) fn add(&mut self, outcome: Outcome) -> io::Result<Outcome> {
         append(&self.path, &outcome)?;
         self.all.push(outcome.clone());
@@ -113,20 +115,20 @@ impl Results {
     }
 }
 
-/// One per line. A line that was cut by an interruption is no result.
+/// Reads one result per line, skipping any line that an interruption cut short.
 pub(super) fn read<T: DeserializeOwned>(file: &Path) -> Vec<T> {
     let text = fs::read_to_string(file).unwrap_or_default();
     text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
 }
 
-/// Adds one, on a line of its own even if the last one was cut.
+/// Appends a result on its own line, even if the previous line was cut short.
 pub(super) fn append(file: &Path, result: &impl Serialize) -> io::Result<()> {
     let is_cut = fs::read(file).is_ok_and(|bytes| bytes.last().is_some_and(|last| *last != b'\n'));
     let line = format!("{}{}\n", if is_cut { "\n" } else { "" }, serde_json::to_string(result)?);
     OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())
 }
 
-/// Writes what has been found, for later calls.
+/// Publishes the results for later invocations.
 pub(super) fn publish<'a>(root: &Path, outcomes: impl Iterator<Item = &'a Outcome>) -> io::Result<()> {
     let mut text = String::new();
     for outcome in outcomes {

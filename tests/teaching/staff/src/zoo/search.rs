@@ -16,31 +16,31 @@ use super::{
 };
 use crate::cli;
 
-/// As the documentation says: so many faults at most, in so many seconds.
+/// The most faults to explore. This and the time limit below are the documented values.
 const FAULTS: &str = "3";
 const SECONDS: &str = "60";
-/// For shrinking.
+/// The time limit for shrinking.
 const SHRINK_SECONDS: &str = "30";
 
-/// What came of one mutant.
+/// The search results for one mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Outcome {
     #[serde(rename = "bug")]
     mutant: String,
     patch: String,
     explored: Said,
-    /// Nothing if no test is known that fails.
+    /// `None` if no failing test is known.
     shrunk: Option<Said>,
-    /// Whether it was the same failure message.
+    /// Whether the shrunk run failed with the same message as the original.
     same: bool,
-    /// The official tests have detected nothing, whatever the seed.
+    /// Whether the official tests missed the mutant with every seed.
     missed: bool,
 }
 
-/// What a command said.
+/// The result that `lab explore` or `lab shrink` reported.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Said {
-    /// The first line of the failure; nothing if there was none.
+    /// The first line of the failure, or `None` if there was no failure.
     #[serde(rename = "headline")]
     message: Option<String>,
     decisions: usize,
@@ -98,7 +98,8 @@ pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch])
     line(&summary(&all)).map_err(Stop::Io)
 }
 
-/// The parts whose bounded scenarios may show the mutant; none for Lab 1, whose processes nobody can direct, nor for what only several threads show.
+/// Returns the parts whose bounded scenarios may reveal the mutant. Returns `None` for Lab 1, whose
+/// processes cannot be scheduled, and for bugs that only show with several threads.
 fn parts(patch: &Patch) -> Option<Vec<String>> {
     let parts: Vec<String> = patch.tests.iter().filter(|test| test.len() <= 2).cloned().collect();
     (!parts.is_empty() && !parts.iter().any(|part| part == "1")).then_some(parts)
@@ -138,7 +139,7 @@ async fn search(
     Ok(Outcome { mutant: patch.name.clone(), patch: patch.digest(), explored, shrunk, same, missed })
 }
 
-/// The name of a broken invariant, or the words without numbers.
+/// Returns the name of the broken invariant, or else the message, without any digits.
 fn invariant(message: &str) -> String {
     let name =
         message.split_once("): ").filter(|(name, _)| name.contains('§')).map_or(message, |(name, _)| name);

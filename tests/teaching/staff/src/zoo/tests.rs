@@ -1,5 +1,5 @@
-//! Mutants do not rot: every patch fits the reference as it is, and speaks of tests that exist. Whether the mutants are detected is what
-//! `make zoo` finds out, in half an hour.
+//! Keeps the mutants up to date: every patch must apply to the current reference and name tests
+//! that exist. Whether the mutants are detected is checked by `make zoo`, which takes half an hour.
 
 use std::{
     fs,
@@ -57,13 +57,13 @@ fn every_test_that_is_named_exists() {
             let is_there = relevant.iter().any(|case| case.name == name);
             assert!(is_there, "{}: {name} is not among its relevant tests", patch.name);
         }
-        // An undetected mutant says why.
+        // An undetected mutant must explain why in `uncaught`.
         let must_be_empty = patch.group == Group::Harmless || patch.uncaught.is_some();
         assert_eq!(patch.expect.is_empty(), must_be_empty, "{}", patch.name);
     }
 }
 
-/// Whether a function is called so somewhere in the sources of this crate.
+/// Returns whether the crate's sources define a function with this test's name.
 fn has_unit_test(krate: &Path, test: &str) -> bool {
     fn is_in(path: &Path, function: &str) -> bool {
         match fs::read_dir(path) {
@@ -116,8 +116,8 @@ fn a_trace_in_which_nothing_is_found_is_reported() {
     assert!(says(unknown, None), "a run on the real clock has no trace");
 }
 
-/// Goal: what was found out once need not be again, and two calls do not spoil each other. Method: publish a result, and ask for it again; then ask while
-/// somebody is at work.
+/// Goal: results are reused, and two invocations do not interfere. Method: publish a result and
+/// look it up, then try to open the results while they are locked.
 #[test]
 fn results_are_known_to_the_next_call_and_only_one_is_at_work() {
     let (root, mutants) = (tempfile::tempdir().expect("a folder"), mutants());
@@ -135,7 +135,8 @@ fn results_are_known_to_the_next_call_and_only_one_is_at_work() {
     assert!(Results::open(root.path()).is_ok(), "nobody is at work any more");
 }
 
-/// Goal: published results stay readable, whatever the types are called. Method: each line is read, and written with the same keys.
+/// Goal: published results stay readable even if types are renamed. Method: read each line, and
+/// check that it is written back with the same keys.
 #[test]
 fn published_results_keep_their_keys() {
     let text = fs::read_to_string(root().join(FOLDER).join("results.jsonl")).expect("it is there");

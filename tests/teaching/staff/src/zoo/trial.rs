@@ -22,11 +22,12 @@ use tokio::{
 
 use super::results::{Detection, Verdict, Verdicts};
 
-/// Seconds of wall time for one run on the virtual clock: a hundred times what the slowest takes, and less patience than a student
-/// is offered, because a mutant that hangs shows in every run.
+/// The time limit, in seconds, of one run on the virtual clock. It is a hundred times what the
+/// slowest test takes, but less than students get, because a mutant that hangs does so in every
+/// run.
 const RUN_SECONDS_MAX: &str = "30";
 
-/// How often a test with several threads is run if no other fails: each takes a second of real time.
+/// How often each threaded test is run if no other test fails. A run takes a second of real time.
 const THREADED_SEEDS: u64 = 5;
 
 /// Which tests are run.
@@ -34,16 +35,16 @@ const THREADED_SEEDS: u64 = 5;
 enum Selection {
     /// All relevant tests, extra ones too.
     All,
-    /// What `make test-…` runs by itself: the official ones, and after them the extra ones that take next to no time.
+    /// The tests that `make test-…` runs by default: the official ones, then the quick extra ones.
     Plainly,
     /// The course's tests alone.
     Official,
-    /// Those with several threads. They run by themselves, where no other test fails.
+    /// The threaded tests. They run separately, and only if no other test fails.
     Threaded,
 }
 
 impl Selection {
-    /// Whether such a test is among them.
+    /// Returns whether the selection includes a test of this kind.
     fn means(self, kind: Kind, early: bool) -> bool {
         match self {
             Selection::All => kind != Kind::Threaded,
@@ -54,7 +55,7 @@ impl Selection {
     }
 }
 
-/// A patched build, and what to do with it.
+/// A patched build, and the tests and seeds to run on it.
 #[derive(Clone)]
 pub(super) struct Trial {
     /// Where its suites are.
@@ -64,13 +65,13 @@ pub(super) struct Trial {
     pub(super) seed: u64,
     pub(super) seeds: u64,
     pub(super) jobs: Option<NonZeroUsize>,
-    /// Its tests live by the real clock, and have its patience.
+    /// Whether its tests use the real clock, with that clock's longer time limit.
     pub(super) real_time: bool,
 }
 
 impl Trial {
-    /// What all tests say, what those say that nobody has to ask for, and what the official ones say by themselves. The latter two have no
-    /// more than `plain_seeds` seeds.
+    /// Returns the verdicts of all tests, of the default tests, and of the official tests alone.
+    /// The last two use at most `plain_seeds` seeds.
     pub(super) async fn verdicts(&self, plain_seeds: u64) -> io::Result<Verdicts> {
         let listed = self.listed().await?;
         let mut all = self.until_first_failure(listed.clone(), Selection::All).await?;
@@ -87,13 +88,14 @@ impl Trial {
         Ok(Verdicts { all, plain, official })
     }
 
-    /// What the official tests say, and no others: extra ones may ask for more than an alternative implementation has.
+    /// Runs only the official tests, because extra tests may require more than an alternative
+    /// implementation provides.
     pub(super) async fn official(&self) -> io::Result<Verdicts> {
         let official = self.until_first_failure(self.listed().await?, Selection::Official).await?;
         Ok(Verdicts { all: official.clone(), plain: official.clone(), official })
     }
 
-    /// The first failure of a smaller choice of tests: all seeds before that of the larger choice have been seen.
+    /// Finds the first failure in a subset of tests, skipping the seeds that the larger set passed.
     async fn among(
         &self,
         larger: &Verdict,
@@ -103,7 +105,8 @@ impl Trial {
     ) -> io::Result<Verdict> {
         let seeds = self.seeds.min(seeds_max);
         let (first, passed) = match larger {
-            // The first failure of all is the first of some.
+            // The larger set's first failure is in the subset, so it is the subset's first failure
+            // too.
             Verdict::Detected(detection) if selection.means(detection.kind, detection.early) => {
                 return Ok(larger.clone());
             }
@@ -126,7 +129,7 @@ impl Trial {
         })
     }
 
-    /// The tests with several threads, one run after the other: on the real clock a seed repeats nothing.
+    /// Runs the threaded tests one run at a time. Seeds are not reproducible on the real clock.
     async fn threaded(&self, listed: &[Listed]) -> io::Result<Option<Detection>> {
         if !listed.iter().any(|test| Selection::Threaded.means(test.kind, test.early)) {
             return Ok(None);
@@ -142,11 +145,12 @@ impl Trial {
         Ok(None)
     }
 
-    /// The first failure in the order of seeds, and for one seed in the order of the catalogue, however many go on at the same time.
+    /// Returns the first failure, ordered by seed and then by the order of the test list, however
+    /// many runs are concurrent.
     async fn until_first_failure(&self, mut tests: Vec<Listed>, selection: Selection) -> io::Result<Verdict> {
         tests.retain(|test| selection.means(test.kind, test.early));
         if tests.is_empty() {
-            // Without a name `lab test` would run all there are.
+            // Given no test names, `lab test` would run every test.
             return Ok(Verdict::Undetected { seeds: 0 });
         }
         let (mut running, mut lines) = Running::start(&mut self.command(&tests)?)?;
@@ -162,7 +166,7 @@ impl Trial {
             }
         }
         let status = running.0.wait().await?;
-        // What came last may have been all that was still open.
+        // No results are outstanding any more, so the earliest failure found is final.
         match earliest.found {
             Some((_, detection)) => Ok(Verdict::Detected(detection)),
             None if status.success() => Ok(Verdict::Undetected { seeds: self.seeds }),
@@ -172,8 +176,8 @@ impl Trial {
         }
     }
 
-    /// Does the failing run again, into this trace, and asks `lab logs --first-bad` about it, as a student would. What it says: "" if it finds
-    /// nothing.
+    /// Repeats the failing run with a trace, and runs `lab logs --first-bad` on it as a student
+    /// would. Returns the finding, or an empty string if there is none.
     pub(super) async fn first_bad(&self, detection: &Detection, trace: &Path) -> io::Result<String> {
         let mut test = lab(&self.suites, &self.folder)?;
         test.args(["test", "--extra", "--strict", "--clock", "virtual", "--timeout", RUN_SECONDS_MAX]);
@@ -216,7 +220,8 @@ impl Trial {
     }
 }
 
-/// The `lab` next to this program, in a copy of the workspace and with its suites.
+/// Returns a command for the `lab` next to this program, set to use a workspace copy and its
+/// suites.
 pub(super) fn lab(suites: &Path, folder: &Path) -> io::Result<Command> {
     let program = std::env::current_exe()?.with_file_name("lab");
     if !program.is_file() {
@@ -234,7 +239,7 @@ struct Listed {
     part: String,
     name: String,
     kind: Kind,
-    /// Runs after a green part without being asked for.
+    /// Whether the test runs by default after its part passes.
     early: bool,
 }
 
@@ -242,11 +247,12 @@ fn full_name(part: &str, test: &str) -> String {
     format!("{part}/{test}")
 }
 
-/// Tests at work. Dropped, their program is asked to end: it ends all that it has started, which a kill would not.
+/// A running test process. Dropping it sends SIGTERM, which lets the process stop its own children.
+/// SIGKILL would not.
 pub(super) struct Running(pub(super) Child);
 
 impl Running {
-    /// Starts it; returns what it prints, too.
+    /// Starts the process, and returns it together with the lines of its standard output.
     pub(super) fn start(command: &mut Command) -> io::Result<(Self, Lines<BufReader<ChildStdout>>)> {
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
         let stdout = child.stdout.take().ok_or_else(|| io::Error::other("a pipe is missing"))?;
@@ -267,11 +273,11 @@ impl Drop for Running {
     }
 }
 
-/// Of results that come in any order, the failure that comes first in the plan.
+/// Tracks which failure comes first in the plan, while results arrive in any order.
 struct Earliest {
     seed: u64,
     tests: Vec<Listed>,
-    /// Places in the plan whose results are there.
+    /// The positions in the plan whose results have arrived.
     seen: Vec<u64>,
     found: Option<(u64, Detection)>,
 }

@@ -1,4 +1,5 @@
-//! Runs the unit tests of a crate, or a script: what no student writes, and no lab's test runs, is tested there.
+//! Runs a crate's unit tests, or a script. These cover the code that students do not write and that
+//! no lab test runs.
 
 use std::{io, path::Path};
 
@@ -11,10 +12,11 @@ use super::{
     trial::Running,
 };
 
-/// The end of what the tests' program says of a test after a minute. All of a crate take some seconds.
+/// The end of the message that the test harness prints after a test has run for a minute. All of a
+/// crate's tests together normally take a few seconds.
 const HANGS: &str = " has been running for over 60 seconds";
 
-/// Some messages show whole values.
+/// The length limit of a message, because some messages print entire values.
 const MESSAGE_CHARACTERS: usize = 200;
 
 /// Runs the unit tests of `krate`, or the script of a mutant.
@@ -48,18 +50,19 @@ pub(super) async fn verdicts(mut tests: Command, krate: &Path, patch: &Patch) ->
         None if passed => Verdict::Undetected { seeds: 1 },
         None => return Err(io::Error::other(format!("the unit tests of {} have crashed", krate.display()))),
     };
-    // Those of the labs are not run.
+    // The labs' tests are not run for this mutant.
     let none = Verdict::Undetected { seeds: 0 };
     Ok(Verdicts { all, plain: none.clone(), official: none })
 }
 
-/// The test that failed, and the first line of its message. Of several, one of the `expected` counts, and then the first by name.
+/// Returns the failed test and the first line of its message. If several failed, an `expected` test
+/// is preferred, and then the first by name.
 fn failed(said: &str, expected: &[String]) -> Option<(String, String)> {
     let failed = said
         .lines()
         .filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED")?.split(' ').next());
     let test = failed.min_by_key(|test| (!expected.iter().any(|one| one == test), *test))?;
-    // Messages come at the end, and so not at all if a later test aborts the program.
+    // Messages are printed at the end, so they are missing if a later test aborts the program.
     let text = said.split(&format!("\n---- {test} stdout ----")).nth(1).unwrap_or_default();
     let message = text.lines().skip_while(|line| !line.contains(" panicked at ")).nth(1);
     let message = message.unwrap_or("no message").chars().take(MESSAGE_CHARACTERS);

@@ -21,7 +21,7 @@ use super::{
 /// The crates that students write.
 const LABS: [&str; 5] = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv"];
 
-/// Crates that there are twice, and where the alternative implementations are.
+/// The crates that have an alternative implementation, each with its folder.
 const ALTERNATIVES: [(&str, &str); 4] = [
     ("raft", "tests/solutions/classic-raft"),
     ("kvraft", "tests/solutions/classic-kvraft"),
@@ -40,7 +40,8 @@ pub(super) struct Scratch<'a> {
 
 impl<'a> Scratch<'a> {
     pub(super) fn new(reference: &'a Path, patch: &'a Patch) -> Self {
-        // A copy for each solution: going from one to the other would build nearly all of it again.
+        // Keep a copy for each solution, because switching one copy would rebuild nearly
+        // everything.
         let name = if patch.group == Group::Alternative { "workspace-second" } else { "workspace" };
         let here = reference.join(HERE);
         Self { reference, patch, copy: here.join(name), own: here.join("target") }
@@ -52,7 +53,8 @@ impl<'a> Scratch<'a> {
         self.built(build::of_copy(&self.copy, &self.patch.programs(), &self.shared()?, &self.own).await?)
     }
 
-    /// Builds the mutant's script, or else the unit tests of `krate`; returns what runs them.
+    /// Builds the mutant's script, or else the unit tests of `krate`, and returns the command to
+    /// run.
     pub(super) async fn build_unit_tests(&self, krate: &Path) -> Result<Command, Stop> {
         self.put()?;
         if let Some(Script { build, run }) = &self.patch.script {
@@ -88,7 +90,7 @@ impl<'a> Scratch<'a> {
         Ok(self.plan()?.write(&self.copy, &tag, &|original| self.read(original, &changes))?)
     }
 
-    /// Writes the submission of a student with this error into a folder.
+    /// Writes a submission that contains this bug into a folder.
     pub(super) fn hand_in(&self, folder: &Path) -> Result<(), Stop> {
         let changes = self.patch.changes(self.reference)?;
         let mut submission = Mirror::new(folder);
