@@ -1,4 +1,5 @@
-//! A lab from a blank page: its interface, an empty implementation, and what the course gives. Of the reference's design there is nothing.
+//! Blank handouts, which contain a lab's interface, an empty implementation, and the code that the
+//! course provides. They reveal nothing of the reference's design.
 
 use std::{fs, path::Path};
 
@@ -9,16 +10,16 @@ use super::{
 };
 use crate::inside;
 
-/// Where empty implementations are, a folder for each lab. In a handout they are at its root.
+/// The empty implementations, with one folder per lab. A handout has them at its root.
 pub(super) const PAGES: &str = "tests/teaching/handout/blank-solutions";
 
-/// A test that `cargo test` runs: its name says how the lab's tests are run.
+/// A test for `cargo test` whose name tells the student how to run the lab's real tests.
 const SIGNPOST: &str = "tests.rs";
 
 /// The lab's page.
 const LAB_PAGE: &str = "README.md";
 
-/// Files and folders of the reference that are given whatever is built on them.
+/// Returns the reference's files and folders that are provided whatever the student's design.
 fn given(lab: Lab) -> &'static [&'static str] {
     match lab {
         Lab::One => &["examples/corpus.rs", "given"],
@@ -28,7 +29,8 @@ fn given(lab: Lab) -> &'static [&'static str] {
     }
 }
 
-/// Puts the empty implementation into the place of the lab's, and leaves out the tests that know the reference.
+/// Replaces the lab's solution with the empty implementation, and removes the tests that depend on
+/// the reference's internals.
 pub(super) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Result<(), Refusal> {
     let lab = scope.lab();
     put(files, lab, &workspace.join(PAGES).join(lab.folder()), given(lab))?;
@@ -36,11 +38,12 @@ pub(super) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Res
     let signpost = fs::read_to_string(&signpost).map_err(|error| Refusal::Io(signpost, error))?;
     let signpost = signpost.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
     files.insert(Path::new(lab.folder()).join("tests/lab.rs"), signpost.replace("PART", part).into());
-    // Those of Lab 4B know the controller, which is the reference's here.
+    // Lab 4B's white-box tests stay, because they depend on the controller, which is still ours.
     if lab == Lab::FourB { Ok(()) } else { leave_out_inside(files, Path::new(lab.course().suite_folder)) }
 }
 
-/// Puts what is in `from` into the place of a lab's solution. The lab's page stays, and what is `given`.
+/// Replaces a lab's solution with the contents of `from`. The lab's page and `given` files are
+/// kept.
 pub(super) fn put(files: &mut Files, lab: Lab, from: &Path, given: &[&str]) -> Result<(), Refusal> {
     let folder = Path::new(lab.folder());
     let stays = |path: &Path| {

@@ -1,4 +1,4 @@
-//! Chapters of the documentation: those on the lab, and on what all labs share.
+//! Selects the documentation chapters for a handout: the lab's own, and those common to all labs.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use super::{Lab, scope::Scope, workspace::Files};
 const FOLDER: &str = "docs/src";
 const IMAGES: &str = "docs/src/img";
 
-/// Chapters that every handout has, and what they are good for.
+/// The chapters in every handout, each with a description.
 const COMMON: [(&str, &str); 7] = [
     ("from-go", "the course's Go idioms in Rust, and where `println!` goes"),
     ("hand-in", "what to hand in, by which rules it is graded, and how to see its points before"),
@@ -18,13 +18,13 @@ const COMMON: [(&str, &str); 7] = [
     ("your-own-test", "how to ask a question that no test asks"),
 ];
 
-/// The same for all labs that have a network.
+/// Additional chapters for the labs that have a network.
 const OF_SERVERS: [(&str, &str); 2] = [
     ("play", "how to watch your servers in the browser, crash one, and lose a message"),
     ("search", "how to find the smallest cause of a failure, and errors that need only a few faults"),
 ];
 
-/// Schedules that these pages play, and the first lab that has their tests.
+/// The schedules that these chapters replay, each with the first lab that has its test.
 const SCHEDULES: [(Lab, &str); 3] = [
     (Lab::Two, "docs/examples/figure-8.schedule"),
     (Lab::Two, "docs/pages/2C.schedule"),
@@ -47,7 +47,7 @@ fn chapter(part: &str) -> String {
     format!("lab-{}", part.to_lowercase())
 }
 
-/// What there is to read, as a list of links from the root.
+/// Returns the reading list, as Markdown links relative to the root.
 pub(super) fn list(scope: &Scope) -> String {
     let parts = scope
         .parts()
@@ -60,7 +60,7 @@ pub(super) fn list(scope: &Scope) -> String {
         .collect()
 }
 
-/// Pictures that no page shows go.
+/// Removes the pictures that no page shows.
 pub(super) fn leave_out_images(files: &mut Files) {
     let pages = files.iter().filter(|(path, _)| path.extension().is_some_and(|extension| extension == "md"));
     let pages: String = pages.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();

@@ -1,4 +1,4 @@
-//! `lab handout`, as it is called.
+//! The command line of `lab handout`.
 
 use std::{
     io::{self, Write as _},
@@ -39,7 +39,7 @@ impl Question {
         self.lab
     }
 
-    /// What it asks for, if there is such a handout.
+    /// Returns the requested scope, or an error if no such handout exists.
     fn scope(&self) -> Result<Scope, Refusal> {
         let (lab, part) = (self.lab, self.part.as_deref());
         let scope = Scope::new(lab, part);
@@ -57,10 +57,10 @@ impl Question {
     }
 }
 
-/// Makes the handout that was asked for, with the rules of a course if there are any, and returns the exit code.
+/// Makes the requested handout, with a course's rules if given, and returns the exit code.
 ///
 /// # Errors
-/// If nobody takes what it says.
+/// If standard output cannot be written.
 pub fn hand_out(question: &Question, rules: Option<&Rules>) -> io::Result<u8> {
     match question.scope().and_then(|scope| crate::hand_out(&scope, rules, &question.dir)) {
         Ok(done) => io::stdout().write_all(done.as_bytes()).map(|()| PASSED),
@@ -71,7 +71,7 @@ pub fn hand_out(question: &Question, rules: Option<&Rules>) -> io::Result<u8> {
     }
 }
 
-/// Below the options.
+/// Help text shown below the options.
 pub const HELP: &str = "\
 Earlier labs are in it with our solution; later ones are left out. With the style guided, the functions of
 this one are there and end in a todo! that says what to do; with blank, there is its interface and nothing else.

@@ -1,4 +1,5 @@
-//! Code as it is without some features: what needs them has gone, and so has every question about them.
+//! Removes features from source code: both the code that needs them and every `cfg` that tests
+//! them.
 
 use std::path::{Path, PathBuf};
 
@@ -19,11 +20,12 @@ use super::{
     workspace::{self, Files},
 };
 
-/// Takes the code that needs one of `features` out of all files below a folder. [`TEST`] is one, too.
+/// Removes the code that needs one of `features` from all files below a folder. [`TEST`] also
+/// counts as a feature.
 pub(super) fn leave_out(files: &mut Files, folder: &Path, features: &[&str]) -> Result<(), Refusal> {
     let is_source = |path: &&PathBuf| path.starts_with(folder) && path.extension().is_some_and(|e| e == "rs");
     for path in files.keys().filter(is_source).cloned().collect::<Vec<_>>() {
-        // It may have gone with its module.
+        // The file may already have been removed with its module.
         let Some(bytes) = files.get(&path) else { continue };
         let (text, modules) = without_features(&String::from_utf8_lossy(bytes), features)
             .map_err(|error| Refusal::Broken(path.clone(), error.to_string()))?;
@@ -33,10 +35,11 @@ pub(super) fn leave_out(files: &mut Files, folder: &Path, features: &[&str]) -> 
     Ok(())
 }
 
-/// Unit tests, as if they were a feature.
+/// The pseudo-feature that stands for unit tests.
 pub(super) const TEST: &str = "test";
 
-/// A file without the code that needs one of `features`, and the modules that have gone with their declarations.
+/// Returns the text without the code that needs one of `features`, and the modules whose
+/// declarations were removed.
 fn without_features(text: &str, features: &[&str]) -> syn::Result<(String, Vec<Module>)> {
     let asks = |feature: &&str| text.contains(&format!("feature = {feature:?}"));
     if !features.contains(&TEST) && !features.iter().any(asks) {
@@ -48,7 +51,7 @@ fn without_features(text: &str, features: &[&str]) -> syn::Result<(String, Vec<M
     Ok((closed(&search.edits.apply()), search.modules))
 }
 
-/// Closes blocks in which nothing is left, as rustfmt does.
+/// Collapses blocks that have become empty, as rustfmt does.
 fn closed(text: &str) -> String {
     let mut closed = String::with_capacity(text.len());
     for line in text.lines() {
@@ -70,7 +73,8 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Removes `node` if it needs one of the features: then there is nothing in it to look at. Otherwise removes the question only.
+    /// Removes `node` and returns true if it needs one of the features, so it need not be visited.
+    /// Otherwise removes only its `cfg` attributes that are now always true.
     fn removes(&mut self, node: &(impl ToTokens + Spanned)) -> bool {
         for attribute in outer_attributes(node.to_token_stream()) {
             match self.answer_to(&attribute) {
@@ -117,7 +121,7 @@ impl Search<'_> {
     }
 }
 
-/// The attributes in front of anything.
+/// Parses the outer attributes at the start of any syntax node.
 fn outer_attributes(tokens: TokenStream) -> Vec<Attribute> {
     let parser = |input: syn::parse::ParseStream<'_>| {
         let attributes = input.call(Attribute::parse_outer)?;
@@ -127,7 +131,7 @@ fn outer_attributes(tokens: TokenStream) -> Vec<Attribute> {
     parser.parse2(tokens).unwrap_or_default()
 }
 
-/// Looks into everything that can have an attribute.
+/// Defines a visitor method for each kind of node that can have an attribute.
 macro_rules! visits {
     ($($visit:ident $node:ident)*) => {
         $(fn $visit(&mut self, node: &'ast syn::$node) {
@@ -150,7 +154,7 @@ impl<'ast> Visit<'ast> for Search<'_> {
     }
 
     fn visit_stmt(&mut self, node: &'ast syn::Stmt) {
-        // An item is visited as such.
+        // `visit_item` handles statements that are items.
         if matches!(node, syn::Stmt::Item(_)) || !self.removes(node) {
             visit::visit_stmt(self, node);
         }

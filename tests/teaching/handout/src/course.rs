@@ -1,4 +1,5 @@
-//! Lab 4 on a Lab 3 of which nothing can be used again: keys and values only, as the course's students have it.
+//! Bases Lab 4 on a Lab 3 without reusable layers: a plain key/value service, like the one that the
+//! course's students have.
 
 use std::path::{Path, PathBuf};
 
@@ -10,14 +11,15 @@ use super::{
     workspace::Files,
 };
 
-/// Where that service is.
+/// The folder of that key/value service.
 const SERVICE: &str = "tests/solutions/classic-kvraft";
 
-/// In Lab 4B, our controller goes on with the layers that it is built on: their folder, and what the crate is called there.
+/// In Lab 4B our controller still needs the layers that it is built on. They move to this folder,
+/// under the crate name below.
 const LAYERS: &str = "shardctrler/layers";
 const LAYERS_NAME: &str = "controller-layers";
 
-/// Puts it into the place of ours.
+/// Replaces our Lab 3 with the plain key/value service.
 pub(super) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Result<(), Refusal> {
     if scope.lab() == Lab::FourB {
         keep_layers(files)?;
@@ -44,7 +46,7 @@ fn keep_layers(files: &mut Files) -> Result<(), Refusal> {
     edit(files, &suite, |manifest| depend(manifest, &format!("../../../{LAYERS}")))
 }
 
-/// Has a crate depend on the layers in this folder, and call them by their old name.
+/// Makes a crate depend on the layers in this folder, under their old name `kvraft`.
 fn depend(manifest: &mut DocumentMut, folder: &str) {
     let before = &manifest["dependencies"]["kvraft"];
     let is_optional = before.get("optional").and_then(toml_edit::Item::as_bool).unwrap_or(false);

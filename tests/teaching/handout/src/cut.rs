@@ -16,7 +16,7 @@ use super::{
     source::Edits,
 };
 
-/// Longest line of what is written into the place of a body.
+/// The maximum line width of the code that replaces a body.
 const WIDTH_MAX: usize = 110;
 
 /// A function that is left to be written.
@@ -30,21 +30,23 @@ pub struct Stub {
     pub text: String,
 }
 
-/// What has become of one source file.
+/// The result of cutting one source file.
 #[derive(Debug, Default)]
 pub(super) struct CutFile {
     pub(super) text: String,
     pub(super) stubs: Vec<Stub>,
-    /// What was taken out of it, as it was there.
+    /// The original text of the removed code.
     pub(super) removed: Vec<String>,
-    /// Modules declared here that have gone with their declarations.
+    /// The modules whose declarations were removed from this file.
     pub(super) modules: Vec<Module>,
 }
 
-/// Cuts one file of the lab that is to be written. `module_text` knows the texts of the modules that it declares.
+/// Cuts one file of the lab that is to be written. `module_text` returns the source of a module
+/// that the file declares.
 ///
 /// # Errors
-/// If it is no Rust, or a mark is misspelt or above no function: that would hand the solution out.
+/// If the file is not valid Rust, or a mark is misspelled or not above a function. Ignoring such a
+/// mark would hand out the solution.
 pub(super) fn solution(
     text: &str,
     scope: &Scope,
@@ -72,7 +74,7 @@ pub(super) fn solution(
     let tests = Gated::of(&file, &is_test);
     let inline = tests.items.iter().map(|range| text[range.clone()].to_owned());
     let mut texts = inline.chain(tests.modules.iter().map(module_text));
-    // Unit tests that call helpers cannot stay: helpers are no more.
+    // Remove unit tests that call helpers, because the helpers have been removed.
     if texts.any(|text| words(&text).iter().any(|word| functions.helpers.contains(word))) {
         functions.cut.modules = tests.modules;
         tests.items.into_iter().for_each(|range| functions.edits.remove_lines(range));
@@ -88,7 +90,7 @@ struct Functions<'a> {
     edits: Edits<'a>,
     cut: CutFile,
     helpers: Vec<String>,
-    /// The lines of the marks that were found, of any part.
+    /// The line numbers of the marks found so far, for any part.
     marks: Vec<usize>,
 }
 
@@ -153,7 +155,7 @@ impl<'ast> Visit<'ast> for Functions<'_> {
     }
 }
 
-/// All names in a piece of Rust, those in macros too.
+/// Returns all identifiers in a piece of Rust, including those inside macros.
 fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut streams: Vec<TokenStream> = text.parse().into_iter().collect();
@@ -177,7 +179,7 @@ fn todo(message: &str, indentation: &str) -> String {
         return line;
     }
     let inner = format!("{indentation}    ");
-    // With line breaks inside, because a test that fails shows it.
+    // Put real line breaks into the message, because a failing test prints it.
     let wrapped = wrap(&literal, WIDTH_MAX - inner.len() - 4).join(&format!("\\n\\\n{inner} "));
     format!("todo!(\n{inner}{wrapped}\n{indentation})")
 }

@@ -1,4 +1,4 @@
-//! Finds what only exists under a condition: for tests, say.
+//! Finds conditionally compiled items, such as those that exist only for tests.
 
 use std::ops::Range;
 
@@ -12,11 +12,11 @@ use syn::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Module {
     pub(super) name: String,
-    /// Its file, if it says so: `#[path = "…"]`.
+    /// The value of its `#[path = "…"]` attribute, if it has one.
     pub(super) path: Option<String>,
 }
 
-/// Whether this is a `cfg` that asks for one of `words`, alone or among others in `all(…)`.
+/// Returns whether this is a `cfg` that requires one of `words`, alone or inside `all(…)`.
 pub(super) fn is_cfg(attribute: &Attribute, words: &[&str]) -> bool {
     let tokens = match &attribute.meta {
         syn::Meta::List(list) if list.path.is_ident("cfg") => list.tokens.to_string(),
@@ -26,7 +26,7 @@ pub(super) fn is_cfg(attribute: &Attribute, words: &[&str]) -> bool {
     !tokens.contains("any") && !tokens.contains("not") && asked.any(|word| words.contains(&word))
 }
 
-/// Whatever carries an attribute that is asked for.
+/// Collects the items that have a matching attribute.
 pub(super) struct Gated<'a> {
     is_gone: &'a dyn Fn(&Attribute) -> bool,
     pub(super) items: Vec<Range<usize>>,
@@ -41,7 +41,7 @@ impl<'a> Gated<'a> {
         gated
     }
 
-    /// Notes `node` if it is to go.
+    /// Records `node` if it is to be removed, and returns whether it is.
     fn takes(&mut self, attributes: &[Attribute], node: &impl Spanned) -> bool {
         let is_gone = attributes.iter().any(self.is_gone);
         if is_gone {

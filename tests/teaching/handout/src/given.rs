@@ -1,4 +1,5 @@
-//! Everything that is handed out, once more and packed: by it `make hand-in` grades as the course will, whatever has become of the files since.
+//! Packs a second copy of the handout into an archive. `make hand-in` uses it to grade as the
+//! course will, however the student has changed the files.
 
 use std::io;
 
@@ -7,10 +8,10 @@ use tar::{Builder, Header};
 
 use super::workspace::Files;
 
-/// Where it is in a handout.
+/// The archive's path in a handout.
 pub const GIVEN: &str = "tests/teaching/given.tar.gz";
 
-/// The archive. Chapters to read have no say in grading.
+/// Builds the archive. The documentation is omitted, because it does not affect grading.
 pub(super) fn packed(files: &Files) -> io::Result<Vec<u8>> {
     let mut archive = Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
     for (path, bytes) in files.iter().filter(|(path, _)| !path.starts_with("docs")) {

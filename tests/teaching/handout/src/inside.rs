@@ -1,17 +1,18 @@
-//! Tests that know how the reference is built. They are behind the feature `inside` of their suites, which is off where another solution is tested.
+//! White-box tests, which depend on the reference's internals. They require their suite's feature
+//! `inside`, which is off when another solution is tested.
 
 use std::path::{Path, PathBuf};
 
 use protocol::course::{LABS, lab_with};
 pub use xtask::copy::without_white_box_tests as left_out;
 
-/// The feature.
+/// The feature that enables white-box tests.
 const FEATURE: &str = "inside";
 
-/// The same, and that for clients of the real servers.
+/// The white-box feature, and the feature for clients of the real servers.
 pub const FEATURES: [&str; 2] = [FEATURE, "redis"];
 
-/// The manifests of the suites with tests that know this crate of the reference.
+/// Returns the manifests of the suites that have white-box tests of this reference crate.
 pub fn manifests(solution: &str) -> impl Iterator<Item = PathBuf> {
     let suites = lab_with(solution).map_or(&[][..], |lab| lab.known_to);
     let of_suite = |suite: &&str| LABS.iter().find(|lab| lab.suite == *suite);

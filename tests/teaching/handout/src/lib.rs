@@ -1,21 +1,25 @@
-//! `lab handout`: one lab to be written, made from the reference. There is no second copy that could drift.
+//! `lab handout`: generates a workspace in which one lab is left to be written. It is made from the
+//! reference, so there is no second copy that could drift.
 //!
-//! In a *guided* handout, a function that students write has a mark above its documentation: `// lab: 2A`. Its signature and its
-//! documentation stay, its body becomes a `todo!` with the first paragraph. A function that only our solution needs is marked
-//! `// lab: 2A, helper` and goes as a whole. Labs below stay as they are; those above stay out, with their tests.
+//! In a *guided* handout, a function that students write has a mark above its documentation:
+//! `// lab: 2A`. Its signature and documentation are kept, and its body becomes a `todo!` with the
+//! first paragraph of the documentation. A function that only our solution needs is marked
+//! `// lab: 2A, helper` and is removed entirely. Earlier labs are kept unchanged. Later labs are
+//! omitted, along with their tests.
 //!
-//! | file | its question |
+//! | file | job |
 //! | --- | --- |
-//! | [`command`] | what was asked for? |
-//! | `scope` | what is cut, and what is left out? |
-//! | `workspace` | where is the reference, and what belongs into a handout? |
-//! | `servers`, `configured` | how does what real servers need stay out? |
-//! | `mark`, `cut`, `gated`, `source` | whose work is a function, and how does its body go without a trace? |
-//! | [`inside`] | which tests know how the reference is built? |
-//! | `blank`, `course` | what is there when the design is the student's? What if Lab 3 is to be of no use to Lab 4? |
-//! | `chapters`, `own` | which chapters are there to read, and which examples of tests? |
-//! | `rules`, `given` | what has the course decided, and how does a student grade as the course will? |
-//! | `manifest`, `pages`, `links` | how do Cargo's files and the pages learn of it? |
+//! | [`command`] | parses the command line |
+//! | `scope` | decides what is cut and what is omitted |
+//! | `workspace` | finds the reference, and selects the files of a handout |
+//! | `servers`, `configured` | remove the code that only real servers need |
+//! | `mark`, `cut`, `gated`, `source` | find the students' functions, and remove their bodies |
+//! | [`inside`] | identifies the tests that depend on the reference's internals |
+//! | `blank` | makes a handout in which the design is left to the student |
+//! | `course` | replaces Lab 3 with a version that Lab 4 cannot reuse |
+//! | `chapters`, `own` | select the chapters to read, and the example tests |
+//! | `rules`, `given` | add the course's rules, and let a student grade as the course will |
+//! | `manifest`, `pages`, `links` | adapt Cargo's files and the documentation |
 
 mod blank;
 mod chapters;
@@ -62,7 +66,7 @@ use workspace::{Files, PAGE};
 /// Crates whose unit tests need the reference.
 const ABOUT_THE_REFERENCE: [&str; 2] = ["tests/teaching/grading", "tests/teaching/handout"];
 
-/// A handout, made but not written.
+/// A handout in memory, not yet written to disk.
 #[derive(Debug)]
 pub struct Handout {
     files: Files,
@@ -70,26 +74,26 @@ pub struct Handout {
     removed: Vec<String>,
 }
 
-/// Why there is no handout.
+/// Why a handout cannot be made.
 #[derive(Debug)]
 pub enum Refusal {
-    /// The place for it is taken.
+    /// The destination folder is not empty.
     NotEmpty(PathBuf),
-    /// The place for it is no folder.
+    /// The destination is not a folder.
     NoFolder(PathBuf),
     /// The reference was not found.
     NoWorkspace,
-    /// What was found is a handout itself.
+    /// The workspace that was found is itself a handout.
     IsHandout(PathBuf),
     /// The lab has no such part.
     NoSuchPart(Lab, String),
-    /// A blank page has no first half.
+    /// A blank handout cannot start at a later part.
     BlankPart(Lab, String),
-    /// Lab 3 cannot be the course's here.
+    /// This handout cannot use the course's version of Lab 3.
     OnLayers(Lab),
-    /// Nothing in the lab says that it is to be written.
+    /// No function is marked for these parts.
     NothingMarked(Vec<String>),
-    /// A file of the reference is not what it should be.
+    /// A file of the reference is invalid.
     Broken(PathBuf, String),
     /// Files cannot be read or written.
     Io(PathBuf, io::Error),
@@ -137,7 +141,7 @@ impl Handout {
     /// Makes a handout from the reference in the folder `workspace`.
     ///
     /// # Errors
-    /// If that is no reference, or nothing in it is marked for one of the wanted parts.
+    /// If the folder is not the reference, or no function is marked for one of the requested parts.
     pub fn new(workspace: &Path, scope: &Scope) -> Result<Handout, Refusal> {
         let mut handout = Self::without_solution(workspace, scope, |_| true)?;
         handout.adapt(scope)?;
@@ -149,15 +153,16 @@ impl Handout {
         if is_whole { Ok(handout) } else { Err(Refusal::NothingMarked(missing)) }
     }
 
-    /// What a handout has in the folder of its lab, in a small part of the time that the whole takes.
+    /// Makes only the lab's own folder of a handout, which is much faster than making all of it.
     ///
     /// # Errors
-    /// If `workspace` is no reference.
+    /// If `workspace` is not the reference.
     pub fn of_the_lab(workspace: &Path, scope: &Scope) -> Result<Handout, Refusal> {
         Self::without_solution(workspace, scope, |path| path.starts_with(scope.lab().folder()))
     }
 
-    /// The files that `are_wanted`, as they are in the reference, but for what students write.
+    /// Reads the reference's files that `are_wanted` selects, and removes the code that students
+    /// write.
     fn without_solution(
         workspace: &Path,
         scope: &Scope,
@@ -185,12 +190,12 @@ impl Handout {
         Ok(handout)
     }
 
-    /// Adds what the course has decided.
+    /// Adds the course's grading rules.
     pub fn add_rules(&mut self, rules: &Rules) {
         rules::add(&mut self.files, rules);
     }
 
-    /// What is in it: bytes by path.
+    /// Returns the path and contents of each file.
     pub fn files(&self) -> impl Iterator<Item = (&Path, &[u8])> {
         self.files.iter().map(|(path, bytes)| (&**path, &**bytes))
     }
@@ -205,10 +210,11 @@ impl Handout {
         &self.removed
     }
 
-    /// Writes it into a folder, which must be empty or not exist yet; and once more as [`GIVEN`], for `make hand-in`.
+    /// Writes the handout into a folder, which must be empty or not exist yet. Also writes a packed
+    /// copy as [`GIVEN`], for `make hand-in`.
     ///
     /// # Errors
-    /// If there is something in the folder, or it cannot be written.
+    /// If the folder is not empty, or cannot be written.
     pub fn write(&self, dir: &Path) -> Result<(), Refusal> {
         may_be_written(dir)?;
         for (path, bytes) in &self.files {
@@ -240,7 +246,7 @@ impl Handout {
         Ok(())
     }
 
-    /// The files that are no Rust.
+    /// Adapts the manifests, the lock file and the example tests, and generates the first pages.
     fn adapt(&mut self, scope: &Scope) -> Result<(), Refusal> {
         type Manifest = fn(&str, &Scope) -> Result<String, toml_edit::TomlError>;
         let commands =
@@ -262,7 +268,7 @@ impl Handout {
         Ok(())
     }
 
-    /// Pages speak of what is there.
+    /// Removes the documentation's references to anything that the handout omits.
     fn unlink(&mut self, workspace: &Path, scope: &Scope) -> Result<(), Refusal> {
         let is_page = |path: &&PathBuf| path.extension() == Some(OsStr::new("md"));
         let (tests, targets) = (self.tests(), self.absent_targets(scope));
@@ -274,7 +280,8 @@ impl Handout {
             let Some(text) = self.text(&path)? else { continue };
             let text = pages::of_scope(&text, scope);
             let is_there = |named: &Path| self.files.keys().any(|path| path.starts_with(named));
-            // What the build writes is no page's subject: a handout must not depend on whether it is there.
+            // Ignore `target`, because a handout must not depend on whether the reference was
+            // built.
             let is_absent = |named: &Path| {
                 !named.starts_with("target") && workspace.join(named).exists() && !is_there(named)
             };
@@ -307,7 +314,7 @@ impl Handout {
     }
 }
 
-/// Writes a file of a handout, and the folders above it. A script becomes executable.
+/// Writes a file of a handout, creating its parent folders. A script is made executable.
 fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
     fs::create_dir_all(path.parent().unwrap_or(Path::new("")))?;
     fs::write(path, bytes)?;
@@ -328,7 +335,7 @@ fn executable(path: &Path) -> io::Result<()> {
 /// Checks that nothing would be overwritten.
 ///
 /// # Errors
-/// If `dir` is a folder with something in it, or no folder.
+/// If `dir` is a folder that is not empty, or is not a folder.
 fn may_be_written(dir: &Path) -> Result<(), Refusal> {
     match fs::read_dir(dir).map(|mut entries| entries.next().is_none()) {
         Ok(true) => Ok(()),
@@ -341,10 +348,11 @@ fn may_be_written(dir: &Path) -> Result<(), Refusal> {
     }
 }
 
-/// Makes and writes a handout, with the rules of a course if there are any. Says what is where.
+/// Makes and writes a handout, with a course's rules if given. Returns a message that says where it
+/// is and how to begin.
 ///
 /// # Errors
-/// If something is in the way; nothing has been written then, unless writing itself has failed.
+/// If the handout cannot be made or written. Nothing is written unless writing itself fails.
 pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<String, Refusal> {
     may_be_written(dir)?;
     let reference = find().ok_or(Refusal::NoWorkspace)?;
@@ -358,7 +366,8 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     };
     let make = format!("make -C {}", shell::path(dir));
     let mut text = format!("{}: {what}\n", dir.display());
-    // A command of its own: it discards what is built there, and people repeat the one that tests.
+    // `reuse` is suggested as a separate command, because it discards the handout's build and users
+    // repeat the test command.
     if runner::build::directories(&reference).is_ok_and(|built| built.build_dir.join("debug").is_dir()) {
         text += &format!("once, to halve its first build: {make} reuse FROM={}\n", shell::path(&reference));
     }

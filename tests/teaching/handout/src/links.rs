@@ -1,4 +1,4 @@
-//! Pages without what they say of files that are not handed out.
+//! Removes the passages of a page that refer to files that are not handed out.
 
 use std::{
     path::{Component, Path, PathBuf},
@@ -7,10 +7,10 @@ use std::{
 
 use regex_lite::Regex;
 
-/// Parts and labs as targets of `make`, and in names of tests.
+/// Matches parts and labs in `make` targets and in test names.
 static PART: LazyLock<Regex> =
     LazyLock::new(|| expression(r"\b(?:(?:test|soak|watch|explore|play)-|Test\w*?)([1-4][A-D]?)\b"));
-/// A test; a target of `make`.
+/// Matches a test name, or `make` with a target.
 static WORD: LazyLock<Regex> = LazyLock::new(|| expression(r"\bTest[A-Z]\w+|\bmake [a-z][a-z-]*"));
 static CODE: LazyLock<Regex> = LazyLock::new(|| expression("`[^`]*`"));
 static LINK: LazyLock<Regex> = LazyLock::new(|| expression(r"\]\(([^)\s]+)\)"));
@@ -21,16 +21,17 @@ fn expression(text: &str) -> Regex {
 
 /// What is not handed out.
 pub(super) struct Absent<'a> {
-    /// Whether this is a file of the reference alone.
+    /// Returns whether a file exists only in the reference.
     pub(super) file: &'a dyn Fn(&Path) -> bool,
-    /// What `make` calls parts and labs that stay out.
+    /// The names that `make` uses for the omitted parts and labs.
     pub(super) names: &'a [&'a str],
-    /// Whether there is no such test, or no such target.
+    /// Returns whether a test or a target is missing from the handout.
     pub(super) word: &'a dyn Fn(&str) -> bool,
 }
 
-/// Takes out of a page whatever names something absent: rows of tables, commands, else whole paragraphs, and with them what only led to them.
-/// `page` is where it is.
+/// Removes everything from a page that names something absent. Table rows and commands are removed
+/// individually, and anything else as a whole paragraph, along with the text that only introduced
+/// it. `page` is the page's path.
 pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> String {
     let names_absent = |text: &str| {
         paths(text, page).iter().any(|path| (absent.file)(path))
@@ -41,7 +42,7 @@ pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> St
     let mut kept: Vec<String> = Vec::new();
     let mut is_before_gone = false;
     for block in blocks(text) {
-        // A picture without its words says nothing.
+        // Also remove a picture that follows a removed paragraph, since it is meaningless alone.
         is_before_gone &= block.is_empty() || block.starts_with("![");
         let stays = |item: &&String| !is_row(item) || !names_absent(item);
         let all = items(&block);
@@ -51,7 +52,7 @@ pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> St
         let is_empty = left.iter().all(|item| item.starts_with("```")) || has_table && left.len() == 2;
         if !block.is_empty() && (names_absent(&others.join("\n")) || is_empty || is_before_gone) {
             is_before_gone = true;
-            // What was to be shown there.
+            // Also remove a paragraph that ends in a colon, which introduced the removed block.
             if kept.last().is_some_and(|last| last.ends_with(':')) {
                 kept.pop();
             }
@@ -62,7 +63,7 @@ pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> St
     without_empty_sections(kept).join("\n\n").trim_end().to_owned() + "\n"
 }
 
-/// Paragraphs, tables, lists, and whole pieces of code.
+/// Splits a page into paragraphs, tables, lists, and whole code blocks.
 fn blocks(text: &str) -> Vec<String> {
     let mut blocks = vec![String::new()];
     let mut is_code = false;
@@ -81,7 +82,7 @@ fn blocks(text: &str) -> Vec<String> {
     blocks
 }
 
-/// The lines of a block; of a list, its points.
+/// Splits a block into lines, or a list into its items.
 fn items(block: &str) -> Vec<String> {
     let mut items: Vec<String> = Vec::new();
     for line in block.lines() {
@@ -93,13 +94,13 @@ fn items(block: &str) -> Vec<String> {
     items
 }
 
-/// How deep a heading is; 0 for any other line.
+/// Returns the level of a heading, or 0 for any other line.
 fn depth(line: &str) -> usize {
     let marks = line.len() - line.trim_start_matches('#').len();
     if line[marks..].starts_with(' ') { marks } else { 0 }
 }
 
-/// Headings with nothing below them go.
+/// Removes headings whose sections are empty.
 fn without_empty_sections(mut blocks: Vec<String>) -> Vec<String> {
     let is_heading = |block: &str| depth(block) > 0 && !block.contains('\n');
     for at in (1..blocks.len()).rev() {
@@ -112,25 +113,26 @@ fn without_empty_sections(mut blocks: Vec<String>) -> Vec<String> {
     blocks
 }
 
-/// Names of tests, and `make` with its targets. Some look like it, and are none.
+/// Returns the test names and `make` commands in a text, except words that only look like tests.
 pub(super) fn checked_words(text: &str) -> Vec<String> {
     const NONE: [&str; 3] = ["TestMine", "TestCase", "TestName"];
     let found = WORD.captures_iter(text).map(|captures| captures[0].to_owned());
     found.filter(|word| !NONE.iter().any(|none| word.starts_with(none))).collect()
 }
 
-/// Parts and labs that a text speaks of as targets of `make` or in names of tests.
+/// Returns the parts and labs that a text mentions in `make` targets or in test names.
 fn parts(text: &str) -> Vec<String> {
     PART.captures_iter(text).map(|captures| captures[1].to_owned()).collect()
 }
 
-/// What may be a path in a text: targets of links as seen from the page, words of code as seen from the page and from the root.
+/// Returns the possible paths in a text. Link targets are resolved relative to the page, and words
+/// in code relative to both the page and the root.
 fn paths(text: &str, page: &Path) -> Vec<PathBuf> {
     let folder = page.parent().unwrap_or(Path::new(""));
     let commands = text.lines().filter(|line| line.trim_start_matches("$ ").starts_with("make "));
     let code = CODE.find_iter(text).map(|found| found.as_str()).chain(commands);
     let words = code.flat_map(|code| code.split(['`', ' ', '=', '\n', '\'']));
-    // Comments of code are no paths.
+    // A word that starts with `//` is a comment, not a path.
     let words = words.filter(|word| word.contains('/') && !word.starts_with("//"));
     let in_code = words.flat_map(|word| [resolved(folder, word), resolved(Path::new(""), word)]);
     targets(text).map(|target| resolved(folder, target)).chain(in_code).collect()

@@ -1,4 +1,4 @@
-//! Cargo's files without the labs that stay out.
+//! Removes the omitted labs from Cargo's manifests and lock file.
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, Value, value};
 
@@ -6,14 +6,14 @@ use super::scope::Scope;
 
 type Result<T> = std::result::Result<T, toml_edit::TomlError>;
 
-/// The workspace's `Cargo.toml`.
+/// Adapts the workspace's `Cargo.toml`.
 pub(super) fn workspace(text: &str, scope: &Scope) -> Result<String> {
     let mut document: DocumentMut = text.parse()?;
     let workspace = &document["workspace"];
     let members = workspace["members"].as_array().into_iter().flatten().filter_map(Value::as_str);
     let names = members.map(|folder| name(&workspace["dependencies"], folder));
     let absent: Vec<String> = names.filter(|name| scope.leaves_out(name)).map(str::to_owned).collect();
-    // Cargo complains of profiles for crates that are not there.
+    // Cargo warns about profiles for crates that do not exist.
     if let Some(packages) = document["profile"]["dev"]["package"].as_table_like_mut() {
         absent.iter().for_each(|name| drop(packages.remove(name)));
     }
@@ -21,34 +21,36 @@ pub(super) fn workspace(text: &str, scope: &Scope) -> Result<String> {
     if let Some(members) = workspace["members"].as_array_mut() {
         without(members, |folder| !scope.folders().iter().any(|there| there == folder));
     }
-    // `cargo test` is for the lab at hand: all the rest takes minutes.
+    // Limit `cargo test` to the current lab, because all the rest takes minutes.
     workspace["default-members"] = value(Array::from_iter([scope.lab().folder()]));
     if let Some(dependencies) = workspace["dependencies"].as_table_like_mut() {
         absent.iter().for_each(|name| drop(dependencies.remove(name)));
     }
-    // Where a lab is still to be written, much is unused, and a warning for each would hide the ones that matter.
+    // An unwritten lab has much unused code, and those warnings would hide the ones that matter.
     let mut quiet = InlineTable::new();
     quiet.insert("level", "allow".into());
     quiet.insert("priority", Value::from(-1));
     let lints = &mut workspace["lints"]["rust"];
     lints["unused"] = Item::Value(Value::InlineTable(quiet));
-    // Nor need students who design their first crate think of visibility.
+    // Students who design their first crate should not have to think about visibility either.
     lints["unreachable_pub"] = value("allow");
     Ok(document.to_string())
 }
 
-/// The crate in this folder: others call it by its name, or else it has that of the folder.
+/// Returns the name of the crate in this folder. It is taken from the workspace's dependencies, or
+/// else from the folder's name.
 fn name<'a>(dependencies: &'a Item, folder: &'a str) -> &'a str {
     let all = dependencies.as_table_like().into_iter().flat_map(TableLike::iter);
     let is_there = |item: &Item| item.get("path").and_then(Item::as_str) == Some(folder);
-    // Tokio is called by its name, and is a crate of another one.
+    // `tokio` is a renamed dependency, so prefer its `package` key.
     let named =
         |(name, item): (&'a str, &'a Item)| item.get("package").and_then(Item::as_str).unwrap_or(name);
     let known = all.into_iter().find(|(_, item)| is_there(item)).map(named);
     known.or(folder.rsplit('/').next()).unwrap_or(folder)
 }
 
-/// The manifest of a crate whose tests are not handed out, or that has something for every lab: it does without the crates that stay out.
+/// Removes dependencies on omitted crates from a manifest. This is for crates whose tests are not
+/// handed out, or that have something for every lab.
 pub(super) fn command(text: &str, scope: &Scope) -> Result<String> {
     let mut document: DocumentMut = text.parse()?;
     let own = scope.left_out();
@@ -60,11 +62,11 @@ pub(super) fn command(text: &str, scope: &Scope) -> Result<String> {
     Ok(document.to_string())
 }
 
-/// `Cargo.lock`. Third parties' crates that nobody needs any more are left for cargo to drop.
+/// Adapts `Cargo.lock`. Third-party crates that are no longer needed are left for Cargo to remove.
 pub(super) fn lock(text: &str, scope: &Scope) -> Result<String> {
     let mut document: DocumentMut = text.parse()?;
     if let Some(packages) = document["package"].as_array_of_tables_mut() {
-        // Those from a registry say so.
+        // Only registry packages have a `source`, so the others are workspace members.
         let is_absent = |package: &Table| {
             !package.contains_key("source")
                 && package["name"].as_str().is_some_and(|name| scope.leaves_out(name))

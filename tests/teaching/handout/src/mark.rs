@@ -17,23 +17,23 @@ pub(super) struct Mark<'a> {
     pub(super) body: Body<'a>,
 }
 
-/// What a handout has of a marked function.
+/// What replaces a marked function's body in a handout.
 pub(super) enum Body<'a> {
     /// A `todo!` that says what to do.
     Todo,
-    /// Nothing: only our solution needs it.
+    /// Nothing. The whole function is removed, because only our solution needs it.
     Helper,
     /// This code, because the tests of earlier parts call it too.
     UntilThen(&'a str),
 }
 
 impl<'a> Mark<'a> {
-    /// Whether this line is meant as a mark, well written or not.
+    /// Returns whether this line is meant as a mark, even a malformed one.
     pub(super) fn is_meant(line: &str) -> bool {
         line.trim_start().starts_with(START)
     }
 
-    /// The mark that this line is.
+    /// Parses a line as a mark.
     pub(super) fn parse(line: &'a str) -> Option<Self> {
         let rest = line.trim().strip_prefix(START)?.trim_start();
         let (part, body) = match rest.split_once(", ") {
@@ -45,7 +45,8 @@ impl<'a> Mark<'a> {
     }
 }
 
-/// What to do: the first paragraph of a function's documentation in one line, without links and emphasis.
+/// Returns the student's task: the first paragraph of a function's documentation as one line,
+/// without links and emphasis.
 pub(super) fn task(attributes: &[Attribute]) -> String {
     static LINK: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"\[(`?[^\]]*`?)\](\([^)]*\))?").expect("a valid expression"));

@@ -1,4 +1,4 @@
-//! Tests of one's own: an example for each lab that is there.
+//! Selects the examples of custom tests, keeping one for each lab in the handout.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use super::{scope::Lab, workspace::Files};
 
 const FOLDER: &str = "tests/suites/my-tests/src";
 
-/// The examples, each a module, and what they are about.
+/// The example modules, each with the lab that it tests.
 const EXAMPLES: [(&str, Lab); 6] = [
     ("lab_1", Lab::One),
     ("lab_2", Lab::Two),
@@ -16,11 +16,11 @@ const EXAMPLES: [(&str, Lab); 6] = [
     ("lab_4b", Lab::FourB),
 ];
 
-/// Those that need more of a solution than its interface.
+/// The examples that need more of a solution than its interface.
 const INSIDE: [&str; 2] = ["lab_1", "lab_3b"];
 
-/// Takes out the examples of labs above the `highest` one, and those that look into a lab of which `others` says that it is another solution than ours.
-/// What is left compiles without them.
+/// Removes the examples for labs after `highest`. Also removes those that use a lab's internals, if
+/// `others` says that its solution is not ours. The remaining code compiles without them.
 pub fn leave_out_examples(files: &mut Files, highest: Lab, others: impl Fn(Lab) -> bool) {
     let is_absent = |(name, lab): &(&str, Lab)| *lab > highest || INSIDE.contains(name) && others(*lab);
     let absent: Vec<&str> = EXAMPLES.into_iter().filter(is_absent).map(|(name, _)| name).collect();

@@ -1,4 +1,4 @@
-//! The first page, the targets of `make` that pages may name, and the page that says what is to be done.
+//! Generates a handout's README and task page, and lists the `make` targets that it lacks.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use super::{
     scope::{Lab, Scope, Service, Style},
 };
 
-/// The targets of the labs that stay out.
+/// Returns the `make` targets of the omitted labs.
 pub(super) fn absent_targets(scope: &Scope) -> impl Iterator<Item = String> {
     let verbs = |name: &str| {
         ["test-NAME", "soak-NAME", "watch-NAME", "explore-NAME", "test-NAME-extra"]
@@ -39,7 +39,8 @@ pub(super) fn readme(scope: &Scope) -> String {
     )
 }
 
-/// A page with its paragraphs between `<!-- NAME -->` and `<!-- /NAME -->` replaced, or kept if `by` is `None`. The markers go.
+/// Replaces a page's paragraphs between `<!-- NAME -->` and `<!-- /NAME -->`, or keeps them if `by`
+/// is `None`. The markers are removed in either case.
 pub(super) fn replaced(text: &str, name: &str, by: Option<&str>) -> String {
     let (open, close) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->\n"));
     let (mut page, mut rest) = (String::new(), text);
@@ -51,8 +52,8 @@ pub(super) fn replaced(text: &str, name: &str, by: Option<&str>) -> String {
     page + rest
 }
 
-/// A page without the paragraphs on labs that stay out. In a blank handout, those on the reference's functions go too, and links lead to the
-/// empty implementations that are there.
+/// Removes a page's paragraphs about omitted labs. For a blank handout, also removes those about
+/// the reference's functions, and points links to the handout's empty implementations.
 pub(super) fn of_scope(text: &str, scope: &Scope) -> String {
     let is_blank = scope.style() == Style::Blank;
     let mut kept = replaced(text, "guided", is_blank.then_some(""));
@@ -68,7 +69,7 @@ pub(super) fn of_scope(text: &str, scope: &Scope) -> String {
     kept
 }
 
-/// What is to be done: commands, and all functions that are left to be written.
+/// Returns the task page, with the commands and all functions that are left to be written.
 pub(super) fn handout(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
     let (folder, first) = (scope.lab().folder(), scope.parts()[0]);
     let words = if scope.style() == Style::Blank { BLANK } else { WORDS };

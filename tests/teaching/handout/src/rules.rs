@@ -1,4 +1,4 @@
-//! What the course has decided: points, runs, late days.
+//! The course's grading rules: points, runs and late days.
 
 use std::path::Path;
 
@@ -6,19 +6,19 @@ use super::{pages, workspace::Files};
 
 /// Where a handout has the policy.
 pub const POLICY: &str = "policy.toml";
-/// The page that has it in words.
+/// The page that describes the policy.
 const PAGE: &str = "docs/src/hand-in.md";
 
 /// What students may know of a policy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rules {
-    /// As `lab grade` reads it.
+    /// The policy as TOML, for `lab grade`.
     pub policy: String,
-    /// The same for people, as Markdown.
+    /// A description of the policy, as Markdown.
     pub words: String,
 }
 
-/// Gives them to a handout.
+/// Adds the rules to a handout's files.
 pub(super) fn add(files: &mut Files, rules: &Rules) {
     files.insert(POLICY.into(), rules.policy.clone().into_bytes());
     let Some(page) = files.get_mut(Path::new(PAGE)) else { return };

@@ -1,4 +1,5 @@
-//! What is handed out: which lab is to be written, from which part on, and so what is cut and what is left out.
+//! The scope of a handout: which lab is to be written, and from which part on. That determines what
+//! is cut and what is omitted.
 
 use clap::ValueEnum;
 use protocol::course;
@@ -24,10 +25,10 @@ pub enum Lab {
 }
 
 impl Lab {
-    /// All of them. A lab builds on those before it.
+    /// All labs, in order. A lab builds on those before it.
     pub const ALL: [Lab; 5] = [Lab::One, Lab::Two, Lab::Three, Lab::FourA, Lab::FourB];
 
-    /// What belongs to it.
+    /// Returns the course's description of this lab.
     pub fn course(self) -> &'static course::Lab {
         &course::LABS[self as usize]
     }
@@ -86,7 +87,8 @@ pub enum Service {
     Course,
 }
 
-/// Crates that belong to no lab: folder, name, and the first lab whose handout has them. What is not here is about the reference.
+/// The crates that belong to no lab, each with its folder, its name, and the first lab whose
+/// handout includes it. Other such crates concern only the reference.
 const SHARED: [(&str, &str, Lab); 27] = [
     ("tools/xtask", "xtask", Lab::One),
     ("labgob", "labgob", Lab::One),
@@ -117,7 +119,7 @@ const SHARED: [(&str, &str, Lab); 27] = [
     ("tests/framework/clients", "clients", Lab::Three),
 ];
 
-/// One handout.
+/// The contents of one handout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scope {
     lab: Lab,
@@ -128,7 +130,8 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// `part` and the later parts of `lab`; all of `lab` without one. `None` if the lab has no such part.
+    /// Returns the scope of `part` and the later parts of `lab`, or of all of `lab` if `part` is
+    /// `None`. Returns `None` if the lab has no such part.
     pub fn new(lab: Lab, part: Option<&str>) -> Option<Scope> {
         let from = match part {
             None => 0,
@@ -137,18 +140,19 @@ impl Scope {
         Some(Scope { lab, from, style: Style::Guided, service: Service::Layers })
     }
 
-    /// All of `lab`, from a blank page.
+    /// Returns the scope of a blank handout of all of `lab`.
     pub fn blank(lab: Lab) -> Scope {
         Scope { lab, from: 0, style: Style::Blank, service: Service::Layers }
     }
 
-    /// The same on a Lab 3 as the course's students have it. `None` where that is not below the lab, or the lab is built on ours.
+    /// Returns this scope with a Lab 3 like that of the course's students. Returns `None` unless
+    /// the lab comes after Lab 3 and the handout is blank, since a guided one builds on our Lab 3.
     pub fn on_course_service(self) -> Option<Scope> {
         let is_possible = self.lab > Lab::Three && self.style == Style::Blank;
         is_possible.then_some(Scope { service: Service::Course, ..self })
     }
 
-    /// What Lab 3 looks like.
+    /// Returns which version of Lab 3 the handout contains.
     pub fn service(&self) -> Service {
         self.service
     }
@@ -189,12 +193,13 @@ impl Scope {
         self.lab > Lab::One
     }
 
-    /// Whether there is a Raft below the lab, and so something in its place to study the lab without it.
+    /// Returns whether the lab builds on Raft, and so includes an in-memory log that can replace
+    /// Raft.
     pub fn has_in_memory_log(&self) -> bool {
         self.lab > Lab::Two
     }
 
-    /// Whether this crate of the workspace stays out.
+    /// Returns whether the handout omits this crate of the workspace.
     pub fn leaves_out(&self, name: &str) -> bool {
         let of_lab = |lab: &Lab| *lab <= self.lab && [lab.folder(), lab.suite()].contains(&name);
         let is_there = Lab::ALL.iter().any(of_lab)
@@ -202,14 +207,14 @@ impl Scope {
         !is_there
     }
 
-    /// The crates that others of the handout's use, where they are there.
+    /// Returns the omitted crates that the handout's other crates depend on in the full workspace.
     pub(super) fn left_out(&self) -> Vec<&'static str> {
         let labs = self.absent().flat_map(|lab| [lab.folder(), lab.suite()]);
         let shared = SHARED.iter().map(|(_, name, _)| *name);
         labs.chain(shared).chain(["rig"]).filter(|name| self.leaves_out(name)).collect()
     }
 
-    /// What `make` calls the parts and labs that stay out.
+    /// Returns the names that `make` uses for the omitted parts and labs.
     pub fn absent_names(&self) -> Vec<&'static str> {
         self.absent().flat_map(Lab::names).collect()
     }

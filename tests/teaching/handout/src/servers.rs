@@ -1,4 +1,4 @@
-//! A handout has the labs, and no real servers: their code, programs, features and third-party crates stay out.
+//! Removes the real servers from a handout: their code, programs, features and third-party crates.
 
 use std::path::{Path, PathBuf};
 
@@ -6,13 +6,14 @@ use toml_edit::{Array, DocumentMut, Item, TableLike, Value};
 
 use super::{Refusal, configured, workspace::Files};
 
-/// What the crates of the labs, and the framework, offer for real servers only.
+/// The features of the lab crates and the framework that only real servers use.
 const FEATURES: [&str; 8] =
     ["disk", "faults", "programs", "programs-tests", "read-index", "server", "servers", "tcp"];
 
-/// Takes all of that out.
+/// Removes everything that only real servers use.
 pub(super) fn leave_out(files: &mut Files) -> Result<(), Refusal> {
-    // In Lab 1 real processes are the lab. Alternative solutions have links to such a folder.
+    // Keep Lab 1's `server` folder, because real processes are part of that lab. Match at any
+    // depth, because alternative solutions have links to such folders.
     files.retain(|path, _| path.starts_with("mapreduce") || path.iter().all(|folder| folder != "server"));
     let manifests = files.keys().filter(|path| path.ends_with("Cargo.toml")).cloned();
     for manifest in manifests.collect::<Vec<_>>() {
@@ -67,7 +68,7 @@ fn is_ours(feature: &Value) -> bool {
     feature.as_str().is_some_and(|feature| FEATURES.contains(&feature))
 }
 
-/// Removes the features, and the dependencies that no other one asks for.
+/// Removes the features, and the dependencies that no remaining feature needs.
 fn without_needless(document: &mut DocumentMut) {
     let Some(features) = document["features"].as_table_like_mut() else { return };
     let mut needless: Vec<String> = Vec::new();

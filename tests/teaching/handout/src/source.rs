@@ -1,11 +1,11 @@
-//! A source file, and changes to it by position: what is not changed keeps its layout and its comments.
+//! Edits a source file by byte position, so that the rest keeps its layout and comments.
 
 use std::ops::Range;
 
-/// Changes to one text. Positions are those of the text as it was.
+/// A set of changes to one text. Positions refer to the original text.
 pub(super) struct Edits<'a> {
     text: &'a str,
-    /// What is there from now on; `None`: whole lines have gone.
+    /// Each range with its replacement. `None` means that whole lines are removed.
     edits: Vec<(Range<usize>, Option<String>)>,
 }
 
@@ -18,7 +18,8 @@ impl<'a> Edits<'a> {
         self.edits.push((range, Some(by)));
     }
 
-    /// Takes whole lines out. Around them one empty line is left at most, and none at the border of a block or of the file.
+    /// Removes whole lines. At most one empty line is left in their place, and none at the start or
+    /// end of a block or of the file.
     pub(super) fn remove_lines(&mut self, range: Range<usize>) {
         let start = self.text[..range.start].rfind('\n').map_or(0, |newline| newline + 1);
         let end =
@@ -33,7 +34,7 @@ impl<'a> Edits<'a> {
         &line[..line.len() - line.trim_start_matches(' ').len()]
     }
 
-    /// The text with all changes made. Of changes inside each other, the outer one counts.
+    /// Returns the text with all changes applied. If changes are nested, the outer one wins.
     pub(super) fn apply(mut self) -> String {
         self.edits.sort_by_key(|(range, _)| (range.start, usize::MAX - range.end));
         let (mut text, mut position, mut is_cut) = (String::with_capacity(self.text.len()), 0, false);
@@ -51,7 +52,7 @@ impl<'a> Edits<'a> {
     }
 }
 
-/// Appends what follows, `is_cut` if lines between have gone.
+/// Appends `rest` to `text`. `is_cut` means that lines between the two were removed.
 fn append(text: &mut String, rest: &str, is_cut: bool) {
     let code = rest.trim_start_matches('\n');
     if !is_cut || code.is_empty() {

@@ -17,7 +17,7 @@ use super::{
 /// The page that only a handout has.
 pub(super) const PAGE: &str = "HANDOUT.md";
 
-/// Files of the workspace itself. What is not here is about the reference, not about a lab.
+/// The workspace's own files that are handed out. The others concern the reference, not a lab.
 const FILES: &[&str] = &[
     ".gitignore",
     ".vscode/settings.json",
@@ -31,20 +31,20 @@ const FILES: &[&str] = &[
     "tools/xtask/run",
 ];
 
-/// What is handed out of a crate. Whatever else there is in its folder, today or later, is about the reference: other solutions, tests of
-/// the test framework, tools for its makers.
+/// The entries of a crate's folder that are handed out. Anything else, including anything added
+/// later, concerns the reference: other solutions, tests of the framework, and maintainers' tools.
 const OF_A_CRATE: [&str; 9] =
     ["Cargo.toml", "README.md", "benches", "examples", "given", "programs", "server", "src", "wire"];
 
-/// An in-memory log in the place of a Raft: `make test-3A RAFT=stand-in`.
+/// An in-memory log that replaces Raft: `make test-3A RAFT=stand-in`.
 const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
 
-/// What the labs are to tests whose servers have processes of their own: `make test-2A ISOLATE=1`.
+/// The crates that replace the labs when each server has its own process: `make test-2A ISOLATE=1`.
 const ISOLATED: &str = "tests/isolation/stand-ins";
 
-/// Its own tests, of each crate but those whose tests are about the test framework, or about the whole documentation.
+/// The folder of a crate's own tests. It is handed out unless the crate is in `WITHOUT_TESTS`.
 const OWN_TESTS: &str = "tests";
-/// These crates.
+/// The crates whose tests are omitted, because they cover the framework or the whole documentation.
 pub(super) const WITHOUT_TESTS: [&str; 9] = [
     "tools/xtask",
     "tests/commands/lab",
@@ -56,25 +56,26 @@ pub(super) const WITHOUT_TESTS: [&str; 9] = [
     "tests/teaching/grading",
     "tests/teaching/handout",
 ];
-/// What grading reads.
+/// The folder of policy files, which grading reads.
 const POLICIES: &str = "tests/teaching/policy";
 
 /// The text of files by their path inside the workspace.
 pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-/// The workspace that this command was built from; if that has gone, the one around the current folder.
+/// Returns the workspace that this command was built from. If that no longer exists, returns the
+/// one that contains the current folder.
 pub fn find() -> Option<PathBuf> {
     let built_from = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|folder| is_workspace(folder));
     built_from.map(Path::to_path_buf).or_else(around)
 }
 
-/// The workspace around the current folder.
+/// Returns the workspace that contains the current folder.
 pub fn around() -> Option<PathBuf> {
     let here = env::current_dir().ok()?;
     here.ancestors().find(|folder| is_workspace(folder)).map(Path::to_path_buf)
 }
 
-/// Whether this workspace was handed out, and has no solution of its highest lab.
+/// Returns whether this workspace is a handout, and so lacks the solution of its last lab.
 pub fn is_handout(workspace: &Path) -> bool {
     workspace.join(PAGE).exists()
 }
@@ -83,7 +84,7 @@ fn is_workspace(folder: &Path) -> bool {
     ["Cargo.toml", "labgob/Cargo.toml", "labrpc/Cargo.toml"].iter().all(|file| folder.join(file).is_file())
 }
 
-/// Reads what is handed out, as it is in the reference. Neither git nor what it has to say is needed.
+/// Reads the files that are handed out, unchanged. This needs neither git nor a repository.
 pub(super) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
     let mut files = Files::new();
     for name in FILES {
@@ -110,14 +111,14 @@ pub(super) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
     Ok(files)
 }
 
-/// The paths of all files below a folder, as seen from it.
+/// Returns the paths of all files below a folder, relative to it.
 pub(super) fn all_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Files::new();
     read_all(folder, PathBuf::new(), &mut files)?;
     Ok(files.into_keys().collect())
 }
 
-/// Reads a file, or a folder with all that is in it; nothing if there is none.
+/// Reads a file, or a folder recursively. Does nothing if the path does not exist.
 fn read_all(workspace: &Path, path: PathBuf, files: &mut Files) -> io::Result<()> {
     let place = workspace.join(&path);
     if place.is_dir() {
@@ -130,7 +131,7 @@ fn read_all(workspace: &Path, path: PathBuf, files: &mut Files) -> io::Result<()
     Ok(())
 }
 
-/// Takes a module's files out. `file` is where it was declared.
+/// Removes a module's files. `file` is where the module was declared.
 pub(super) fn remove_module(files: &mut Files, file: &Path, module: &Module) {
     let places = places(file, module);
     files.retain(|path, _| !places.iter().any(|place| path.starts_with(place)));
@@ -143,7 +144,7 @@ pub(super) fn module_text(files: &Files, file: &Path, module: &Module) -> String
     own.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect()
 }
 
-/// Where a module may be: a file, and a folder.
+/// Returns the file and the folder in which a module's source may be.
 fn places(file: &Path, module: &Module) -> [PathBuf; 2] {
     let folder_of_file = file.parent().unwrap_or(Path::new(""));
     let is_root = matches!(file.file_stem().and_then(|stem| stem.to_str()), Some("lib" | "main" | "mod"));

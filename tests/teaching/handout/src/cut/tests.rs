@@ -1,7 +1,7 @@
 use super::*;
 use crate::scope::Lab;
 
-/// Cuts a file whose modules say `calls_may()`.
+/// Cuts a file whose modules all contain `calls(may())`.
 fn solve(source: &str, part: &str) -> CutFile {
     let scope = Scope::new(Lab::Two, Some(part)).expect("a part of Lab 2");
     solution(source, &scope, &|_| "fn it() { calls(may()) }".into()).expect("valid Rust")
