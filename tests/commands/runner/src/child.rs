@@ -24,10 +24,10 @@ use crate::{
     verdict::{Exit, Talk, judge, not_started},
 };
 
-/// A run's watchdog normally ends it at its time limit. If the watchdog goes silent, we kill the
+/// A run's guard thread normally ends it at its time limit. If the guard goes silent, we kill the
 /// run this long after the limit.
 const GUARD_DELAY: Duration = Duration::from_secs(3);
-/// On a busy machine a run needs more wall time to use up its CPU time, and its watchdog asks us to
+/// On a busy machine a run needs more wall time to use up its CPU time, and its guard asks us to
 /// keep waiting. We wait at most this many times the run's limit.
 const BUSY_MAX: u32 = 40;
 /// How long a process may take to exit after reporting its result or being killed. If the process
@@ -94,7 +94,7 @@ impl Process {
         ours.write_all(&spec.to_line())?;
         command
             .arg(RUN_ARGUMENT)
-            // Code that a handout leaves out may read this variable. See `handout`.
+            // Tells the run's processes which part is being tested.
             .env("LAB_PART", &spec.part)
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::piped())

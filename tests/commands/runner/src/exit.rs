@@ -10,7 +10,8 @@ pub const USAGE: u8 = 2;
 pub const BUILD_FAILED: u8 = 3;
 /// No test matches the pattern.
 pub const NOTHING_MATCHED: u8 = 4;
-/// The test framework is at fault: non-determinism, or a run that could not be started because the machine lacks something.
+/// The test framework is at fault: it found non-determinism, or a run could not be started because
+/// the machine lacks a resource.
 pub const HARNESS_FAULT: u8 = 5;
 /// Our output was closed by its reader. Shells report this code for a process killed by SIGPIPE.
 pub const BROKEN_PIPE: u8 = 141;

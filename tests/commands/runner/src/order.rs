@@ -7,7 +7,8 @@ use protocol::{Clock, Play, RunSpec, TestCase, TraceMode};
 /// The CPU time limit on the virtual clock: ten times what the slowest official test takes on a
 /// slow machine.
 const PATIENCE_VIRTUAL: Duration = Duration::from_secs(60);
-/// The 120 seconds (Lab 1: 180) that a test may take on the real clock, and time to start and stop on a busy machine.
+/// The wall time limit on the real clock. It covers the 120 seconds (180 in Lab 1) that a test may
+/// take, plus time to start and stop on a busy machine.
 const PATIENCE_REAL: Duration = Duration::from_secs(200);
 
 /// Returns a run's default time limit: CPU time on the virtual clock, wall time on the real one.

@@ -15,7 +15,7 @@ const LIKENESS_GAP_MAX: f64 = 0.1;
 /// Why a pattern matches no test.
 #[derive(Debug, PartialEq)]
 pub enum Unmatched {
-    /// There is no such test in this build.
+    /// No test in this build matches.
     Nothing {
         /// What was asked for.
         pattern: String,

@@ -36,7 +36,7 @@ pub(crate) struct Talk {
     record: Option<RunRecord>,
     /// Whether a result arrived with the wrong secret, test or seed.
     forged: bool,
-    /// The number of heartbeats from the run's watchdog.
+    /// The number of heartbeats from the run's guard.
     signs: u32,
 }
 
@@ -46,7 +46,7 @@ impl Talk {
         self.record.is_some()
     }
 
-    /// Returns the number of heartbeats from the run's watchdog. They prove nothing, because the
+    /// Returns the number of heartbeats from the run's guard. They prove nothing, because the
     /// code under test can write to any open file.
     pub(crate) fn signs(&self) -> u32 {
         self.signs

@@ -1,8 +1,9 @@
-//! Building a submission: offline, with our `Cargo.lock`, without secrets around, and not for ever.
+//! Builds a submission offline, with our `Cargo.lock`, a time limit, and no access to secrets.
 //!
-//! Of a submission only Rust sources are there, so nothing of it runs during the build: no build script, no macro crate, no
-//! cargo configuration. But `include_str!` could read any file, and a constant can be computed without end, or fill the disk. So the
-//! build is confined and limited like a run, and its environment is made up from nothing.
+//! Only a submission's Rust sources are used, so none of its code runs during the build. It cannot
+//! supply a build script, a macro crate or Cargo configuration. However, `include_str!` could read
+//! any file, and a constant could take forever to evaluate or fill the disk. The build is therefore
+//! sandboxed and limited like a run, and starts from an empty environment.
 
 use std::{
     fs, io,
@@ -25,24 +26,25 @@ use super::{
     text::{Keep, shorten},
 };
 
-/// So much of what the compiler says reaches the student.
+/// The maximum number of lines of compiler output shown to the student.
 const LINES_MAX: usize = 200;
 const LINE_BYTES_MAX: usize = 1000;
-/// What one process of the build may use. The largest crate of the labs takes half a gigabyte, and leaves files of some megabytes.
+/// Limits for each build process. The largest lab crate needs half a gigabyte of memory and writes
+/// files of a few megabytes.
 const MEMORY_MB: u64 = 3072;
 const FILE_MB: u64 = 512;
 const PROCESSES: u64 = 4096;
-/// What the system, cargo and the compiler say when the machine lacks something.
+/// Messages from the system, Cargo or the compiler that show that the machine lacks something.
 const NEEDS: [(&str, Need); 4] = [
     ("No space left on device", Need::Room),
     ("Disk quota exceeded", Need::Room),
-    // In each of its complaints that a crate is not there.
+    // Every Cargo error about a missing crate mentions this flag.
     ("--offline", Need::Crates),
     ("error: linker `", Need::Linker),
 ];
 /// What the system says when the build may not use its own files.
 const DENIALS: [&str; 2] = ["Permission denied (os error", "Read-only file system (os error"];
-/// How cargo tells of a compiler that has reached a limit, and what that means to a student.
+/// The signals that Cargo reports when the compiler hits a limit, with explanations for students.
 const BEYOND: [(&str, &str); 4] = [
     ("SIGXFSZ", "it would be larger than any program of these labs: is there a huge `static` or `const`?"),
     ("SIGXCPU", "the compiler does not come to an end: is there a macro or a `const fn` without one?"),
@@ -52,16 +54,17 @@ const BEYOND: [(&str, &str); 4] = [
     ),
     ("SIGKILL", "the compiler was killed, most likely for want of memory"),
 ];
-/// What a build may know of our environment.
+/// The environment variables passed on to a build.
 const VARIABLES: [&str; 5] = ["LANG", "LC_ALL", "CC", "LD_LIBRARY_PATH", "TZ"];
 
-/// Why there are no programs.
+/// Why a build failed.
 pub(super) enum BuildError {
-    /// The submission does not compile; what the compiler says.
+    /// The submission does not compile. Contains the compiler's errors.
     Broken(String),
     /// It took too long, for whatever reason.
     TimedOut(Duration),
-    /// The machine lacks what every build needs, which says nothing of the submission; and the words that show it.
+    /// The machine lacks something that every build needs, which is not the submission's fault.
+    /// Contains the message that shows it.
     Lacking(Need, String),
 }
 
@@ -77,7 +80,7 @@ pub(super) enum Need {
 }
 
 impl Need {
-    /// What is missing, and what fixes it.
+    /// Describes what is missing and how to fix it.
     pub(super) fn describe(self, said: &str, scratch: &Scratch) -> String {
         let (what, fix) = match self {
             Need::Room => ("room on the disk", format!("rm -r {}", scratch.target.display())),
@@ -94,17 +97,17 @@ impl Need {
     }
 }
 
-/// What builds.
+/// Runs Cargo in a scratch workspace.
 pub(super) struct Builder<'a> {
     pub(super) scratch: &'a Scratch,
-    /// Which of its workspaces; nothing of a submission is in that of the tests.
+    /// The scratch workspace to build. The tests' workspace contains none of the submission's code.
     pub(super) workspace: &'a Path,
     pub(super) means: &'a Means,
-    /// For temporary files of the compiler.
+    /// The folder for the compiler's temporary files.
     pub(super) folder: PathBuf,
-    /// What one process may have of a processor: a compiler that does not come to an end.
+    /// The CPU time limit of each process, which stops a compiler that never finishes.
     pub(super) processor: Duration,
-    /// What all of it may take on the wall.
+    /// The wall time limit of the whole build.
     pub(super) wall: Duration,
 }
 
@@ -121,7 +124,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The programs that were built, or what the compiler says.
+    /// Runs Cargo and returns the paths of the executables, or the build error.
     async fn cargo(&self, programs: &[&str]) -> io::Result<Result<Vec<PathBuf>, BuildError>> {
         let mut command = self.command()?;
         command.args(build::arguments(programs));
@@ -132,7 +135,7 @@ impl Builder<'_> {
         command.args(["--color=never", "--message-format=json"]);
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         command.kill_on_drop(true);
-        // If nobody waits for the build any more, it is killed.
+        // If this future is dropped, the build is killed.
         let (mut child, group) = family::start(&mut command)?;
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let (messages, complaints, status) = tokio::join!(messages(stdout), text(stderr), child.wait());
@@ -149,12 +152,12 @@ impl Builder<'_> {
         self.workspace == self.scratch.judge
     }
 
-    /// Where the programs are left.
+    /// Returns the folder in which Cargo puts the executables.
     fn target(&self) -> &PathBuf {
         if self.is_judge() { &self.scratch.tests } else { &self.scratch.target }
     }
 
-    /// Cargo, as it may run here.
+    /// Returns a sandboxed Cargo command.
     fn command(&self) -> io::Result<Command> {
         let toolchain = self.toolchain()?;
         let cargo_home = cargo_home();
@@ -169,7 +172,7 @@ impl Builder<'_> {
             variable("TMPDIR", &self.folder),
             variable("CARGO_HOME", &cargo_home),
             variable("CARGO_TARGET_DIR", self.target()),
-            // What the programs are made of is shared: most of it is the same.
+            // Both workspaces share intermediate artifacts, because most of them are the same.
             variable("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
         let mut confinement = self.confinement(&toolchain);
@@ -178,14 +181,14 @@ impl Builder<'_> {
     }
 
     fn confinement(&self, toolchain: &Path) -> Confinement {
-        // Not all of cargo's home, because it also holds tokens.
+        // Allow only these parts of Cargo's home, because it also holds tokens.
         let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home().join(name));
         Confinement::new(self.means, &self.folder)
             .starting_in(self.workspace)
             .reading([toolchain, self.workspace])
             .reading(cargos)
             .writing([&self.scratch.target, self.target()])
-            // Its lock file.
+            // Cargo writes the lock file of the tests' workspace.
             .writing(self.is_judge().then_some(self.workspace))
             .limited(self.limits())
     }
@@ -206,9 +209,10 @@ impl Builder<'_> {
         Limits { cpu_seconds, memory_mb: MEMORY_MB, file_mb: FILE_MB, processes: PROCESSES }
     }
 
-    /// The folder of the compiler that this workspace wants. A proxy that chooses one is asked here, not in the build.
+    /// Returns the folder of the workspace's toolchain. A proxy such as rustup is resolved here,
+    /// outside the build's sandbox.
     fn toolchain(&self) -> io::Result<PathBuf> {
-        // A cluster's jobs, and whatever starts at night, often have a PATH without it.
+        // Cluster jobs and nightly jobs often run with a PATH that lacks `rustc`.
         let usual = cargo_home().join("bin/rustc");
         let output = self.sysroot("rustc".as_ref()).or_else(|_| self.sysroot(&usual)).map_err(|error| {
             let usual = usual.display();
@@ -245,11 +249,11 @@ fn cargo_of(toolchain: &Path) -> PathBuf {
 
 fn cargo_home() -> PathBuf {
     let named = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty()).map(PathBuf::from);
-    // As cargo does: a nightly job may have no HOME, and has one all the same.
+    // Like Cargo, look up the user's home folder even if HOME is unset, as in some nightly jobs.
     named.unwrap_or_else(|| std::env::home_dir().unwrap_or_default().join(".cargo"))
 }
 
-/// What cargo tells programs. A terminal shows how many crates are compiled.
+/// Collects Cargo's JSON messages, and shows the number of compiled crates on a terminal.
 async fn messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
     let Some(stdout) = stdout else { return Ok(Vec::new()) };
     let bar = Bar::counting("crates compiled");
@@ -278,9 +282,10 @@ fn executables(messages: &[Value]) -> Vec<PathBuf> {
     messages.iter().filter_map(|message| message["executable"].as_str().map(PathBuf::from)).collect()
 }
 
-/// Whose fault it is that nothing was built. Of `stderr`, cargo's own words count only where the compiler has none.
+/// Decides whether the submission or the machine made the build fail. Cargo's `stderr` is shown as
+/// a compile error only if the compiler reported none.
 fn build_error(messages: &[Value], stderr: &str) -> BuildError {
-    // What points to a line of code was said about the code, and may quote whatever stands there.
+    // Ignore messages that point to a source line, because they can quote any text from the code.
     let about_nothing = |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
     let own = errors(messages.iter().filter(about_nothing)) + stderr;
     if let Some((_, need)) = NEEDS.iter().find(|(words, _)| own.contains(words)) {
@@ -299,19 +304,19 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
     BuildError::Broken(beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n")) + &shortened(stderr))
 }
 
-/// What the compiler says in earnest. A student's warnings would fill the report.
+/// Returns the compiler's errors. Warnings are omitted, because they would flood the report.
 fn errors<'a>(messages: impl Iterator<Item = &'a Value>) -> String {
     let serious = messages.map(|message| &message["message"]).filter(|message| message["level"] == "error");
     serious.filter_map(|message| message["rendered"].as_str()).collect()
 }
 
-/// The first error in what the compiler says, in one line.
+/// Returns the first line of the first error in the compiler's output.
 pub(super) fn first_error(said: &str) -> &str {
     let errors = said.lines().find(|line| line.starts_with("error"));
     errors.or_else(|| said.lines().find(|line| !line.trim().is_empty())).unwrap_or_default()
 }
 
-/// No more than people read.
+/// Truncates compiler output to a readable length.
 fn shortened(text: &str) -> String {
     let count = text.lines().count();
     let kept = if count <= LINES_MAX { count } else { LINES_MAX - 1 };
@@ -323,7 +328,7 @@ fn shortened(text: &str) -> String {
     short
 }
 
-/// Everybody may execute the copies: a run may have a user of its own.
+/// Copies the executables and lets everyone execute them, because a run may have its own UID.
 fn copy(executables: &[PathBuf], programs: &Path) -> io::Result<()> {
     for executable in executables {
         let name = executable.file_name().ok_or_else(|| io::Error::other("a program without a name"))?;
@@ -349,7 +354,8 @@ mod tests {
         assert!(long.ends_with("… 801 more lines\n"), "{long}");
     }
 
-    /// A full disk is nobody's fault; to say so in an error of one's own helps nobody.
+    /// A full disk is not the submission's fault, but a submission cannot fake one in its own
+    /// error.
     #[test]
     fn what_the_machine_lacks_is_no_error_of_the_code() {
         let error = |text: &str, spans: Value| serde_json::json!({ "message": { "level": "error", "rendered": text, "spans": spans } });

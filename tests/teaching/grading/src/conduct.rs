@@ -1,4 +1,4 @@
-//! One grading, from the build to the last run.
+//! Grades one submission, from the build to the last run.
 
 use std::{
     cell::{Cell, RefCell},

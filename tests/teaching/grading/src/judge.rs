@@ -69,7 +69,8 @@ impl Judge {
         is_time: bool,
     ) -> &'static [Way] {
         match self.which {
-            // A bounded scenario is a thousand runs, and starting processes takes longer than one of them.
+            // A bounded scenario consists of about a thousand runs, and starting the processes
+            // would take longer than one of them.
             _ if case.kind == Kind::World => &[Way::Shared],
             _ if is_my_test(case.name) || !lab_of(case.part).is_some_and(isolates) => &[Way::Shared],
             Isolate::Always => &[Way::Isolated],

@@ -97,7 +97,8 @@ pub(super) struct TestGrade {
     pub(super) planned: u64,
     /// The completed runs, in the order of their seeds.
     pub(super) runs: Vec<RunGrade>,
-    /// The smallest cause of the first failure that can be shown: the faults, and the events that follow. Empty if none is known.
+    /// The smallest cause of the first failure that may be shown: the faults, and the events that
+    /// follow them. Empty if no cause is known.
     #[serde(default)]
     pub(super) cause: Vec<String>,
     /// The report file that shows the cause as a diagram. Empty if there is none.
@@ -125,7 +126,7 @@ pub(super) enum Status {
 /// One run of a test.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct RunGrade {
-    /// The seed. Reports for students leave out that of a hidden run.
+    /// The seed. Reports for students omit it if the run is hidden.
     pub(super) seed: u64,
     /// The seed is not for students.
     pub(super) hidden: bool,

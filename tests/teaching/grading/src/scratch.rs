@@ -66,7 +66,7 @@ impl Scratch {
         fs::write(self.target.join(BUILT), "")
     }
 
-    /// Makes the workspace consist of these files. Returns whether one of them differs from what was there.
+    /// Makes the workspace contain exactly these files. Returns whether any of them changed.
     pub(super) fn place(&self, files: &Files) -> io::Result<bool> {
         place(&self.workspace, files)
     }
@@ -238,7 +238,7 @@ mod tests {
         let kept = fs::metadata(scratch.workspace.join("c.rs"))
             .and_then(|file| file.modified())
             .expect("it is there");
-        // A folder where a file was, and a file where a folder was.
+        // Replace a folder with a file, and a file with a folder.
         scratch.place(&files(&[("a", "3"), ("c.rs", "2"), ("d/e.rs", "4")])).expect("it can be written");
         scratch.place(&files(&[("a/b.rs", "1"), ("c.rs", "2")])).expect("it can be written");
         assert!(!scratch.workspace.join("d/e.rs").exists());

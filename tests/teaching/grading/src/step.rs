@@ -106,7 +106,8 @@ mod tests {
         Options { out: out.to_owned(), part: part.to_owned(), result }
     }
 
-    /// Goal: a workflow learns the verdict from the exit code, and the reporter the points from the output.
+    /// Goal: the exit code gives the workflow the verdict, and the output gives the reporter the
+    /// points.
     #[test]
     fn the_exit_code_is_the_verdict() {
         let folder = tempfile::tempdir().expect("a folder");

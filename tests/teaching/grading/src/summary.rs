@@ -1,4 +1,4 @@
-//! Points and verdicts, summed by part and in all. Every report, table and page takes its sums from here.
+//! Sums points and verdicts by part and in total. Every report, table and page uses these sums.
 
 use serde::Serialize;
 

@@ -23,7 +23,7 @@ pub(super) enum Body<'a> {
     Todo,
     /// Nothing. The whole function is removed, because only our solution needs it.
     Helper,
-    /// This code, because the tests of earlier parts call it too.
+    /// This placeholder code, because the tests of earlier parts also call the function.
     UntilThen(&'a str),
 }
 

@@ -178,7 +178,8 @@ impl Scope {
         Lab::ALL.into_iter().filter(move |&other| other > lab)
     }
 
-    /// The folders of the crates that are handed out: the labs up to this one with their tests, and what those depend on.
+    /// Returns the folders of the crates that are handed out: the labs up to this one, their tests,
+    /// and their dependencies.
     pub fn folders(&self) -> Vec<String> {
         let labs = || Lab::ALL.into_iter().filter(|&lab| lab <= self.lab);
         let own = labs().map(|lab| lab.folder().to_owned());

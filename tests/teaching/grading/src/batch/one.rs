@@ -47,7 +47,7 @@ pub(super) enum Ending {
     Interrupted,
 }
 
-/// Whether the submission, as it is now, was graded to the end.
+/// Returns whether grading of the submission's current version has finished.
 pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
     let then = fs::read_to_string(submission.out.join(FINGERPRINT)).ok();
     let now = fingerprint::of(batch, submission).ok();

@@ -14,9 +14,9 @@ pub(super) enum Cell {
     /// A text, and the file that it links to on a page.
     Link(String, String),
     Number(f64),
-    /// With two decimals on a page.
+    /// Points, shown with two decimals on a page.
     Points(f64),
-    /// With three decimals in CSV, and none on a page.
+    /// Seconds, shown with three decimals in CSV and none on a page.
     Seconds(f64),
     Empty,
 }
@@ -62,7 +62,8 @@ impl Table {
         Ok(if table.is_ascii() { table } else { [b"\xEF\xBB\xBF", table.as_slice()].concat() })
     }
 
-    /// In a workbook a name may begin with `=`, and a student's number keeps its leading zeros.
+    /// Renders a workbook. Its cells are typed, so a name may begin with `=` and a student number
+    /// keeps its leading zeros.
     pub(super) fn workbook(&self) -> Result<Vec<u8>, XlsxError> {
         let mut workbook = Workbook::new();
         let sheet = workbook.add_worksheet().set_name("grades")?.write_row(0, 0, &self.headings)?;

@@ -213,7 +213,7 @@ fn results_of_several_machines_become_one() {
     assert!(Stage::complaint(&nowhere).contains("nothing was graded there"));
 }
 
-/// Goal: shards share the work, each submission once, and the summary has all of them.
+/// Goal: each submission is graded by exactly one shard, and the summary includes all of them.
 #[test]
 fn shards_share_the_work() {
     let names = ["a", "b", "c", "d", "e", "f", "g"];

@@ -17,8 +17,8 @@
 //! On a machine that supports all of them, each mechanism has tests in `tests/grade` that fail
 //! without it:
 //!
-//! * Landlock:
-//!   `files_of_others_can_be_neither_read_nor_deleted`, `the_build_reads_no_files_of_others` and `root_without_namespaces`.
+//! * Landlock: `files_of_others_can_be_neither_read_nor_deleted`,
+//!   `the_build_reads_no_files_of_others` and `root_without_namespaces`.
 //! * Namespaces: `whatever_it_starts_ends_with_it`.
 //! * A separate UID: `processes_are_counted`.
 //! * Limits: `processes_are_counted`, `a_file_without_end_ends_the_run`,

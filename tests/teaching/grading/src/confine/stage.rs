@@ -28,7 +28,7 @@ use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Confinement, limits, own_progra
 pub(super) const PROBE: &str = "__probe";
 /// The exit status if the helper itself fails. Shells use it for a program that cannot be started.
 const NOT_STARTED: i32 = 126;
-/// A process ended by signal N is reported as this + N.
+/// Death by signal N is reported as this value plus N.
 const SIGNALLED: i32 = 128;
 
 /// The entry point of the sandbox helper. Does not return.

@@ -72,7 +72,8 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     replace(&out.join(COMPLETE), &json(grade))
 }
 
-/// Writes the student's page, with the late days and corrections of the students who have handed this in.
+/// Writes the student's page, with the late days and corrections of the students who handed in this
+/// submission.
 pub(super) fn write_page(grade: &Grade, standings: &[Standing], out: &Path) -> io::Result<()> {
     let page = out.join(PAGE);
     page.parent().map_or(Ok(()), fs::create_dir_all)?;

@@ -36,7 +36,7 @@ fn of(test: &TestGrade) -> String {
     sections.chain([end]).collect()
 }
 
-/// The run that represents all.
+/// Returns the run that represents the test.
 fn shown(test: &TestGrade) -> Option<&RunGrade> {
     let failed = test.status == Status::Failed;
     let fits = test.runs.iter().find(|run| run.failure.is_some() == failed);

@@ -25,7 +25,7 @@ struct Row<'a> {
     runs_planned: u64,
     runs_done: usize,
     runs_failed: usize,
-    /// On the test's own clock, all runs together.
+    /// The total time of all runs, on the test's own clock.
     seconds: f64,
     /// The wall time of all runs together.
     wall_seconds: f64,

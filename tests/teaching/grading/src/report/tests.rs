@@ -124,7 +124,7 @@ pub(crate) fn mixed() -> Grade {
     ])
 }
 
-/// Before anything was run.
+/// Returns a grade from before any test has run.
 fn fresh() -> Grade {
     let mut grade = mixed();
     grade.build = Build::Unfinished;
@@ -154,7 +154,7 @@ fn uncompilable() -> Grade {
     Grade { build: Build::Failed(said), finished: true, ..fresh() }
 }
 
-/// All of the above.
+/// Returns all the example grades.
 fn examples() -> Vec<Grade> {
     let empty = Grade { tests: Vec::new(), leaderboard: Vec::new(), ..mixed() };
     let refused = Grade { build: Build::Refused("no such folder".to_owned()), ..fresh() };

@@ -43,7 +43,7 @@ pub(super) struct Submission {
     pub(super) closed: Vec<PathBuf>,
     /// Files and folders for which the course's version is always used.
     pub(super) given: Vec<PathBuf>,
-    /// What else was found.
+    /// Notes for the report.
     pub(super) notes: Vec<String>,
 }
 

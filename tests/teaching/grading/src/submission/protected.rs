@@ -75,7 +75,8 @@ fn is_same_text(theirs: &[u8], ours: &[u8]) -> bool {
     theirs == ours || plain(theirs).is_some_and(|theirs| Some(theirs) == plain(ours))
 }
 
-/// The handouts that this submission may be made from. The part makes no difference to protected files.
+/// Returns the handouts that this submission may be based on. The starting part is ignored, because
+/// it does not affect protected files.
 fn scopes(root: &Path) -> impl Iterator<Item = Scope> {
     let lab = Lab::ALL.into_iter().rev().find(|lab| walk::is_folder(root, Path::new(lab.folder())));
     let kinds = |lab| [Scope::new(lab, None), Some(Scope::blank(lab)), Scope::blank(lab).on_course_service()];

@@ -66,7 +66,8 @@ fn only_the_sources_count_and_the_rest_is_named() {
     assert_eq!(found.notes.len(), 4, "{notes}");
 }
 
-/// A solution does not measure itself: whatever its storage says of its size, ours is built, also where older handouts have it.
+/// A solution must not measure itself. Our storage is built in place of the submitted one, even at
+/// the path that older handouts used, so the solution cannot misreport its size.
 #[test]
 fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
     let mine = "pub fn raft_state_size(&self) -> usize { 1 }";
@@ -146,7 +147,7 @@ fn links_are_not_followed() {
         found.notes,
         ["raft/src/file.rs: a link, not followed", "raft/src/folder: a link, not followed"]
     );
-    // Nor where they replace a whole folder.
+    // A link is not followed even if it replaces a whole folder.
     let dir = folder(&[]);
     symlink(secret.path().join("raft"), dir.path().join("raft")).expect("a link can be made");
     assert!(refusal(dir.path()).contains("none of the folders"));
@@ -163,7 +164,7 @@ fn junk_is_not_read() {
     assert!(refusal(folder(&files).path()).contains("more than 500 files"));
 }
 
-/// Goal: work that is packed in an odd way is graded, or the refusal says what is odd about it.
+/// Goal: an oddly packaged submission is either graded, or refused with an explanation.
 #[test]
 fn odd_shapes_are_taken_or_named() {
     let manifest = Manifest::shipped();
@@ -191,7 +192,8 @@ fn odd_shapes_are_taken_or_named() {
     assert!(text.contains("several of its folders have labs, hand in one of them: new, old"), "{text}");
 }
 
-/// Goal: what an archive or an editor has changed is not reported as an edit. Method: the same text as Windows writes it.
+/// Goal: changes made by an archiver or an editor are not reported as edits. Method: submit the
+/// same text as Windows writes it.
 #[test]
 fn other_line_ends_are_no_edits() {
     let crlf = "\u{feff}[dependencies]\r\nbytes = \"1\"\r\n";

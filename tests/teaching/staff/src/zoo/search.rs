@@ -1,4 +1,5 @@
-//! `lab zoo --search`: what `lab explore` finds without any test, and how small `lab shrink` makes what the tests find.
+//! `lab zoo --search`: measures which mutants `lab explore` finds without any test, and how far
+//! `lab shrink` reduces the failures that tests find.
 
 use std::{io, path::Path};
 

@@ -46,7 +46,7 @@ fn cards<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGra
     cards
 }
 
-/// The beginning of the failure message, without the consequences.
+/// Returns the start of the failure message, without the lines about later consequences.
 fn rule(test: &TestGrade) -> &str {
     let message = shown(test).map_or("", |(_, failure)| &failure.message);
     let lines = message.split_inclusive('\n').take_while(|line| !line.starts_with("then, at "));

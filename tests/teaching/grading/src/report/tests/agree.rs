@@ -22,7 +22,7 @@ fn by_gradescope(grade: &Grade) -> Points {
     let tests = results["tests"].as_array().expect("tests").iter().filter(|test| test["name"] != "build");
     let name = |test: &Value| test["name"].as_str().expect("a name").split(':').next().map(str::to_owned);
     tests
-        // What is ungraded has no score there.
+        // An ungraded test has no score in this format.
         .map(|test| (test, test.get("score").map_or(0.0, number)))
         .map(|(test, score)| (name(test).expect("a name"), (score, number(&test["max_score"]))))
         .collect()
@@ -61,7 +61,8 @@ fn by_lines(grade: &Grade) -> Points {
     tests.map(|test| (test["test"].as_str().expect("a name").to_owned(), of(test))).collect()
 }
 
-/// Goal: every reader of every file gets the same points. Method: parse each as its readers do, and compare.
+/// Goal: every format reports the same points. Method: parse each file as its consumers do, and
+/// compare the results.
 #[test]
 fn every_format_has_the_same_points() {
     for grade in examples() {
@@ -77,7 +78,7 @@ fn every_format_has_the_same_points() {
     }
 }
 
-/// Goal: the sums that people and Classroom are shown are those of the tests.
+/// Goal: the totals shown to people and to Classroom equal the sum of the tests' points.
 #[test]
 fn sums_are_the_same() {
     for grade in examples() {
@@ -85,7 +86,7 @@ fn sums_are_the_same() {
         let score = read.parts.iter().fold(0.0, |sum, part| sum + part.score);
         let tests = read.parts.iter().flat_map(|part| part.tests().expect("a result"));
         assert_eq!(crate::summary::round(tests.map(|test| test.score).sum()), grade.totals().points);
-        // Each part's sum is rounded to a millionth, and so is that of all.
+        // Each part's sum is rounded to a millionth, and so is the total.
         let margin = 0.5e-6 * (read.parts.len() + 1) as f64 + 1e-9;
         assert!((score - grade.totals().points).abs() < margin, "{score}");
         let (points, of) =

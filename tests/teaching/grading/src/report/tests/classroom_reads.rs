@@ -1,4 +1,5 @@
-//! `classroom.json` as the reporter reads it: base64, `max_score`, and for each test `name`, `status`, `score`, `message`.
+//! Reads `classroom.json` as the reporter does. It decodes the base64, and takes `max_score` and
+//! each test's `name`, `status`, `score` and `message`.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 

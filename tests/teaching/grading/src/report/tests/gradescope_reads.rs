@@ -1,4 +1,4 @@
-//! `results.json` against the specification: fields, types, words.
+//! Checks the fields, types and values of `results.json` against the specification.
 
 use super::*;
 
@@ -61,7 +61,8 @@ fn check_test(test: &Value) {
     assert!(fields["tags"].as_array().expect("tags").iter().all(Value::is_string));
 }
 
-/// Goal: Gradescope takes the file. Method: a strict reading of its specification; unknown fields are errors.
+/// Goal: Gradescope accepts the file. Method: check it strictly against the specification, treating
+/// unknown fields as errors.
 #[test]
 fn it_is_what_the_specification_says() {
     for grade in examples() {

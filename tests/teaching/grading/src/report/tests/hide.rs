@@ -1,10 +1,10 @@
-//! What students must not see is in no file for them.
+//! Checks that no report for students contains hidden information.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 
 use super::*;
 
-/// All files for students, those in base64 decoded.
+/// Returns all reports for students, with base64 decoded.
 fn all(grade: &Grade) -> Vec<(&'static str, String)> {
     let mut all: Vec<_> =
         for_students(grade).into_iter().map(|(name, _)| (name, report(grade, name))).collect();

@@ -1,4 +1,4 @@
-//! `junit.xml` against the dialect: by its schema, and by the reader of nextest.
+//! Checks `junit.xml` against the dialect's schema, and reads it with nextest's parser.
 
 use std::process::Command;
 
@@ -20,7 +20,7 @@ fn it_is_valid_by_the_schema() {
     }
 }
 
-/// Goal: a reader counts what happened. Method: read it back with the crate of nextest.
+/// Goal: a JUnit reader gets the right counts. Method: read the file back with nextest's crate.
 #[test]
 fn it_says_what_happened() {
     let report = Report::deserialize_from_str(&report(&mixed(), "junit.xml")).expect("JUnit");

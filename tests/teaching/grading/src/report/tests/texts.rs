@@ -1,4 +1,4 @@
-//! What people and scripts for the course's output read.
+//! Tests of the text reports, which are read by people and by scripts for the course's output.
 
 use super::*;
 
