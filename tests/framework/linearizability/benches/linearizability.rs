@@ -4,7 +4,7 @@ use linearizability::generate::{Shape, illegal, linearizable};
 use linearizability::kv::KvModel;
 use linearizability::{Budget, Verdict, check};
 
-/// Ten keys as the labs have them, and five, where the clients are more in each other's way.
+/// Ten keys as in the labs, and five keys for more contention.
 const KEYS: [usize; 2] = [10, 5];
 
 fn decide(criterion: &mut Criterion) {

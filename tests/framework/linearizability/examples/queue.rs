@@ -1,4 +1,5 @@
-//! A model of one's own: a queue. Two clients use one, what they saw is recorded, and the checker says whether it was a queue.
+//! A custom model for a queue. Two clients use a queue, their operations are recorded, and the
+//! checker decides whether it behaved like one.
 //!
 //! `cargo run -p linearizability --example queue` prints the verdict, and writes a page that shows the history.
 
@@ -10,7 +11,7 @@ use std::{
 
 use linearizability::{Budget, Caption, Model, Operation, Stamps, check, write_html};
 
-/// What a queue is when nobody else uses it.
+/// The sequential specification of a queue.
 pub(crate) struct Queue;
 
 /// What a client asks.
@@ -38,7 +39,7 @@ impl Model for Queue {
         let mut next = state.clone();
         match request {
             Request::Push(job) => next.push_back(*job),
-            // Another answer than this one is wrong.
+            // Any other answer is illegal.
             Request::Pop => {
                 if next.pop_front() != *answer {
                     return None;

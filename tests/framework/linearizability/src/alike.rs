@@ -1,13 +1,16 @@
-//! Changes that can stand for each other: the search tries one order of them only.
+//! Interchangeable changes, of which the search tries only one order.
 use super::list::List;
 use super::model::Model;
 use super::part::{NEVER, Part};
 
-/// Of each change the one that must be placed before it: one that is alike, was called earlier and did not return later.
+/// For each change, the change that must be placed before it: an equivalent one that was called
+/// earlier and did not return later.
 ///
-/// If an order has such a pair the other way round, they can change places: legal in the same states, and leading to the same, they change no
-/// state. Real time allows it: what stands before the place of the later one did not begin after it, so not after the
-/// earlier one; what stands behind the place of the earlier one did not end before it, so not before the later one.
+/// If an order has such a pair reversed, the two can be swapped. They are legal in the same states
+/// and lead to the same states, so the swap changes no state. It also respects real time. An
+/// operation that the later change moves past did not begin after the earlier change returned, and
+/// so not after the later one returned. An operation that the earlier change moves past did not end
+/// before the later change began, and so not before the earlier one began.
 pub(super) struct Alike {
     before: Vec<u32>,
 }
@@ -16,7 +19,7 @@ impl Alike {
     pub(super) fn new<M: Model>(model: &M, part: &Part<'_, M>, list: &List) -> Self {
         let mut before = vec![NEVER; part.operations.len()];
         let classes = model.alike(part).unwrap_or_default();
-        // Of each class the last one that returned, and the last one that did not.
+        // For each class, the last change that returned and the last one that is pending.
         let mut last = vec![(NEVER, NEVER); classes.iter().max().map_or(0, |&class| class as usize + 1)];
         for (number, class) in (0..).zip(classes) {
             let traits = list.traits(number);
@@ -38,7 +41,7 @@ impl Alike {
         Self { before }
     }
 
-    /// The change that must be placed before `operation`; [`NEVER`] if there is none.
+    /// Returns the change that must be placed before `operation`, or [`NEVER`] if there is none.
     pub(super) fn before(&self, operation: u32) -> u32 {
         self.before[operation as usize]
     }

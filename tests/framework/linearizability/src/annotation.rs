@@ -1,15 +1,15 @@
-//! What the run did to the servers while the clients were busy.
+//! Events that affected the servers while the clients were running.
 
-/// Something that happened besides the operations: drawn in a lane of its own.
+/// An event other than an operation. The page draws annotations in a separate lane.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Annotation {
-    /// When it began, a stamp of the same [`Stamps`](super::Stamps) as the operations.
+    /// When the event began, as a stamp from the same [`Stamps`](super::Stamps) as the operations.
     pub at: u64,
-    /// When it ended; `None` for a moment without length.
+    /// When the event ended, or `None` if it was instantaneous.
     pub until: Option<u64>,
     /// One line for the reader, such as `partition {0, 1} | {2, 3, 4}`.
     pub text: String,
-    /// What sort of event it is: it chooses the colour.
+    /// The kind of event, which determines the colour.
     pub kind: AnnotationKind,
 }
 
@@ -29,7 +29,7 @@ pub enum AnnotationKind {
 }
 
 impl AnnotationKind {
-    /// The name that the page's style sheet knows.
+    /// Returns the name that the page's style sheet uses.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Partition => "partition",

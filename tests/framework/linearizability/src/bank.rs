@@ -1,18 +1,19 @@
 //! Accounts with balances: transfers between two of them, and reads of all at once, as in Jepsen's bank test.
 //!
-//! A transfer takes from one account what it gives to the other, so in every legal order the total stays the same, and no read may see half of a
-//! transfer.
+//! A transfer takes from one account what it gives to the other, so the total stays the same in
+//! every legal order, and no read may see half of a transfer.
 use super::model::Model;
 use super::part::Part;
 
-/// A bank. Accounts are known by their numbers: 0, 1, 2 and so on.
+/// A bank whose accounts are numbered from 0.
 ///
-/// Whether a balance may be negative is the store's own rule, and is not judged.
+/// The model does not check for negative balances, because that rule is up to the store.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BankModel {
-    /// What each account is called, for the reader. One without a name shows its number.
+    /// The display name of each account. An account without a name is shown by its number.
     pub names: Vec<String>,
-    /// What the accounts held before the first operation. `None` if nobody knows: then the first read determines it, which takes a longer search.
+    /// The balances before the first operation, or `None` if they are unknown. The first read then
+    /// determines them, which makes the search longer.
     pub opening: Option<Vec<i64>>,
 }
 
@@ -23,35 +24,37 @@ pub enum BankInput {
     Read,
     /// Take `amount` from one account and give it to another.
     Transfer {
-        /// The account that has less afterwards.
+        /// The account to debit.
         from: u32,
-        /// The account that has more.
+        /// The account to credit.
         to: u32,
-        /// How much.
+        /// The amount to transfer.
         amount: i64,
     },
 }
 
-/// The balances that a read saw, by number of the account; one that is missing at the end holds 0. `None` for transfers.
+/// The balances that a read saw, indexed by account, or `None` for a transfer. Accounts missing at
+/// the end hold 0.
 pub type BankOutput = Option<Vec<i64>>;
 
 /// What is known of the balances.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Balances {
-    /// All of them.
+    /// The balances themselves.
     Known(Vec<i64>),
-    /// By how much they have changed since the beginning.
+    /// Only the change of each balance since the start.
     Changed(Vec<i64>),
 }
 
-/// Without what holds nothing at the end, so that equal balances are equal.
+/// Removes trailing zeros, so that equal balances compare equal.
 fn trimmed(mut balances: Vec<i64>) -> Vec<i64> {
     let length = balances.iter().rposition(|balance| *balance != 0).map_or(0, |last| last + 1);
     balances.truncate(length);
     balances
 }
 
-/// The balances after a transfer. What overflows on the way comes back: only sums are ever compared.
+/// Returns the balances after a transfer. Wrapping on overflow is harmless, because only sums are
+/// compared.
 fn transferred(balances: &[i64], from: u32, to: u32, amount: i64) -> Vec<i64> {
     let mut balances = balances.to_vec();
     balances.resize(balances.len().max(from.max(to) as usize + 1), 0);
@@ -92,7 +95,7 @@ impl Model for BankModel {
     }
 
     fn only_reads(&self, input: &BankInput, _: &BankOutput) -> bool {
-        // As long as nobody knows what there was in the beginning, a read settles it.
+        // While the opening balances are unknown, a read changes the state by determining them.
         self.opening.is_some() && *input == BankInput::Read
     }
 

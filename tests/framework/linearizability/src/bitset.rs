@@ -1,13 +1,14 @@
 //! The set of placed operations, as words of 64 bits.
 //!
-//! Operations are numbered by call, and an operation cannot be placed long before those called earlier: the set is nearly always
-//! a run of full words, a few mixed words, and nothing after. Only the mixed words (the *window*) need to be hashed, compared and
-//! remembered, so the price of a state does not grow with the length of the history.
+//! Operations are numbered in call order, and an operation cannot be placed long before those
+//! called earlier. The set therefore nearly always consists of a run of full words, a few mixed
+//! words, and then empty words. Only the mixed words (the *window*) need to be hashed, compared and
+//! stored, so the cost of a state does not grow with the length of the history.
 
 const BITS: usize = u64::BITS as usize;
 
-/// A set of numbers below a fixed bound. Invariants: all words before `low` are full, all words from `high` on are empty,
-/// `low` and `high` are as tight as that allows, and `low <= high`.
+/// A set of numbers below a fixed bound. Invariants: all words before `low` are full, all words
+/// from `high` on are empty, `low` and `high` are as tight as that allows, and `low <= high`.
 #[derive(Clone, Debug)]
 pub struct Bitset {
     words: Vec<u64>,
@@ -16,7 +17,7 @@ pub struct Bitset {
 }
 
 impl Bitset {
-    /// The empty set of numbers below `bound`.
+    /// Creates an empty set for numbers below `bound`.
     pub fn new(bound: usize) -> Self {
         Self { words: vec![0; bound.div_ceil(BITS)], low: 0, high: 0 }
     }
@@ -41,12 +42,13 @@ impl Bitset {
         }
     }
 
-    /// True if `number` is in the set.
+    /// Returns whether `number` is in the set.
     pub fn contains(&self, number: usize) -> bool {
         self.words[number / BITS] >> (number % BITS) & 1 == 1
     }
 
-    /// The number of full words, and the words after them that distinguish this set from others. Equal windows mean equal sets.
+    /// Returns the number of leading full words and the window that follows them. Two sets are
+    /// equal if these are equal.
     pub fn window(&self) -> (usize, &[u64]) {
         (self.low, &self.words[self.low..self.high])
     }
@@ -57,7 +59,8 @@ mod tests {
     use super::*;
     use std::collections::{BTreeSet, HashMap};
 
-    /// Goal: the window names the set. Method: a walk through random sets, compared with a plain set.
+    /// Goal: the window identifies the set. Method: make random changes and compare with a plain
+    /// set.
     #[test]
     fn equal_windows_mean_equal_sets() {
         let mut bits = Bitset::new(200);
@@ -67,7 +70,7 @@ mod tests {
         let mut random = 1_u64;
         for _ in 0..20_000 {
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            // Mostly low numbers: full words at the front must come and go.
+            // Prefer low numbers, so that the first word can fill up and empty again.
             let number = (random >> 33) as usize % if random >> 63 == 0 { 70 } else { 200 };
             if plain.remove(&number) {
                 bits.clear(number);

@@ -1,89 +1,102 @@
-//! The verdict where the order of all that was seen is inferred from the answers: no search, two sorts and a walk.
+//! Decides a history without a search when the order of all observed changes can be inferred from
+//! the answers. This takes two sorts and a linear pass.
 //!
-//! Small histories in great numbers, judged by brute force as well, guard every change here: `cargo test -p linearizability inference`.
+//! After any change here, run `cargo test -p linearizability inference`, which compares the
+//! verdicts on many small histories with brute force.
 //!
 //! # What must stand together
 //!
-//! Say a read saw a Put and the Appends after it. Then between that Put and that read there is no other Put, no other Append, and
-//! each read there saw a beginning of the same value. So, in every legal order, the changes of an epoch that were seen, and the reads
-//! that saw them, stand together, in the order of their levels: a *block*. A change that nobody saw is a block by itself: it may stand
-//! anywhere between other blocks, since every block begins by forgetting what was before it. Only the block of the initial state cannot forget,
-//! and so comes first. The other way round, blocks in any order, with that one first, are legal for the model.
+//! Suppose that a read saw a Put and the Appends after it. Then no other Put or Append lies between
+//! that Put and that read, and each read in between saw a prefix of the same value. So in every
+//! legal order, the observed changes of an epoch and the reads that saw them are adjacent and
+//! sorted by level. They form a *block*. A change that no read saw is a block by itself. It may go
+//! anywhere between other blocks, because every block starts by overwriting the state. Only the
+//! block of the initial state overwrites nothing, so it comes first. Conversely, the model accepts
+//! the blocks in any order that has that block first.
 //!
 //! # When real time allows it
 //!
-//! Within a block: an operation must not have returned before one of an earlier level was called. That is checked by a walk along
-//! the levels ([`Blocks::levels_fit`]); reads of one level may go by call.
+//! Within a block, an operation must not have returned before an operation of an earlier level was
+//! called. One pass over the levels checks this ([`Blocks::levels_fit`]). Reads of the same level
+//! can be ordered by call.
 //!
-//! Between blocks: let `first_return` be the first return of any operation of a block, `last_call` the last call. Block A must
-//! come before block B exactly if `A.first_return < B.last_call`. This relation has a cycle exactly if it has one of two blocks
-//! (Gibbons and Korach 1997 for registers): in a longer cycle take the block M with the last `last_call`; each block X of the cycle
-//! has `X.first_return < successor(X).last_call <= M.last_call`, so all must come before M, and M before its own successor. So the
-//! blocks can be ordered exactly if no two of them must each come before the other:
-//! `A.first_return < B.last_call` and `B.first_return < A.last_call`. One of the two then is *stretched*, `first_return < last_call`
-//! (else `A.first_return < B.last_call < B.first_return < A.last_call < A.first_return`), and one walk over
+//! Between blocks, let `first_return` be the first return of any operation in a block, and
+//! `last_call` the last call. Block A must come before block B if and only if
+//! `A.first_return < B.last_call`. If this relation has a cycle, it has a cycle of two blocks
+//! (Gibbons and Korach 1997, for registers). To see this, take the block M with the latest
+//! `last_call` in a longer cycle. Each block X of the cycle has
+//! `X.first_return < successor(X).last_call <= M.last_call`, so all of them must come before M, and
+//! M must come before its own successor. The blocks can therefore be ordered if and only if no two
+//! of them must each come before the other, that is, no pair has `A.first_return < B.last_call` and
+//! `B.first_return < A.last_call`. In such a pair, at least one block is *stretched*, meaning
+//! `first_return < last_call`. (Otherwise
+//! `A.first_return < B.last_call < B.first_return < A.last_call < A.first_return`.) One pass over
 //! the moments finds such pairs ([`Blocks::do_not_cross`]).
 //!
 //! # The first operation that fits nowhere
 //!
-//! What was seen up to some moment is a history as well: operations that had not returned by then are pending, and
-//! changes that nobody had seen by then may be left out. If it has no legal order, no longer one has. So the moment from which on there is none
-//! is found by halving.
+//! The observations up to any moment also form a history. Operations that had not returned by then
+//! are pending, and changes that no read had seen by then may be left out. If such a prefix has no
+//! legal order, no longer prefix has one. A binary search therefore finds the first moment at which
+//! there is none.
 use super::inference::{End, INITIAL, Inferred};
 use super::model::Model;
 use super::part::{NEVER, Part};
 
-/// What the blocks say.
+/// The verdict that follows from the blocks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Finding {
     /// This order is legal.
     Ok(Vec<u32>),
-    /// None is. `order` is one of what was seen before `bad` returned; there is none of what was seen after.
+    /// No order is legal. `order` explains everything seen before `bad` returned, and no order
+    /// explains what was seen once it had returned.
     Illegal { bad: u32, order: Vec<u32> },
     /// Not enough could be inferred.
     Unclear,
 }
 
-/// Operations that stand together, at some moment.
+/// Operations that must be adjacent, as known at some moment.
 #[derive(Clone, Copy)]
 struct Block {
-    /// One more than a rank, so that there is a moment before all. [`NEVER`] if none has returned.
+    /// The rank of the first return plus one, so that 0 precedes every moment. [`NEVER`] if no
+    /// operation has returned.
     first_return: u32,
-    /// Likewise.
+    /// The rank of the last call plus one.
     last_call: u32,
     content: Content,
 }
 
 #[derive(Clone, Copy)]
 enum Content {
-    /// What was seen of an epoch, which begins and ends there in [`Blocks::seen`].
+    /// The observed part of an epoch, as a range in [`Blocks::seen`].
     Seen((usize, usize)),
-    /// A change that nobody saw.
+    /// A change that no read saw.
     Unseen(u32),
 }
 
-/// An operation as the walks need it.
+/// The data about one operation that the passes need.
 #[derive(Clone, Copy)]
 struct Seen {
     number: u32,
     epoch: u32,
-    /// Twice the level, and one more for a read: it comes after the change that it saw.
+    /// Twice the level, plus one for a read, which comes after the change that it saw.
     level: u32,
     call: u32,
     ret: u32,
     since: u32,
 }
 
-/// All that was inferred about a part, ready to be looked at from any moment.
+/// Everything inferred about a part, arranged so that any prefix of the history can be checked.
 struct Blocks<'a, M: Model> {
     part: &'a Part<'a, M>,
-    /// The operations that have a place, by place.
+    /// The operations whose place was inferred, sorted by place.
     seen: Vec<Seen>,
     /// Where each epoch begins and ends in `seen`.
     epochs: Vec<(usize, usize)>,
-    /// The changes that returned, by call.
+    /// The changes that returned, in call order.
     changes: Vec<Seen>,
-    /// For each moment the last call of the stretched blocks that have a return before it. Kept to be used again.
+    /// For each moment, the last call of the stretched blocks that have a return before it. This is
+    /// a field so that the buffer can be reused.
     reach: Vec<u32>,
 }
 
@@ -131,17 +144,18 @@ impl<'a, M: Model> Blocks<'a, M> {
         Self { part, seen, epochs, changes, reach: vec![0; part.moments() as usize + 2] }
     }
 
-    /// True if what was seen before the moment `now` has a legal order.
+    /// Returns whether everything seen before the moment `now` has a legal order.
     fn fit(&mut self, now: u32) -> bool {
         self.epochs.iter().all(|&epoch| self.levels_fit(epoch, now)) && self.do_not_cross(now)
     }
 
-    /// The operations of an epoch that were seen before `now`, in the order of their levels.
+    /// Returns the operations of an epoch that were seen before `now`, sorted by level.
     fn seen_before(&self, (begin, end): (usize, usize), now: u32) -> impl Iterator<Item = &Seen> {
         self.seen[begin..end].iter().filter(move |seen| seen.since < now)
     }
 
-    /// True if no operation of the epoch returned before one of an earlier level was called.
+    /// Returns whether no operation of the epoch returned before one of an earlier level was
+    /// called.
     fn levels_fit(&self, epoch: (usize, usize), now: u32) -> bool {
         let (mut level, mut last_call_below, mut last_call) = (0, 0, 0);
         self.seen_before(epoch, now).all(|seen| {
@@ -153,7 +167,7 @@ impl<'a, M: Model> Blocks<'a, M> {
         })
     }
 
-    /// The blocks as they were at `now`.
+    /// Returns the blocks as they were at `now`.
     fn at(&self, now: u32) -> Vec<Block> {
         let seen = self.epochs.iter().filter_map(|&epoch| self.block(epoch, now));
         let unseen = self.changes.iter().filter(|change| change.ret < now && change.since >= now);
@@ -165,9 +179,9 @@ impl<'a, M: Model> Blocks<'a, M> {
         .collect()
     }
 
-    /// The block of an epoch, if anything of it was seen before `now`.
+    /// Returns the block of an epoch, if any part of it was seen before `now`.
     fn block(&self, epoch: (usize, usize), now: u32) -> Option<Block> {
-        // As if what begins the initial epoch had returned before all else.
+        // Treat the initial epoch as if an operation had started it and returned before all others.
         let begun = if self.seen[epoch.0].epoch == INITIAL { 0 } else { NEVER };
         let mut block = Block { first_return: begun, last_call: 0, content: Content::Seen(epoch) };
         for seen in self.seen_before(epoch, now) {
@@ -179,14 +193,15 @@ impl<'a, M: Model> Blocks<'a, M> {
         (block.last_call > 0).then_some(block)
     }
 
-    /// True if no two blocks must each come before the other.
+    /// Returns whether no two blocks must each come before the other.
     fn do_not_cross(&mut self, now: u32) -> bool {
         let blocks = self.at(now);
         self.fill_reach(&blocks);
         let reach = |moment: u32| self.reach[moment as usize];
         blocks.iter().all(|block| {
             if block.is_stretched() {
-                // The other one begins before this one, and does not end before this one begins; or it finds this one so.
+                // Look for a stretched block that starts before this one and overlaps it. A block
+                // that starts later finds this one in the same way.
                 reach(block.first_return) <= block.first_return
             } else {
                 reach(block.last_call) <= block.first_return
@@ -194,7 +209,8 @@ impl<'a, M: Model> Blocks<'a, M> {
         })
     }
 
-    /// For each moment: the last call of all stretched blocks whose first return is before it.
+    /// Computes, for each moment, the last call of all stretched blocks whose first return is
+    /// before it.
     fn fill_reach(&mut self, blocks: &[Block]) {
         self.reach.fill(0);
         for block in blocks.iter().filter(|block| block.is_stretched()) {
@@ -207,10 +223,11 @@ impl<'a, M: Model> Blocks<'a, M> {
         }
     }
 
-    /// A legal order of what was seen before `now`, if there is one.
+    /// Returns a legal order of everything seen before `now`, assuming that one exists.
     ///
-    /// A stretched block stands where its last call is. Any other can stand where its own last call is; where that is within a stretched
-    /// one, right after that. So a block that must precede another one does.
+    /// Each block is placed at its last call. If the block is not stretched and that moment lies
+    /// within a stretched block, it is placed directly after that block. This puts every block
+    /// before those that it must precede.
     fn order(&mut self, now: u32) -> Vec<u32> {
         let blocks = self.at(now);
         self.fill_reach(&blocks);
@@ -232,7 +249,7 @@ impl<'a, M: Model> Blocks<'a, M> {
         order
     }
 
-    /// Finds the return from which on there is no legal order; there is none before `now`.
+    /// Finds the first return after which no legal order exists, given that none exists at `now`.
     fn first_misfit(&mut self, now: u32) -> Finding {
         let (mut fits, mut misfits) = (0, now);
         while misfits - fits > 1 {
@@ -250,7 +267,7 @@ impl<'a, M: Model> Blocks<'a, M> {
 }
 
 impl Block {
-    /// True if it cannot take place in one moment.
+    /// Returns whether the block's operations cannot all take effect at one moment.
     fn is_stretched(&self) -> bool {
         self.first_return < self.last_call
     }

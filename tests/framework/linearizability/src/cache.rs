@@ -1,7 +1,9 @@
-//! The configurations already explored: which operations are placed, and the state they lead to.
+//! The configurations already explored. A configuration is a set of placed operations and the state
+//! that they lead to.
 //!
-//! Lowe's addition to Wing and Gong. The key is the set *and* the state: with the set alone, an order that leads to another
-//! state would be dropped unseen, and legal histories accused. Equality is decided in full; hashes only find candidates.
+//! This is Lowe's addition to Wing and Gong's algorithm. The key is the set *and* the state. With
+//! the set alone, an order that leads to another state would be skipped, and legal histories would
+//! be rejected. Keys are compared in full; hashes only find candidates.
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 
@@ -13,20 +15,22 @@ pub type ConfigId = u32;
 /// The configuration before any operation is placed.
 pub const ROOT: ConfigId = 0;
 
-/// No configuration: the end of a chain.
+/// Marks the end of a chain of configurations.
 const NONE: ConfigId = u32::MAX;
 
-/// The set of placed operations: those that returned, and pending ones. (Apart, since few of the pending ones are placed: together they would
-/// not be a short window.)
+/// The placed operations, as two sets: those that returned and those that are pending. The sets are
+/// separate because few pending operations are placed, so a combined set would have a long window.
 pub type Placed<'a> = [&'a Bitset; 2];
 
-/// One explored configuration. `parent` and `operation` make all of them a tree: the path from the root to a configuration is the
-/// order that first led to it, so that partial orders need not be copied when they are found.
+/// One explored configuration. `parent` and `operation` link all configurations into a tree. The
+/// path from the root to a configuration is the order that first led to it, so partial orders do
+/// not have to be copied when they are found.
 #[derive(Debug)]
 struct Config<S> {
     state: S,
     full_words: [u32; 2],
-    /// Where the windows begin in the kept words, one after the other, and their lengths.
+    /// The offset in the cache's `words` of the two consecutive windows, whose lengths are in
+    /// `lengths`.
     begin: u32,
     lengths: [u32; 2],
     same_hash: ConfigId,
@@ -40,12 +44,13 @@ pub struct Cache<S> {
     configs: Vec<Config<S>>,
     words: Vec<u64>,
     newest: HashMap<u64, ConfigId, BuildHasherDefault<AsIs>>,
-    /// What the states take besides their places in `configs`, in bytes.
+    /// The heap memory of the states, in bytes, beyond their slots in `configs`.
     in_states: usize,
 }
 
 impl<S: Eq + Hash> Cache<S> {
-    /// A cache that knows the root only: `placed` is the empty set, `init` the initial state, which takes `size` bytes elsewhere.
+    /// Creates a cache that contains only the root. `placed` must be empty, and `init` is the
+    /// initial state, which uses `size` bytes of heap memory.
     pub fn new(placed: Placed<'_>, init: S, size: usize) -> Self {
         let mut cache =
             Self { configs: Vec::new(), words: Vec::new(), newest: HashMap::default(), in_states: 0 };
@@ -57,22 +62,23 @@ impl<S: Eq + Hash> Cache<S> {
         cache
     }
 
-    /// The number of configurations, the root not counted.
+    /// Returns the number of configurations, excluding the root.
     pub fn explored(&self) -> u64 {
         self.configs.len() as u64 - 1
     }
 
-    /// The state of a configuration.
+    /// Returns the state of a configuration.
     pub fn state(&self, id: ConfigId) -> &S {
         &self.configs[id as usize].state
     }
 
-    /// The memory in bytes that one more configuration can make necessary: a list that is full is copied to one twice as long.
+    /// Returns the peak memory in bytes that adding one more configuration may need. A full vector
+    /// is copied to one twice as large.
     pub fn memory(&self) -> usize {
         let list = |length: usize, capacity: usize, size: usize, reserve: usize| {
             (if length + reserve > capacity { 3 * capacity } else { capacity }) * size
         };
-        // A map has up to 16 places for 7 keys, and a byte more for each place.
+        // A hash map has up to 16 slots for 7 keys, and one control byte per slot.
         let place = (size_of::<(u64, ConfigId)>() + 1) * 16 / 7;
         list(self.configs.len(), self.configs.capacity(), size_of::<Config<S>>(), 1)
             + list(self.words.len(), self.words.capacity(), size_of::<u64>(), 1 << 10)
@@ -80,8 +86,8 @@ impl<S: Eq + Hash> Cache<S> {
             + self.in_states
     }
 
-    /// Remembers the configuration that placing `operation` after `parent` leads to. `None` if it is known. Its state takes
-    /// `size` bytes elsewhere.
+    /// Adds the configuration that results from placing `operation` after `parent`. Returns `None`
+    /// if it is already known. Its state uses `size` bytes of heap memory.
     pub fn insert(
         &mut self,
         placed: Placed<'_>,
@@ -113,7 +119,7 @@ impl<S: Eq + Hash> Cache<S> {
         Some(id)
     }
 
-    /// The operations from the root to `id`, in order.
+    /// Returns the operations from the root to `id`, in order.
     pub fn path(&self, id: ConfigId) -> Vec<u32> {
         let mut operations = Vec::new();
         let mut at = id;
@@ -147,7 +153,8 @@ impl<S: Eq + Hash> Cache<S> {
     }
 }
 
-/// A hash of set and state. Not seeded: the same history must take the same search on every run.
+/// Hashes a set and a state. The hash is not seeded, so that a history is searched in the same way
+/// on every run.
 fn fingerprint<S: Hash>(placed: Placed<'_>, state: &S) -> u64 {
     let mut hasher = Mixer::default();
     for (full_words, window) in placed.map(Bitset::window) {
@@ -158,7 +165,7 @@ fn fingerprint<S: Hash>(placed: Placed<'_>, state: &S) -> u64 {
     hasher.finish()
 }
 
-/// A quick hasher: rotate, xor and multiply for every word, one finalising shift.
+/// A fast hasher that rotates, xors and multiplies for every word, and finishes with one shift.
 #[derive(Default)]
 pub(super) struct Mixer(u64);
 
@@ -185,7 +192,7 @@ impl Hasher for Mixer {
     }
 }
 
-/// The keys of the map are hashes: hashing them again would only cost time.
+/// The identity hasher. The map's keys are already hashes, so hashing them again would waste time.
 #[derive(Default)]
 struct AsIs(u64);
 
@@ -207,7 +214,7 @@ impl Hasher for AsIs {
 mod tests {
     use super::*;
 
-    /// A state whose hash never helps: equality must do all the work.
+    /// A state whose hashes always collide, so that only equality distinguishes states.
     #[derive(Clone, Debug, PartialEq, Eq)]
     struct Clash(u32);
 
@@ -217,7 +224,8 @@ mod tests {
         }
     }
 
-    /// Goal: set and state are both part of the key, in full. Method: equal hashes, different states and sets.
+    /// Goal: both the set and the state are compared in full. Method: use different states and sets
+    /// with equal hashes.
     #[test]
     fn configurations_differ_by_set_and_state() {
         let (mut placed, mut pending) = (Bitset::new(100), Bitset::new(100));

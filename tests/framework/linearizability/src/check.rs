@@ -1,7 +1,9 @@
-//! The whole check: inference from the answers, then the search, in which parts take turns. The first illegal part ends it.
+//! The top-level check. It first infers what it can from the answers, and then searches the
+//! remaining parts in turns. The first illegal part ends the check.
 //!
-//! Turns instead of threads: the outcome does not depend on scheduling, and one core is enough. Most parts of a real history are
-//! decided in their first turn or two, so a part that explodes gets its turns at the end, alone.
+//! Turns are used instead of threads so that the outcome does not depend on scheduling and one core
+//! is enough. Most parts of a real history are decided in their first turn or two, so a part whose
+//! search explodes gets its turns at the end, alone.
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 use std::time::Instant;
@@ -20,12 +22,12 @@ pub(super) const MOVES_PER_TURN: u64 = 1_024;
 
 /// Decides whether `history` is linearizable with respect to `model`.
 ///
-/// The operations may be in any order. The report is a function of the arguments as long as the wall time of the budget is
-/// not reached.
+/// The operations may be in any order. The report depends only on the arguments, unless the
+/// budget's wall time runs out.
 ///
 /// # Panics
 ///
-/// If an operation returned before it was called.
+/// Panics if an operation returned before it was called.
 pub fn check<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], budget: &Budget) -> Report {
     let begin = Instant::now();
     let (mut is_illegal, mut limit) = (false, None);
@@ -58,7 +60,7 @@ pub fn check<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], bu
     Report { verdict, parts, states_explored, stopped_by }
 }
 
-/// The parts by key: where the operations of each are in the history.
+/// Splits the history by key. Returns each key with the indices of its operations.
 fn partition<'a, M: Model>(
     model: &M,
     history: &'a [Operation<M::Input, M::Output>],
@@ -77,7 +79,7 @@ fn partition<'a, M: Model>(
     parts
 }
 
-/// What became of a part.
+/// A part that is either decided or being searched.
 enum Look<'a, M: Model> {
     Decided(PartReport),
     Searched(Box<Search<'a, M>>),
@@ -98,7 +100,8 @@ impl<M: Model> Look<'_, M> {
         }
     }
 
-    /// What was found. If the first operation that fits nowhere is still to be found, that may take so many states.
+    /// Returns the part's report. If the first operation that fits nowhere is not known yet,
+    /// finding it may explore up to `states_max` states.
     fn into_report(self, model: &M, states_max: u64) -> PartReport {
         let search = match self {
             Self::Decided(report) => return report,
@@ -123,7 +126,7 @@ impl<M: Model> Look<'_, M> {
     }
 }
 
-/// Decides a part by inference from its answers, or gets ready to search it.
+/// Decides a part by inference from its answers, or prepares a search.
 fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
     let finding = model.infer(&part).map_or(Finding::Unclear, |inferred| decide(model, &part, &inferred));
     match finding {
@@ -154,8 +157,8 @@ fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
     }
 }
 
-/// Advances all searches in turn, until all are decided, one is illegal, or the budget is spent. Returns the explored states, and the limit
-/// that was reached.
+/// Advances all searches in turn until all are decided, one is illegal, or the budget is spent.
+/// Returns the number of explored states and the limit that was reached, if any.
 fn take_turns<M: Model>(looks: &mut [Look<'_, M>], budget: &Budget, begin: Instant) -> (u64, Option<Limit>) {
     let mut explored = 0;
     let mut memory: usize = looks.iter().map(Look::memory).sum();

@@ -1,4 +1,5 @@
-//! More about an illegal history: which operation is the first that fits nowhere, and what other orders got nearly as far.
+//! Explains an illegal history by finding the first operation that fits nowhere, and other orders
+//! that got nearly as far.
 use super::check::MOVES_PER_TURN;
 use super::history::Operation;
 use super::model::Model;
@@ -6,17 +7,19 @@ use super::part::Part;
 use super::report::{PartReport, Report, Verdict};
 use super::search::Search;
 
-/// How many of the operations before the one that fits nowhere are placed again, to see what else could have been.
+/// The number of operations before the one that fits nowhere that are reordered to find
+/// alternatives.
 const NEAR: usize = 200;
 
-/// How many states may be explored for that: some milliseconds.
+/// The number of states that this may explore, which takes a few milliseconds.
 const STATES: u64 = 5_000;
 
 /// How much memory the search for the first operation that fits nowhere may take at a time, in bytes.
 const MEMORY: usize = 200 << 20;
 
-/// The same report, with more [`linearizations`](PartReport::linearizations) of the part that made the history illegal, if it was decided without a
-/// search: orders of what happened shortly before [`first_bad`](PartReport::first_bad) returned.
+/// Returns a copy of the report with more [`linearizations`](PartReport::linearizations) for the
+/// illegal part, if that part was decided without a search. They are alternative orders of what
+/// happened shortly before [`first_bad`](PartReport::first_bad) returned.
 pub fn explain<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], report: &Report) -> Report {
     let mut report = report.clone();
     let illegal = report.parts.iter_mut().find(|part| part.verdict == Verdict::Illegal);
@@ -45,7 +48,7 @@ fn add_orders<M: Model>(
         far.iter().for_each(|&index| is_far[index] = true);
         move |index: usize| is_far[index]
     };
-    // What stayed open for long, and was not needed, is not needed now.
+    // Skip operations that stayed open for a long time and that the best order did not need.
     let since =
         if far.is_empty() { 0 } else { near.iter().map(|&index| history[index].call).min().unwrap_or(0) };
     let is_near = |&index: &usize| {
@@ -53,7 +56,7 @@ fn add_orders<M: Model>(
         !is_far(index) && call <= history[bad].ret && (call >= since || ret <= history[bad].ret)
     };
     let indices = report.operations.iter().copied().filter(is_near).map(|index| index as u32).collect();
-    // By a search that gives nothing up early: it is about the orders that fail.
+    // Search without pruning, because the orders that fail are the ones of interest.
     let unaided = Unaided(model);
     let mut search = Search::new(&unaided, Part::new(history, report.key.as_deref(), indices), state);
     while search.verdict().is_none() && search.explored() <= STATES {
@@ -73,16 +76,17 @@ fn add_orders<M: Model>(
     report.set_first_bad(bad, best);
 }
 
-/// Finds the first operation of `part` that fits nowhere: a number, and an order of all that was seen before it returned. There is no
-/// order of what was seen up to the moment `misfit`. `None` if that takes more than so many states.
+/// Finds the first operation of `part` that fits nowhere, given that the history up to the moment
+/// `misfit` has no legal order. Returns its number and an order of everything seen before it
+/// returned, or `None` if that takes more than `states_max` states.
 pub(super) fn first_misfit<M: Model>(
     model: &M,
     part: &Part<'_, M>,
     misfit: u32,
     states_max: u64,
 ) -> Option<(u32, Vec<u32>)> {
-    // Something fits before `fits`, nothing after `misfits`. Mostly the return that is looked for is the one that is known already; if it is
-    // not, the interval is halved as well.
+    // The history is legal before `fits` and illegal after `misfits`. Usually the return at
+    // `misfits` is the one sought, so it is tried first. If it is not, the interval is also halved.
     let (mut fits, mut misfits) = (0, misfit);
     let mut left = states_max;
     loop {
@@ -102,7 +106,8 @@ pub(super) fn first_misfit<M: Model>(
     }
 }
 
-/// An order of all that was seen before the moment `now`, or an earlier moment from which on there is none.
+/// Returns an order of everything seen before the moment `now`, or else an earlier moment from
+/// which on no order exists.
 fn order_before<M: Model>(
     model: &M,
     part: &Part<'_, M>,
@@ -120,7 +125,7 @@ fn order_before<M: Model>(
     }
 }
 
-/// A model without what makes a search shorter, but for its reads.
+/// Wraps a model and disables all its search optimizations except for placing reads first.
 pub(super) struct Unaided<'a, M>(pub(super) &'a M);
 
 impl<M: Model> Model for Unaided<'_, M> {

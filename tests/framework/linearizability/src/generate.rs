@@ -1,4 +1,4 @@
-//! Histories made from a seed: for benchmarks, and for trying the checker.
+//! Generates histories from a seed, for benchmarks and for testing the checker.
 use std::collections::BTreeMap;
 
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
@@ -6,33 +6,33 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use super::history::Operation;
 use super::kv::{Input, Op, Output};
 
-/// What a generated history looks like.
+/// The parameters of a generated history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shape {
-    /// Clients, each with one operation at a time.
+    /// The number of clients. Each runs one operation at a time.
     pub clients: usize,
-    /// Operations of all clients together.
+    /// The total number of operations.
     pub operations: usize,
-    /// Keys, chosen evenly.
+    /// The number of keys, which are chosen uniformly.
     pub keys: usize,
-    /// How many in a hundred calls get no answer. Half of those take effect, soon or late; a Get without an answer is not
-    /// recorded.
+    /// The percentage of calls that get no answer. Half of those take effect after a random delay.
+    /// A Get without an answer is not recorded.
     pub lost: u32,
-    /// Same seed, same history.
+    /// The random seed. The same seed gives the same history.
     pub seed: u64,
 }
 
 impl Default for Shape {
-    /// What the labs' tests have: ten clients and keys, no answer lost.
+    /// Resembles the labs' tests: ten clients, ten keys, and no lost answers.
     fn default() -> Self {
         Self { clients: 10, operations: 10_000, keys: 10, lost: 0, seed: 1 }
     }
 }
 
-/// For how many moments a request whose answer is lost may be under way.
+/// The maximum delay, in moments, before an unanswered request takes effect.
 const LATE_MAX: u64 = 1_000;
 
-/// An operation under way.
+/// An operation in progress.
 struct Open {
     input: Input,
     call: u64,
@@ -40,8 +40,10 @@ struct Open {
     output: Option<Output>,
 }
 
-/// A linearizable key/value history: clients call, a store executes at some later moment, they return. Half of the
-/// operations append, one in ten puts, the rest get, as in the labs' random-keys tests; all values written are distinct.
+/// Generates a linearizable key/value history. Clients call, a store executes each operation at
+/// some later moment, and then the call returns. As in the labs' random-keys tests, half of the
+/// operations are Appends, a tenth are Puts, and the rest are Gets. All written values are
+/// distinct.
 pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
     let mut random = SmallRng::seed_from_u64(shape.seed);
     let mut store = vec![String::new(); shape.keys];
@@ -83,11 +85,12 @@ pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
     history
 }
 
-/// The same with one wrong answer, about the middle: a Get that misses the last character of what it read.
+/// Generates a history with one wrong answer near the middle: a Get whose value lacks its last
+/// character.
 ///
 /// # Panics
 ///
-/// If no Get read anything.
+/// Panics if no Get read anything.
 pub fn illegal(shape: &Shape) -> Vec<Operation<Input, Output>> {
     let mut history = linearizable(shape);
     let middle = history.len() / 2;
@@ -96,12 +99,13 @@ pub fn illegal(shape: &Shape) -> Vec<Operation<Input, Output>> {
     history
 }
 
-/// The same with one stale answer, after that share of the operations (0 to 1): a Get reads once more what an earlier one read, though a later
-/// one, which ended before it began, has read something else.
+/// Generates a history with one stale answer after the fraction `share` (0 to 1) of the operations.
+/// A Get returns the same value as an earlier Get, although a Get between the two has read another
+/// value.
 ///
 /// # Panics
 ///
-/// If there are no such three Gets behind the place.
+/// Panics if there are no three such Gets after that point.
 pub fn stale(shape: &Shape, share: f64) -> Vec<Operation<Input, Output>> {
     let mut history = linearizable(shape);
     let from = (history.len() as f64 * share) as usize;

@@ -1,8 +1,9 @@
-//! What clients did, and when.
+//! The operations that clients performed, and their times.
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The return stamp of an operation whose outcome nobody saw: it may have taken effect at any time after its call, or never.
+/// The return stamp of an operation whose outcome is unknown. It may have taken effect at any time
+/// after its call, or never.
 pub const PENDING: u64 = u64::MAX;
 
 /// One operation of one client.
@@ -11,11 +12,11 @@ pub const PENDING: u64 = u64::MAX;
 /// anywhere after its call, or leave it out. A *read* without an answer constrains nothing, so do not record it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
-    /// The caller: the lane of the page. Any number; the checker does not look at it.
+    /// The calling client, which selects the lane on the page. The checker ignores it.
     pub client: usize,
-    /// What was asked.
+    /// The request.
     pub input: I,
-    /// What came back.
+    /// The answer.
     pub output: O,
     /// Stamp taken before the request was sent.
     pub call: u64,
@@ -24,31 +25,33 @@ pub struct Operation<I, O> {
 }
 
 impl<I, O> Operation<I, O> {
-    /// An operation that was called and never answered. `output` must be one that the model accepts in every state.
+    /// Creates an operation that was called and never answered. The model must accept `output` in
+    /// every state.
     pub fn pending(client: usize, input: I, output: O, call: u64) -> Self {
         Self { client, input, output, call, ret: PENDING }
     }
 
-    /// True if nobody saw this operation return.
+    /// Returns whether this operation was never seen to return.
     pub fn is_pending(&self) -> bool {
         self.ret == PENDING
     }
 }
 
-/// A counter that orders calls and returns: no two stamps are equal.
+/// A counter that orders calls and returns. No two stamps are equal.
 ///
-/// A clock is not enough. In virtual time many events share one instant, and operations that share an instant count as
-/// concurrent: a stale read that begins the moment a write ends would be excused.
+/// A clock is not enough. In virtual time many events share one instant, and operations that share
+/// an instant count as concurrent, so a stale read that begins just as a write ends would be
+/// accepted.
 #[derive(Clone, Debug, Default)]
 pub struct Stamps(Arc<AtomicU64>);
 
 impl Stamps {
-    /// A new counter; clones of it count on together.
+    /// Creates a counter. Its clones share the same count.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The next stamp, greater than all before: 1, 2, 3, …
+    /// Returns the next stamp, which is greater than all earlier ones: 1, 2, 3, …
     pub fn next(&self) -> u64 {
         // SeqCst: stamps taken by different threads must agree with the order in which the threads saw each other's effects.
         self.0.fetch_add(1, Ordering::SeqCst) + 1

@@ -1,12 +1,14 @@
-//! What answers imply for the order: which operation came directly before which.
+//! Records what the answers imply about the order, namely which operation directly preceded which.
 //!
-//! A read of a value that grows by appending shows the whole order of the appends in it (the idea of Elle, Kingsbury and Alvaro
-//! 2020). A [`Model`](super::Model) that can take its answers apart says so here, one answer after the other, by return; what follows from
-//! it is the business of `blocks`.
+//! A read of a value that grows by appending reveals the order of all the appends in it (the idea
+//! of Elle, Kingsbury and Alvaro 2020). A [`Model`](super::Model) that can decompose its answers
+//! records the result here, one answer at a time in return order. The `blocks` module draws the
+//! conclusions.
 //!
-//! An *epoch* begins with an operation that forgets the state before it (a Put), or with the initial state. A *level* is the number of
-//! operations since then that have changed it. A model may only record what is so in **every** legal order: the read of `x` saw
-//! just this Put and just these Appends after it, because no others spell its value.
+//! An *epoch* begins with the initial state or with an operation that overwrites the state (a Put).
+//! A *level* is the number of changes since then. A model may only record facts that hold in
+//! **every** legal order. For example, the read of `x` saw exactly this Put and these Appends after
+//! it, because no other combination produces its value.
 use super::part::NEVER;
 
 /// The place of an operation: its epoch, and its level there. A read has the level of the last change that it saw.
@@ -14,14 +16,14 @@ use super::part::NEVER;
 pub struct Place {
     /// The number of the epoch.
     pub epoch: u32,
-    /// How many changes after the epoch's begin; the begin has 0.
+    /// The number of changes since the epoch began. The operation that begins it has level 0.
     pub level: u32,
 }
 
-/// The epoch of the initial state. Nothing begins it, so it comes before everything else.
+/// The epoch of the initial state. No operation begins it, so it comes before all others.
 pub const INITIAL: u32 = 0;
 
-/// The place of a read of the initial state, and what the first change of it follows.
+/// The place of a read of the initial state, which is also the place that the first change follows.
 pub const START: Place = Place { epoch: INITIAL, level: 0 };
 
 /// What was inferred so far about one part.
@@ -34,14 +36,15 @@ pub struct Inferred {
     end: End,
 }
 
-/// How far the answers could be taken apart.
+/// How far the answers could be decomposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// All of them.
+    /// All answers were decomposed.
     All,
-    /// What this operation saw contradicts what was inferred before, or nothing can make it.
+    /// This operation's answer contradicts earlier inferences, or no combination of changes
+    /// produces it.
     Impossible(u32),
-    /// This operation can have seen different changes: nothing is inferred from here on.
+    /// This operation's answer is ambiguous, so inference stopped here.
     Unclear(u32),
 }
 
@@ -50,7 +53,7 @@ pub enum End {
 pub struct Contradiction;
 
 impl Inferred {
-    /// Nothing is inferred yet about so many operations.
+    /// Creates an empty record for this many operations.
     pub fn new(operations: usize) -> Self {
         Self {
             places: vec![None; operations],
@@ -60,8 +63,8 @@ impl Inferred {
         }
     }
 
-    /// `change`, an operation that forgets what was before it, begins an epoch. `since` is the rank of the return that shows
-    /// it (the first one, if several do). Returns its place.
+    /// Records that `change`, which overwrites the state, begins an epoch, and returns its place.
+    /// `since` is the rank of the first return that reveals it.
     pub fn begins(&mut self, change: u32, since: u32) -> Result<Place, Contradiction> {
         match self.places[change as usize] {
             Some(place) if place.level == 0 => Ok(place),
@@ -75,7 +78,7 @@ impl Inferred {
         }
     }
 
-    /// `change` comes after `before`, with no other change between. Returns its place.
+    /// Records that `change` is the next change after `before`, and returns its place.
     pub fn follows(&mut self, before: Place, change: u32, since: u32) -> Result<Place, Contradiction> {
         let place = Place { epoch: before.epoch, level: before.level + 1 };
         let height = &mut self.heights[place.epoch as usize];
@@ -90,27 +93,29 @@ impl Inferred {
         }
     }
 
-    /// `read`, which changes nothing, saw the state after the change at `last`. `since` is the rank of its return.
+    /// Records that `read` saw the state after the change at `last`. `since` is the rank of the
+    /// read's return.
     pub fn saw(&mut self, read: u32, last: Place, since: u32) {
         self.put(read, last, since);
     }
 
-    /// Nothing more will be inferred.
+    /// Records why inference has ended.
     pub fn ends(&mut self, end: End) {
         self.end = end;
     }
 
-    /// How far the answers could be taken apart.
+    /// Returns how far the answers could be decomposed.
     pub fn end(&self) -> End {
         self.end
     }
 
-    /// The operation's place, if it was inferred.
+    /// Returns the operation's place, if it was inferred.
     pub fn place(&self, operation: u32) -> Option<Place> {
         self.places[operation as usize]
     }
 
-    /// The rank of the return that showed the operation's place; [`NEVER`] if none did.
+    /// Returns the rank of the return that revealed the operation's place, or [`NEVER`] if none
+    /// did.
     pub fn since(&self, operation: u32) -> u32 {
         self.since[operation as usize]
     }

@@ -23,15 +23,15 @@ pub enum Op {
 /// One request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
-    /// What to do.
+    /// The operation.
     pub op: Op,
-    /// With which key.
+    /// The key.
     pub key: String,
-    /// What to put or append; unused for Get.
+    /// The value to put or append; unused for Get.
     pub value: String,
 }
 
-/// What a Get read; anything for Put and Append.
+/// The value that a Get read. It is ignored for Put and Append.
 pub type Output = String;
 
 impl Model for KvModel {
@@ -70,7 +70,7 @@ impl Model for KvModel {
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|input, output| match input.op {
             Op::Get => (input.op, output.as_str()),
-            // What they answer says nothing.
+            // Their answers carry no information.
             Op::Put | Op::Append => (input.op, input.value.as_str()),
         }))
     }

@@ -1,41 +1,48 @@
-//! Was this history possible? A linearizability checker for what clients saw.
+//! A linearizability checker, which decides whether the history that clients observed was possible.
 //!
 //! # The question
 //!
-//! A history is a list of operations, each with its input, its output, and the two moments between which it took effect
-//! ([`Operation`]). It is *linearizable* if one order of all operations exists that puts A before B whenever A returned before B
-//! was called, and that a sequential specification ([`Model`]) accepts, output for output, from its initial state (Herlihy and
-//! Wing, 1990). Two operations whose intervals touch are concurrent: with a clock that can stand still, the other reading
-//! would accuse correct systems. So that ties never hide a violation either, take the stamps from [`Stamps`].
+//! A history is a list of operations, each with its input, its output, and the two moments between
+//! which it took effect ([`Operation`]). It is *linearizable* if there is an order of all
+//! operations that puts A before B whenever A returned before B was called, and in which a
+//! sequential specification ([`Model`]) produces the same outputs from its initial state (Herlihy
+//! and Wing, 1990). Two operations whose intervals touch count as concurrent, because otherwise a
+//! clock that does not advance between events would make correct systems fail. Take the stamps from
+//! [`Stamps`] so that ties cannot hide a violation either.
 //!
 //! # The answer
 //!
-//! [`check()`] says [`Verdict::Ok`], [`Verdict::Illegal`] or [`Verdict::Unknown`]. The last one means that the [`Budget`] was spent; it
-//! is never a pass. The [`Report`] explains an illegal history: how far an order can be found, and the first operation
-//! that fits into none. [`explain()`] looks for more such orders, [`write_html`] draws them.
+//! [`check()`] returns [`Verdict::Ok`], [`Verdict::Illegal`] or [`Verdict::Unknown`]. The last
+//! means that the [`Budget`] was spent, and never counts as a pass. For an illegal history, the
+//! [`Report`] shows how far a legal order extends and names the first operation that fits into
+//! none. [`explain()`] looks for more such orders, and [`write_html`] draws them.
 //!
 //! # Inference from answers
 //!
-//! A read of a value that was appended to shows in which order; if what was written differs, that is enough to decide a history of any length
-//! without a search ([`inference`], `blocks`, `spelling`). Where it is not, the order is searched.
+//! A read of a value built by appends reveals the order of those appends. If the written values are
+//! distinct, that is enough to decide a history of any length without a search ([`inference`],
+//! `blocks`, `spelling`). Otherwise the checker searches for an order.
 //!
 //! # How the order is searched
 //!
-//! Wing and Gong (1993): try, as the next operation, each one that was called before anything still unplaced returned; go back
-//! when nothing fits ([`list`], [`search`]). Lowe (2017): remember every pair of *set of placed operations* and *state*, since
-//! two prefixes with the same pair have the same future ([`cache`], [`bitset`]). A read that fits is placed at once and stays, since
-//! it changes nothing for what follows ([`Model::only_reads`]); what else need not be tried is in [`search`]. Herlihy and Wing's locality, Horn and
-//! Kroening (2015): a key/value history is linearizable if every key's history is, so keys are searched
-//! apart ([`Model::partition`]). All of them advance together, a slice at a time, and the first illegal one ends the
-//! check ([`mod@check`]); a hard key cannot hide an easy one.
+//! The search follows Wing and Gong (1993). As the next operation, it tries each one that was
+//! called before any unplaced operation returned, and it backtracks when none fits ([`list`],
+//! [`search`]). Following Lowe (2017), it remembers every pair of *set of placed operations* and
+//! *state*, because two prefixes with the same pair have the same future ([`cache`], [`bitset`]). A
+//! read that fits is placed at once and never moved, because it does not affect later operations
+//! ([`Model::only_reads`]). [`search`] lists the other pruning rules. A key/value history is
+//! linearizable if every key's history is (Herlihy and Wing's locality; Horn and Kroening, 2015),
+//! so keys are searched separately ([`Model::partition`]). The searches take turns, and the first
+//! illegal key ends the check ([`mod@check`]), so a hard key cannot hide an easy one.
 //!
 //! # Models
 //!
-//! There is one for keys with texts ([`kv`]), for registers and sets ([`register`]) and for accounts ([`bank`]). For another store, write a
-//! [`Model`]: `examples/queue.rs` does so in fifty lines.
+//! There are models for keys with string values ([`kv`]), for registers and sets ([`register`]) and
+//! for accounts ([`bank`]). For another store, write a [`Model`], as `examples/queue.rs` does in
+//! fifty lines.
 //!
-//! This crate must not know whose history it is: it stands on nothing of ours, and any store can use it. Start reading at [`mod@check`], then
-//! [`search`].
+//! This crate must stay independent of the system under test. It depends on no other crate of this
+//! workspace, and any store can use it. Start reading at [`mod@check`], then [`search`].
 mod alike;
 mod annotation;
 pub mod bank;

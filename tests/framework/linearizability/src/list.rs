@@ -1,11 +1,13 @@
-//! What is still to be placed, in the orders in which the search asks for it: rings with O(1) removal and O(1) undoing of it.
+//! The operations that are still to be placed, in each order that the search needs. They are kept
+//! in rings with O(1) removal and O(1) undo.
 //!
-//! An unlinked node keeps its own two pointers, so undoing removals in reverse order needs nothing but them (Knuth's
-//! *dancing links*).
+//! An unlinked node keeps its own two pointers, which is all that is needed to undo removals in
+//! reverse order (Knuth's *dancing links*).
 use super::model::Model;
 use super::part::{NEVER, Part};
 
-/// A doubly linked ring of some of the numbers below a bound. The bound itself is its end: it comes after the last and before the first.
+/// A doubly linked ring of some of the numbers below a bound. The bound itself is the sentinel,
+/// which comes after the last number and before the first.
 #[derive(Debug)]
 pub struct Ring {
     next: Vec<u32>,
@@ -13,7 +15,7 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// A ring of these numbers below `bound`, in this order.
+    /// Creates a ring of these numbers below `bound`, in this order.
     pub fn new(bound: u32, numbers: impl Iterator<Item = u32>) -> Self {
         let mut ring =
             Self { next: vec![bound; bound as usize + 1], previous: vec![bound; bound as usize + 1] };
@@ -28,17 +30,17 @@ impl Ring {
         ring
     }
 
-    /// The number that comes after all others.
+    /// Returns the sentinel, which comes after all other numbers.
     pub fn end(&self) -> u32 {
         self.next.len() as u32 - 1
     }
 
-    /// The first number left; the end if there is none.
+    /// Returns the first remaining number, or the sentinel if there is none.
     pub fn first(&self) -> u32 {
         self.after(self.end())
     }
 
-    /// The number after `number`.
+    /// Returns the number after `number`.
     pub fn after(&self, number: u32) -> u32 {
         self.next[number as usize]
     }
@@ -56,7 +58,7 @@ impl Ring {
     }
 }
 
-/// What a moment stands for; the number is the operation's, counted by call.
+/// The event at a moment. It holds the operation's number in call order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     /// The operation was called.
@@ -65,7 +67,7 @@ pub enum Event {
     Return(u32),
 }
 
-/// What the search must know of each operation.
+/// The properties of an operation that matter to the search.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traits {
     /// It never returned.
@@ -76,26 +78,26 @@ pub struct Traits {
     pub forgets: bool,
 }
 
-/// All operations not yet placed. Reads that never returned say nothing, and are not there.
+/// All operations not yet placed. Reads that never returned constrain nothing and are omitted.
 #[derive(Debug)]
 pub struct List {
-    /// For each moment twice the number of the operation, and one more for its return.
+    /// For each moment, twice the number of its operation, plus one if it is the return.
     events: Vec<u32>,
     call: Vec<u32>,
     ret: Vec<u32>,
     traits: Vec<Traits>,
-    /// The moments of those that returned, by rank.
+    /// The calls and returns of the operations that returned, by rank.
     pub moments: Ring,
-    /// Those that never returned, by call.
+    /// The operations that never returned, in call order.
     pub pending: Ring,
-    /// Reads, by return.
+    /// The reads, in return order.
     pub reads: Ring,
-    /// Those that forget, by call.
+    /// The operations that overwrite the state, in call order.
     pub forgets: Ring,
 }
 
 impl List {
-    /// All operations of a part.
+    /// Creates a list of all operations of a part.
     pub fn new<M: Model>(model: &M, part: &Part<'_, M>) -> Self {
         let operations = part.operations.len() as u32;
         let traits: Vec<_> = (0..operations)
@@ -127,18 +129,18 @@ impl List {
         }
     }
 
-    /// What a moment stands for.
+    /// Returns the event at a moment.
     pub fn event(&self, moment: u32) -> Event {
         let event = self.events[moment as usize];
         if event.is_multiple_of(2) { Event::Call(event / 2) } else { Event::Return(event / 2) }
     }
 
-    /// What the search must know of an operation.
+    /// Returns the properties of an operation.
     pub fn traits(&self, operation: u32) -> Traits {
         self.traits[operation as usize]
     }
 
-    /// Takes an operation out.
+    /// Removes an operation from all rings.
     pub fn lift(&mut self, operation: u32) {
         let Traits { is_pending, reads, forgets } = self.traits(operation);
         if is_pending {

@@ -1,63 +1,68 @@
-//! The sequential specification: what one client alone would see.
+//! The sequential specification, which describes what a single client would see.
 use std::fmt::Debug;
 use std::hash::Hash;
 
 use super::inference::Inferred;
 use super::part::Part;
 
-/// What the service does when operations come one after the other.
+/// The behaviour of a service when operations run one at a time.
 pub trait Model: Sized {
     /// Everything later outputs depend on. Cloned, hashed and compared for every explored state, so keep all three cheap.
     type State: Clone + Eq + Hash + Debug;
-    /// What a client asks.
+    /// A client's request.
     type Input: Clone + Debug;
-    /// What it is answered.
+    /// The answer to a request.
     type Output: Clone + Debug;
 
     /// The state before the first operation (of every part, if the history is partitioned).
     fn init(&self) -> Self::State;
 
-    /// The state after `input` was answered by `output`. `None`: this output is illegal in this state.
+    /// Returns the state after `input` was answered with `output`, or `None` if this output is
+    /// illegal in this state.
     fn step(&self, state: &Self::State, input: &Self::Input, output: &Self::Output) -> Option<Self::State>;
 
-    /// The key of the independent part this operation belongs to. Operations of different parts must not influence each
-    /// other. Default: one part.
+    /// Returns the key of the independent part that this operation belongs to. Operations in
+    /// different parts must not affect each other. By default there is one part.
     fn partition<'a>(&self, input: &'a Self::Input) -> Option<&'a str> {
         let _ = input;
         None
     }
 
-    /// True if this operation, answered so, never changes any state in which the answer is legal. Not needed for the verdict,
-    /// but it makes the search much shorter: where such an operation fits, no other place for it needs to be tried.
+    /// Returns true if this operation with this answer never changes a state in which the answer is
+    /// legal. This is optional, but it makes the search much shorter, because where such an
+    /// operation fits, no other position has to be tried.
     fn only_reads(&self, input: &Self::Input, output: &Self::Output) -> bool {
         let _ = (input, output);
         false
     }
 
-    /// True if this operation, answered so, is legal in every state, and leads to the same state from each. Not needed for the verdict: the
-    /// search then looks for what later reads demand (see [`can_become`](Self::can_become)), and leaves out what is
-    /// forgotten unseen.
+    /// Returns true if this operation with this answer is legal in every state and always leads to
+    /// the same state, as an overwrite does. This is optional. It lets the search look ahead to
+    /// what later reads require (see [`can_become`](Self::can_become)) and skip changes that are
+    /// overwritten unseen.
     fn forgets(&self, input: &Self::Input, output: &Self::Output) -> bool {
         let _ = (input, output);
         false
     }
 
-    /// False only if no operations, among which none [`forgets`](Self::forgets), lead from `state` to one in which this read
-    /// ([`only_reads`](Self::only_reads)) is legal. Not needed for the verdict: such states are given up at once.
+    /// Returns false only if this read ([`only_reads`](Self::only_reads)) cannot become legal from
+    /// `state` without an operation that [`forgets`](Self::forgets). This is optional. The search
+    /// abandons such states at once.
     fn can_become(&self, state: &Self::State, input: &Self::Input, output: &Self::Output) -> bool {
         let _ = (state, input, output);
         true
     }
 
-    /// Numbers the operations of `part` so that two with the same number can stand for each other: legal in the same states, and leading
-    /// to the same. Not needed for the verdict: of such operations, the search tries one order only. `None`: unknown.
+    /// Assigns a class to each operation of `part`, or returns `None` if classes are unknown.
+    /// Operations of one class must be interchangeable: legal in the same states, and leading to
+    /// the same states. This is optional. The search tries only one order of such operations.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         let _ = part;
         None
     }
 
-    /// What the answers in `part` imply for the order of its operations, in **every** legal order. `None`: nothing that
-    /// spares the search. See [`inference`](super::inference).
+    /// Returns what the answers in `part` imply about **every** legal order of its operations, or
+    /// `None` if they imply nothing that avoids the search. See [`inference`](super::inference).
     fn infer(&self, part: &Part<'_, Self>) -> Option<Inferred> {
         self.tell(part)
     }
@@ -69,16 +74,16 @@ pub trait Model: Sized {
         None
     }
 
-    /// What a state takes in memory besides `size_of::<State>()` and what it shares with the state it came from, in bytes, roughly: for the
-    /// limit in the [`Budget`](super::Budget).
+    /// Estimates a state's memory in bytes, excluding `size_of::<State>()` and anything shared with
+    /// the state it came from. This counts towards the limit in the [`Budget`](super::Budget).
     fn heap_size(&self, state: &Self::State) -> usize {
         let _ = state;
         0
     }
 
-    /// One operation for the reader, such as `get('k') -> 'v'`.
+    /// Formats an operation for display, such as `get('k') -> 'v'`.
     fn describe_operation(&self, input: &Self::Input, output: &Self::Output) -> String;
 
-    /// One state for the reader.
+    /// Formats a state for display.
     fn describe_state(&self, state: &Self::State) -> String;
 }

@@ -1,8 +1,10 @@
-//! The page that explains a verdict: one file, readable from disk, with no request to any network.
+//! The HTML page that explains a verdict. It is a single file that opens from disk and makes no
+//! network requests.
 //!
-//! Everything the reader sees is computed here, from the history and the report ([`data`], [`order`]); the scripts only show it:
-//! `page.js` draws, `page_controls.js` follows the reader. Texts are data and never become markup: the scripts set them as
-//! text, and [`text`] makes sure that no `<` reaches the file.
+//! Everything on the page is computed here from the history and the report ([`data`], [`order`]).
+//! The scripts only display it: `page.js` draws, and `page_controls.js` handles user input. Strings
+//! are never interpreted as markup, because the scripts insert them as text and [`text`] escapes
+//! every `<`.
 mod caption;
 mod data;
 mod order;
@@ -24,8 +26,10 @@ const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = concat!(include_str!("page.js"), include_str!("page_controls.js"));
 
-/// Writes the page: a lane per client and one for the annotations, the orders that were found, and the first operation that fits into
-/// none (the element `first-bad`). `report` must be that of `history`. `caption` says what run it was. An existing file is replaced.
+/// Writes the page, replacing any existing file. It has a lane per client and one for the
+/// annotations, and shows the orders that were found and the first operation that fits into none
+/// (the element `first-bad`). `report` must be the report for `history`. `caption` describes the
+/// run.
 pub fn write_html<M: Model>(
     path: &Path,
     model: &M,
@@ -40,8 +44,8 @@ pub fn write_html<M: Model>(
     std::fs::write(path, assemble(&text::embeddable(&json)))
 }
 
-/// The template with style, script and data in their places. The template is cut once, before anything is put in: a history that
-/// contains a mark must not be replaced in turn.
+/// Inserts the style, script and data into the template. The template is split before anything is
+/// inserted, so that a placeholder inside a history is not replaced too.
 fn assemble(json: &str) -> String {
     let (head, rest) = TEMPLATE.split_once("/*STYLE*/").expect("the template has a place for the style");
     let (middle, rest) = rest.split_once("/*DATA*/").expect("the template has a place for the data");

@@ -1,8 +1,8 @@
-//! One part of a history, numbered for everything that looks at it: operations by call, moments by rank.
+//! One part of a history, with its operations numbered in call order and its moments ranked.
 //!
-//! A rank is a moment's place among all calls and returns of the part, where calls come before returns of the same stamp. So all
-//! ranks differ, and A must come before B exactly if `ret(A) < call(B)`: operations that touch are concurrent (see
-//! [`crate`]).
+//! A rank is a moment's position among all calls and returns of the part, with calls before returns
+//! that have the same stamp. All ranks therefore differ, and A must come before B if and only if
+//! `ret(A) < call(B)`. Operations that touch are concurrent (see [`crate`]).
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hash};
 
@@ -10,10 +10,10 @@ use super::cache::Mixer;
 use super::history::Operation;
 use super::model::Model;
 
-/// The rank of what never happens: the return of an operation that nobody saw return.
+/// The rank of an event that never happens, such as the return of a pending operation.
 pub const NEVER: u32 = u32::MAX;
 
-/// The operations of one part, by call: the number of an operation is its place in this order.
+/// The operations of one part, in call order. An operation's number is its position in this order.
 pub struct Part<'a, M: Model> {
     /// The part's key; `None` if the model does not partition.
     pub key: Option<&'a str>,
@@ -25,16 +25,17 @@ pub struct Part<'a, M: Model> {
     pub call: Vec<u32>,
     /// The rank of each return; [`NEVER`] for a pending operation.
     pub ret: Vec<u32>,
-    /// The operations that returned, by return.
+    /// The operations that returned, in return order.
     pub by_return: Vec<u32>,
 }
 
 impl<'a, M: Model> Part<'a, M> {
-    /// The part of `history` that consists of these indices.
+    /// Creates the part of `history` that consists of these indices.
     ///
     /// # Panics
     ///
-    /// If an operation returned before it was called, or if there are 2^31 of them.
+    /// Panics if an operation returned before it was called, or if there are 2^31 or more
+    /// operations.
     pub fn new(
         history: &'a [Operation<M::Input, M::Output>],
         key: Option<&'a str>,
@@ -57,12 +58,13 @@ impl<'a, M: Model> Part<'a, M> {
         Self { key, indices, operations, call, ret, by_return }
     }
 
-    /// What was known just before the moment `now`: what was called by then, pending if it had not returned.
+    /// Returns the part as it was known just before the moment `now`. It contains the operations
+    /// called by then, which are pending if they had not returned.
     pub fn before(&self, now: u32) -> Self {
         let known = self.call.partition_point(|&call| call < now);
         let by_return: Vec<_> =
             self.by_return.iter().copied().take_while(|&number| self.ret[number as usize] < now).collect();
-        // All moments before `now` stay, and none comes after: the ranks remain as they are.
+        // Exactly the moments before `now` remain, so their ranks do not change.
         let (call, mut ret) = (self.call[..known].to_vec(), vec![NEVER; known]);
         by_return.iter().for_each(|&number| ret[number as usize] = self.ret[number as usize]);
         Self {
@@ -75,18 +77,18 @@ impl<'a, M: Model> Part<'a, M> {
         }
     }
 
-    /// The number of moments: all ranks but [`NEVER`] are below.
+    /// Returns the number of moments. Every rank except [`NEVER`] is smaller.
     pub fn moments(&self) -> u32 {
         (self.operations.len() + self.by_return.len()) as u32
     }
 
-    /// True if `number` only reads: see [`Model::only_reads`].
+    /// Returns whether operation `number` only reads; see [`Model::only_reads`].
     pub fn only_reads(&self, model: &M, number: u32) -> bool {
         let Operation { input, output, .. } = self.operations[number as usize];
         model.only_reads(input, output)
     }
 
-    /// True if `number` forgets: see [`Model::forgets`].
+    /// Returns whether operation `number` overwrites the state; see [`Model::forgets`].
     pub fn forgets(&self, model: &M, number: u32) -> bool {
         let Operation { input, output, .. } = self.operations[number as usize];
         model.forgets(input, output)
@@ -102,13 +104,13 @@ impl<'a, M: Model> Part<'a, M> {
         self.operations.iter().map(number).collect()
     }
 
-    /// Where these operations are in the history.
+    /// Returns the indices of these operations in the history.
     pub fn in_history(&self, numbers: &[u32]) -> Vec<usize> {
         numbers.iter().map(|&number| self.indices[number as usize] as usize).collect()
     }
 }
 
-/// The ranks of calls and returns: two sorted lists, merged.
+/// Computes the ranks of calls and returns by merging the two sorted lists.
 fn rank<I, O>(operations: &[&Operation<I, O>], returns: &[(u64, u32)]) -> (Vec<u32>, Vec<u32>) {
     let (mut call, mut ret) = (Vec::with_capacity(operations.len()), vec![NEVER; operations.len()]);
     let mut returned = 0;
@@ -153,7 +155,7 @@ mod tests {
         assert_eq!((part.by_return.as_slice(), part.moments()), ([0, 2, 1, 4].as_slice(), 9));
     }
 
-    /// Goal: an interval turned round is an error of the recorder, and said so.
+    /// Goal: a reversed interval is reported as an error in the recording.
     #[test]
     #[should_panic(expected = "operation 1 returned at 3, before its call at 4")]
     fn a_return_before_its_call_is_refused() {

@@ -15,18 +15,18 @@ pub enum RegisterInput {
     Read,
     /// Replace its value.
     Write(i64),
-    /// Replace the first value by the second, if it is there.
+    /// Replace the value with the second number if it equals the first.
     CompareAndSet(i64, i64),
 }
 
 /// The register's answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RegisterOutput {
-    /// Read: this was there (`None`: nothing yet).
+    /// The value that a read saw, or `None` if the register was empty.
     Value(Option<i64>),
     /// Write: done. Compare-and-set: done (`true`) or another value was there (`false`).
     Done(bool),
-    /// Nobody knows.
+    /// The outcome is unknown.
     Unknown,
 }
 
@@ -72,7 +72,7 @@ impl Model for RegisterModel {
 
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|&input, &output| match input {
-            // What it answers says nothing.
+            // Its answer carries no information.
             RegisterInput::Write(_) => (input, RegisterOutput::Unknown),
             RegisterInput::Read | RegisterInput::CompareAndSet(..) => (input, output),
         }))
@@ -112,7 +112,8 @@ pub enum SetInput {
 impl Model for SetModel {
     type State = BTreeSet<i64>;
     type Input = SetInput;
-    /// What a read returned, with its doubles; `None`: nobody knows, or an add.
+    /// The members that a read returned, including duplicates. `None` for an add or an unknown
+    /// outcome.
     type Output = Option<Vec<i64>>;
 
     fn init(&self) -> BTreeSet<i64> {
@@ -129,7 +130,7 @@ impl Model for SetModel {
             (SetInput::Add(member), _) => Some(state.iter().copied().chain([*member]).collect()),
             (SetInput::Read, None) => Some(state.clone()),
             (SetInput::Read, Some(read)) => {
-                // Each member once: a duplicate may replace one that is missing.
+                // Compare as sets too, because a duplicate could make up for a missing member.
                 let exact =
                     read.len() == state.len() && read.iter().copied().collect::<BTreeSet<_>>() == *state;
                 exact.then(|| state.clone())

@@ -11,15 +11,17 @@ pub struct Budget {
     /// Explored states (distinct pairs of placed operations and model state). A verdict under this limit alone does not depend on
     /// the machine.
     pub states: u64,
-    /// What the explored states may take, in bytes: 100 to 250 each for the key/value model. The history and what is made of
-    /// it once come on top. Does not depend on the machine either.
+    /// The memory for explored states, in bytes. Each takes 100 to 250 bytes in the key/value
+    /// model. The history and the structures built from it once are not counted. This limit does
+    /// not depend on the machine either.
     pub memory: usize,
-    /// Wall time. A safety net: whether it is reached depends on the machine.
+    /// The wall time. This is a safety net, and whether it is reached depends on the machine.
     pub wall: Duration,
 }
 
 impl Default for Budget {
-    /// Generous: four million states, 400 MB or a minute. An official test's history needs hardly any.
+    /// A generous budget of four million states, 400 MB and one minute. An official test's history
+    /// needs hardly any of it.
     fn default() -> Self {
         Self { states: 4_000_000, memory: 400 << 20, wall: Duration::from_secs(60) }
     }
@@ -32,7 +34,7 @@ pub enum Verdict {
     Ok,
     /// No order exists.
     Illegal,
-    /// The search ended before it knew. Never a pass.
+    /// The search ended without a result. This never counts as a pass.
     Unknown,
 }
 
@@ -46,7 +48,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// What ended a search before it knew.
+/// The limit that ended a search early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
     /// [`Budget::states`].
@@ -81,12 +83,13 @@ pub struct Report {
 }
 
 impl Report {
-    /// The part that made the history illegal.
+    /// Returns the part that made the history illegal.
     pub fn illegal_part(&self) -> Option<&PartReport> {
         self.parts.iter().find(|part| part.verdict == Verdict::Illegal)
     }
 
-    /// The first operation that cannot be placed (an index into the history), if the history is illegal.
+    /// Returns the index in the history of the first operation that cannot be placed, if the
+    /// history is illegal.
     pub fn first_bad(&self) -> Option<usize> {
         self.illegal_part().and_then(|part| part.first_bad)
     }
@@ -99,24 +102,28 @@ pub struct PartReport {
     pub key: Option<String>,
     /// The part's operations, by call.
     pub operations: Vec<usize>,
-    /// Unknown also for a part that was still under way when another one turned out illegal.
+    /// The part's verdict. It is also Unknown if the part was still being searched when another
+    /// turned out to be illegal.
     pub verdict: Verdict,
     /// Explored states of this part.
     pub states_explored: u64,
     /// The order found if the verdict is Ok; else the longest of the orders that explain all that was seen before
     /// [`first_bad`](Self::first_bad) returned. Pending operations that need not have happened are absent.
     pub best: Vec<usize>,
-    /// Maximal partial orders, longest first: for every operation the longest one found that contains it, without doubles (at most
-    /// [`LINEARIZATIONS_MAX`](super::search::LINEARIZATIONS_MAX)). If the verdict is Ok, only the full order; if it did not
-    /// take a search, only the best one: [`explain`](super::explain()) looks for more.
+    /// Maximal partial orders, longest first. For every operation, this holds the longest order
+    /// found that contains it, without duplicates and up to
+    /// [`LINEARIZATIONS_MAX`](super::search::LINEARIZATIONS_MAX) orders. If the verdict is Ok, it
+    /// holds only the full order. If no search was needed, it holds only the best order, and
+    /// [`explain`](super::explain()) can look for more.
     pub linearizations: Vec<Vec<usize>>,
-    /// The first operation that cannot be placed: all that was seen before it returned can be explained, its own
-    /// answer cannot. Set if the verdict is Illegal, unless the budget was spent before it was found.
+    /// The first operation that cannot be placed. Everything seen before it returned can be
+    /// explained, but its own answer cannot. This is set if the verdict is Illegal, unless the
+    /// budget ran out before the operation was found.
     pub first_bad: Option<usize>,
 }
 
 impl PartReport {
-    /// The report on a part about which nothing is known: its key, and its operations by call.
+    /// Creates the report for an undecided part from its key and its operations in call order.
     pub(super) fn unknown(key: Option<&str>, operations: &[u32]) -> Self {
         Self {
             key: key.map(str::to_owned),
@@ -129,8 +136,9 @@ impl PartReport {
         }
     }
 
-    /// Names the first operation that fits nowhere, and the longest order known of what was seen before. Of the maximal orders those remain
-    /// that are, with this one added, still the longest for one of their operations.
+    /// Sets the first operation that fits nowhere, and the longest known order of what was seen
+    /// before it. Adds that order to the maximal orders, and keeps those that are still the longest
+    /// for at least one of their operations.
     pub(super) fn set_first_bad(&mut self, bad: usize, best: Vec<usize>) {
         let mut orders = std::mem::take(&mut self.linearizations);
         orders.push(best.clone());

@@ -1,33 +1,40 @@
 //! The search for an order in one part: Wing and Gong's, with Lowe's cache, as a loop that can be paused anywhere.
 //!
-//! Random histories, judged by brute force as well, guard every change here: `cargo test -p linearizability random`.
+//! After any change here, run `cargo test -p linearizability random`, which compares the verdicts
+//! on random histories with brute force.
 //!
-//! The search extends an order, operation by operation. What was called before the first return that is left may come next; where none of that fits, an
-//! operation has returned that cannot be placed, and no extension of the present order can fix that: the last placed operation
-//! is taken back, and the next one tried in its place. Tried are, one phase after the other:
+//! The search extends an order one operation at a time. Any operation called before the first
+//! remaining return may come next. If none of them fits, an operation has returned that cannot be
+//! placed, and no extension of the current order can fix that. The search then takes back the last
+//! placed operation and tries the next candidate instead. Candidates are tried in three phases:
 //!
-//! 1. **Reads.** One that fits is placed at once, and for good: what can follow with the read placed later can follow with the read placed
-//!    now, since it changes nothing. If what it leads to is known, and so has failed, the present order has failed too.
-//! 2. **Changes** that returned: they must be placed somewhere.
-//! 3. **Pending** changes: they may never have happened.
+//! 1. **Reads.** A read that fits is placed at once and for good. It changes nothing, so any
+//!    continuation that works with the read placed later also works with it placed now. If the
+//!    resulting configuration is already known, it has failed before, and so the current order
+//!    fails too.
+//! 2. **Changes** that returned, which must be placed somewhere.
+//! 3. **Pending** changes, which may never have happened.
 //!
 //! # What need not be tried
 //!
-//! Among all legal orders, if there are any, look at those with the fewest pending changes, and among these at one in which changes that
-//! are alike are in the order of their calls where they can (exchanging two of them changes no state, see `alike`). Then place its reads as early as they
-//! fit, which leaves changes where they are. This one order is never cut off by these rules:
+//! If legal orders exist, consider those with the fewest pending changes. Among these, choose one
+//! in which equivalent changes are in call order wherever possible (swapping two of them changes no
+//! state; see `alike`). Then move its reads as early as they fit, which leaves the changes where
+//! they are. The search may skip the following cases, because this order contains none of them:
 //!
-//! * A pending change that leaves the state as it is: without it, the order would have fewer.
-//! * A change that forgets, directly after a pending one: without the pending one the same follows. (However the
-//!   configuration was reached: if one way to it ends with that pending change, there is one without it as well.)
-//! * A change before one that is alike, was called earlier and did not return later.
-//! * A state from which the next read, by return, cannot become legal, if all that forgets was called after that read returned
-//!   ([`Model::can_become`]).
+//! * A pending change that leaves the state unchanged. Without it, the order would have fewer
+//!   pending changes.
+//! * A change that overwrites the state directly after a pending change. The result is the same
+//!   without the pending change. (It does not matter how the configuration was reached. If one path
+//!   to it ends with that pending change, there is also a path without it.)
+//! * A change placed before an equivalent change that was called earlier and did not return later.
+//! * A state from which the next read in return order cannot become legal, if every remaining
+//!   overwrite was called after that read returned ([`Model::can_become`]).
 //!
 //! # Which history needs what
 //!
-//! The plain algorithm (`benches/peer/porcupine.rs`) gives the same verdicts where it ends. `tests/pruning.rs` has a history for each of the last
-//! three rows.
+//! The plain algorithm (`benches/peer/porcupine.rs`) gives the same verdicts whenever it finishes.
+//! `tests/pruning.rs` has a history for each of the last three rows.
 //!
 //! | what | without it |
 //! | --- | --- |
@@ -37,7 +44,8 @@
 //! | [`Model::forgets`] | every subset of the unanswered writes is tried |
 //! | [`Model::can_become`] | ten clients that append equal values to one key stay undecided |
 //!
-//! Trying pending changes last has a price: where many of them took effect at once and were seen late, the plain algorithm finds an order sooner.
+//! Trying pending changes last has a cost. If many of them took effect at once and were seen late,
+//! the plain algorithm finds an order sooner.
 use std::cell::Cell;
 
 use super::alike::Alike;
@@ -52,23 +60,23 @@ use super::report::{PartReport, Verdict};
 /// How many maximal partial orders a report keeps. A page cannot show more, and each is as long as the history.
 pub const LINEARIZATIONS_MAX: usize = 64;
 
-/// How many operations all of them together may have: the first is kept in any case.
+/// The maximum total length of those orders. The first order is kept regardless.
 const LINEARIZED_MAX: usize = 1 << 20;
 
-/// An operation that is placed, in the order of placing.
+/// A placed operation on the search's stack.
 struct Frame {
     operation: u32,
     config: ConfigId,
     /// The longest order recorded while this frame was in place. Never less than that of a frame above.
     recorded: usize,
-    /// Of a pending change: the return before which it was placed.
+    /// For a pending change, the return before which it was placed.
     stopper: u32,
 }
 
-/// A partial order on record: its length, and the configuration it leads to.
+/// A recorded partial order, as its length and the configuration that it leads to.
 type Prefix = (usize, ConfigId);
 
-/// What is tried at present.
+/// The kind of operation that the search is currently trying.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Phase {
     Reads,
@@ -76,7 +84,7 @@ enum Phase {
     Pending,
 }
 
-/// One part's search.
+/// The search for an order in one part.
 pub struct Search<'a, M: Model> {
     model: &'a M,
     part: Part<'a, M>,
@@ -87,27 +95,28 @@ pub struct Search<'a, M: Model> {
     cache: Cache<M::State>,
     stack: Vec<Frame>,
     phase: Phase,
-    /// What is tried next: a moment, or the number of a pending change.
+    /// The next candidate: a moment, or the number of a pending change.
     cursor: u32,
-    /// The first return left, once a walk has come to it.
+    /// The first remaining return, once the cursor has reached it.
     stopper: u32,
-    /// Operations that returned and are not placed.
+    /// The number of operations that returned and are not placed yet.
     owed: usize,
     /// For every operation the longest order that contains it.
     longest: Vec<Option<Prefix>>,
     /// The latest return that stopped the search, and the longest order it stopped.
     furthest: (u32, Prefix),
-    /// The latest return of a read that made the search give up a state.
+    /// The latest return of a read that made the search abandon a state.
     given_up: Cell<u32>,
     verdict: Option<Verdict>,
 }
 
 impl<'a, M: Model> Search<'a, M> {
-    /// Gets ready to search `part` for an order that begins in the state `init`.
+    /// Prepares to search `part` for an order that starts in the state `init`.
     pub fn new(model: &'a M, part: Part<'a, M>, init: M::State) -> Self {
         let operations = part.operations.len();
         let list = List::new(model, &part);
-        // Numbers go by call, so the placed operations are nearly a prefix of them, but for pending ones (see `bitset`).
+        // Operations are numbered in call order, so apart from pending ones, the placed operations
+        // are nearly a prefix (see `bitset`).
         let (placed, placed_pending) = (Bitset::new(operations), Bitset::new(operations));
         let owed = part.by_return.len();
         let size = model.heap_size(&init);
@@ -131,40 +140,42 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// The verdict, once there is one.
+    /// Returns the verdict, once there is one.
     pub fn verdict(&self) -> Option<Verdict> {
         self.verdict
     }
 
-    /// Explored states so far.
+    /// Returns the number of states explored so far.
     pub fn explored(&self) -> u64 {
         self.cache.explored()
     }
 
-    /// The memory that one more state can make necessary, in bytes.
+    /// Returns the peak memory in bytes that exploring one more state may need.
     pub fn memory(&self) -> usize {
         self.cache.memory()
     }
 
-    /// The part that is searched.
+    /// Returns the part that is being searched.
     pub fn part(&self) -> &Part<'a, M> {
         &self.part
     }
 
-    /// If no order was found: the rank of a return from which on there is none; and whether it is the first such. It may not be, if
-    /// states were given up for what a later read saw.
+    /// After a failed search, returns the rank of a return from which on no order exists, and
+    /// whether it is certainly the first such return. It may not be if states were abandoned
+    /// because of what a later read saw.
     pub fn misfit(&self) -> (u32, bool) {
         let stopped = self.furthest.0;
         (stopped.max(self.given_up.get()), self.given_up.get() <= stopped)
     }
 
-    /// The order found, if there is one.
+    /// Returns the order that was found, if any.
     pub fn found(&self) -> Option<Vec<u32>> {
         (self.verdict == Some(Verdict::Ok)).then(|| self.cache.path(self.config()))
     }
 
-    /// Goes on for at most `moves` moves of the cursor, or until more than `states_max` states are explored, or one more could make more than
-    /// `memory_max` bytes necessary.
+    /// Continues for at most `moves` moves of the cursor. Stops early if more than `states_max`
+    /// states have been explored, or if one more state could need more than `memory_max` bytes in
+    /// total.
     pub fn advance(&mut self, moves: u64, states_max: u64, memory_max: usize) {
         for _ in 0..moves {
             if self.verdict.is_some() || self.explored() > states_max || self.memory() > memory_max {
@@ -177,7 +188,8 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// One move among those that returned. There is a return: an operation is owed.
+    /// Makes one move among the operations that returned. The list contains a return, because at
+    /// least one such operation is unplaced.
     fn look_at_moment(&mut self) {
         match (self.list.event(self.cursor), self.phase) {
             (Event::Return(_), Phase::Reads) => self.begin(Phase::Changes),
@@ -195,7 +207,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// One move among the pending changes. The last one that may come next is followed by a step back.
+    /// Makes one move among the pending changes, or backtracks if no candidate is left.
     fn look_at_pending(&mut self) {
         if self.cursor == self.list.pending.end() || self.part.call[self.cursor as usize] > self.stopper {
             self.record();
@@ -241,7 +253,8 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// The state that placing `operation` leads to; `None` if it does not fit, or need not be tried.
+    /// Returns the state after placing `operation`, or `None` if it does not fit or need not be
+    /// tried.
     fn state_with(&self, operation: u32) -> Option<M::State> {
         let before = self.alike.before(operation);
         if before != NEVER && !self.is_placed(before) {
@@ -260,7 +273,8 @@ impl<'a, M: Model> Search<'a, M> {
         (!is_idle && self.has_future(&state, operation)).then_some(state)
     }
 
-    /// False if the next read can no longer become legal, once `operation` has led to `state`.
+    /// Returns false if the next read can no longer become legal once `operation` has led to
+    /// `state`.
     fn has_future(&self, state: &M::State, operation: u32) -> bool {
         let but_it = |ring: &Ring| {
             let first = ring.first();
@@ -303,7 +317,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Takes back the last change, and the reads after it; goes on behind it.
+    /// Takes back the last change and the reads after it, and continues with the next candidate.
     fn backtrack(&mut self) {
         while let Some(Frame { operation, stopper, .. }) = self.stack.pop() {
             let traits = self.list.traits(operation);
@@ -331,7 +345,8 @@ impl<'a, M: Model> Search<'a, M> {
             self.furthest = (self.stopper, prefix);
         }
         for frame in self.stack.iter_mut().rev() {
-            // The frames below were part of that longer order too. Without this stop, every step back would cost the whole stack.
+            // The frames below were part of that longer order too. Without this check, every step
+            // back would traverse the whole stack.
             if frame.recorded >= prefix.0 {
                 break;
             }
@@ -343,7 +358,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// What was found. A search without a verdict reports Unknown.
+    /// Returns the result. A search without a verdict reports Unknown.
     pub fn into_report(self) -> PartReport {
         let verdict = self.verdict.unwrap_or(Verdict::Unknown);
         let best = match verdict {

@@ -1,13 +1,17 @@
-//! Which Put and which Appends spell the value that a Get read?
+//! Works out which Put and which Appends produced the value that a Get read.
 //!
-//! Small histories in great numbers, judged by brute force as well, guard every change here: `cargo test -p linearizability inference`.
+//! After any change here, run `cargo test -p linearizability inference`, which compares the
+//! verdicts on many small histories with brute force.
 //!
-//! If all written values differ, there is hardly ever more than one answer, and a read then shows the order of all that it saw. The answers are
-//! found by walking over the read value: a *cut* is a place up to which some values spell it, and the number of ways to do so is
-//! counted, up to *more than one*. Every Put and Append counts as a way of its own, whether it returned or not. So one way
-//! means: in every legal order that explains the read, just these operations came before it since the last Put.
+//! If all written values differ, there is almost always just one decomposition, and a read then
+//! reveals the order of all the changes it saw. Decompositions are found by scanning the value. A
+//! *cut* is a position up to which written values can be concatenated to produce it, and each cut
+//! records whether there is one way to do so or several. Every Put and Append counts separately,
+//! whether it returned or not. So if there is one way, then in every legal order that explains the
+//! read, exactly these changes precede it, starting with the last Put.
 //!
-//! A read usually begins like the one before it. So the cuts of what both share are kept, and what was inferred from them is not inferred again.
+//! A value usually shares a prefix with the value read before it. The cuts in the shared prefix are
+//! kept, so that their inferences are not repeated.
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
@@ -17,7 +21,7 @@ use super::inference::{Contradiction, End, Inferred, Place, START};
 use super::kv::{Input, KvModel, Op};
 use super::part::Part;
 
-/// Infers what the Gets of a part saw, one after the other by return, until one is not clear or not possible.
+/// Infers what the Gets of a part saw, in return order, until an answer is ambiguous or impossible.
 pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
     let mut inferred = Inferred::new(part.operations.len());
     let mut reader = Reader::new(part);
@@ -54,7 +58,7 @@ pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
 #[derive(Default)]
 struct Words<'a> {
     writers: HashMap<&'a [u8], Writer, BuildHasherDefault<Mixer>>,
-    /// The lengths that there are, ascending.
+    /// The distinct lengths of the values, in ascending order.
     lengths: Vec<usize>,
 }
 
@@ -78,7 +82,8 @@ impl<'a> Words<'a> {
         all
     }
 
-    /// The words at the beginning of `text` that are longer than `known`: each word's length, and its writer.
+    /// Returns the length and the writer of each word that is a prefix of `text` and longer than
+    /// `known`.
     fn at_start_of(&self, text: &[u8], known: usize) -> impl Iterator<Item = (usize, Writer)> {
         let first = self.lengths.partition_point(|&length| length <= known);
         let lengths = self.lengths[first..].iter().take_while(|&&length| length <= text.len());
@@ -86,24 +91,25 @@ impl<'a> Words<'a> {
     }
 }
 
-/// A place in the value being read.
+/// A position in the value being read.
 #[derive(Clone, Copy)]
 struct Cut {
     /// The length of the text before it.
     at: usize,
-    /// There is more than one way to spell that text.
+    /// Whether there is more than one way to produce that text.
     is_unclear: bool,
-    /// What ends there: the place of the cut before it, and the operation. `None`: nothing was written before.
+    /// The previous cut's position and the operation whose value ends here, or `None` if nothing
+    /// was written before this position.
     by: Option<(Option<usize>, u32)>,
     /// Its inferred place.
     place: Option<Place>,
 }
 
-/// Takes one read after the other apart.
+/// Decomposes the values of successive reads.
 struct Reader<'a> {
     puts: Words<'a>,
     appends: Words<'a>,
-    /// The value read last, and its cuts, ascending.
+    /// The most recently read value. `cuts` holds its cuts in ascending order.
     text: &'a [u8],
     cuts: Vec<Cut>,
 }
@@ -121,7 +127,8 @@ impl<'a> Reader<'a> {
         Self { puts, appends: words(Op::Append), text: &[], cuts: vec![start] }
     }
 
-    /// Reads `text`, records what follows from it, and returns the place of the last change that it shows. `None` if that is not clear.
+    /// Decomposes `text`, records the inferences, and returns the place of the last change in it.
+    /// Returns `None` if the decomposition is ambiguous.
     fn read(
         &mut self,
         text: &'a str,
@@ -149,7 +156,8 @@ impl<'a> Reader<'a> {
         }
         let longest = self.appends.lengths.last().copied().unwrap_or(0);
         let mut next = self.cuts.partition_point(|cut| cut.at + longest <= shared);
-        // A cut is only added behind the one it is reached from: when its turn comes, all ways to it are known.
+        // New cuts are always added after the current one, so all ways to reach a cut are known
+        // before it is visited.
         while let Some(&Cut { at, is_unclear, .. }) = self.cuts.get(next) {
             for (length, writer) in self.appends.at_start_of(&text[at..], shared.saturating_sub(at)) {
                 add(&mut self.cuts, at + length, Some(at), is_unclear, writer);
@@ -158,7 +166,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Records how the text before a cut came about, as far as that is not known yet.
+    /// Records the changes that produced the text before a cut, unless they are already recorded.
     fn record(&mut self, cut: usize, inferred: &mut Inferred, since: u32) -> Result<Place, Contradiction> {
         let mut unplaced = Vec::new();
         let mut at = cut;
@@ -184,7 +192,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Adds a way to spell the text up to `at`.
+/// Adds a way to produce the text up to `at`.
 fn add(cuts: &mut Vec<Cut>, at: usize, before: Option<usize>, is_unclear: bool, writer: Writer) {
     let place = cuts.partition_point(|cut| cut.at < at);
     if let Some(known) = cuts.get_mut(place).filter(|cut| cut.at == at) {
@@ -193,13 +201,13 @@ fn add(cuts: &mut Vec<Cut>, at: usize, before: Option<usize>, is_unclear: bool, 
     }
     let (is_unclear, by) = match writer {
         Writer::One(number) => (is_unclear, number),
-        // Any number will do: nobody asks what made an unclear text.
+        // Any number will do, because the writer of an ambiguous text is never used.
         Writer::Several => (true, 0),
     };
     cuts.insert(place, Cut { at, is_unclear, by: Some((before, by)), place: None });
 }
 
-/// The length of what both texts begin with.
+/// Returns the length of the common prefix of `a` and `b`.
 fn shared(a: &[u8], b: &[u8]) -> usize {
     const CHUNK: usize = 64;
     let chunks = a.chunks_exact(CHUNK).zip(b.chunks_exact(CHUNK)).take_while(|(a, b)| a == b).count();

@@ -1,8 +1,9 @@
 //! A string that grows by appending: cheap to copy, to extend, to hash and to compare.
 //!
-//! The states of an append history are long and share their beginnings. A [`Value`] is the last link of a chain of pieces, each
-//! of which knows the length and the hash of all text up to its end: copying is a reference count, appending
-//! costs the piece. Length and hash only speed up the comparison; values are equal if their characters are.
+//! The states of an append history are long and share prefixes. A [`Value`] is the last link in a
+//! chain of pieces, and each link stores the length and hash of all text up to its end. A copy only
+//! increments a reference count, and an append only allocates the new piece. The length and hash
+//! merely speed up comparisons; values are equal if their characters are.
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -20,7 +21,7 @@ struct Link {
 }
 
 impl Value {
-    /// This value followed by `piece`.
+    /// Returns this value followed by `piece`.
     pub fn append(&self, piece: &str) -> Self {
         if piece.is_empty() {
             return self.clone();
@@ -38,17 +39,18 @@ impl Value {
         self.0.as_ref().map_or(0, |link| link.length)
     }
 
-    /// True for the value without characters.
+    /// Returns whether the value has no characters.
     pub fn is_empty(&self) -> bool {
         self.0.is_none()
     }
 
-    /// True if the characters are those of `text`. Compares from the end: appended values differ there first.
+    /// Returns whether the value equals `text`. Compares from the end, where appended values differ
+    /// first.
     pub fn is(&self, text: &str) -> bool {
         self.len() == text.len() && self.ends(text.as_bytes())
     }
 
-    /// True if the characters are the last ones of `text`.
+    /// Returns whether `text` ends with this value.
     fn ends(&self, text: &[u8]) -> bool {
         let mut rest = text;
         self.pieces().all(|piece| match rest.strip_suffix(piece) {
@@ -60,14 +62,14 @@ impl Value {
         })
     }
 
-    /// True if `text` begins with the characters of this value.
+    /// Returns whether `text` begins with this value.
     pub fn begins(&self, text: &str) -> bool {
         text.as_bytes().get(..self.len()).is_some_and(|start| self.ends(start))
     }
 
-    /// How much memory the last piece takes, roughly: what is before it is shared.
+    /// Estimates the memory of the last piece. The earlier pieces are shared, so they do not count.
     pub fn own_size(&self) -> usize {
-        // What the allocator and the counters of references add.
+        // The overhead of the allocator and the reference counts.
         const BESIDES: usize = 48;
         self.0.as_ref().map_or(0, |link| size_of::<Link>() + BESIDES + link.piece.len())
     }
@@ -76,7 +78,7 @@ impl Value {
         self.0.as_ref().map_or(0xcbf2_9ce4_8422_2325, |link| link.hash)
     }
 
-    /// The pieces, last one first.
+    /// Iterates over the pieces, last first.
     fn pieces(&self) -> impl Iterator<Item = &[u8]> {
         std::iter::successors(self.0.as_deref(), |link| link.before.0.as_deref())
             .map(|link| link.piece.as_bytes())
@@ -108,7 +110,8 @@ impl Value {
         }
     }
 
-    /// True if both are the same link: then all before is the same too.
+    /// Returns whether both values are the same link, in which case all earlier pieces are shared
+    /// too.
     fn shares(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (None, None) => true,
@@ -153,7 +156,8 @@ impl fmt::Debug for Value {
 }
 
 impl Drop for Link {
-    /// Frees the chain link by link: left to itself, a value of a hundred thousand appends would overflow the stack.
+    /// Frees the chain iteratively, because recursively dropping a hundred thousand appends would
+    /// overflow the stack.
     fn drop(&mut self) {
         let mut before = self.before.0.take();
         while let Some(mut link) = before.and_then(Arc::into_inner) {
@@ -172,7 +176,7 @@ mod tests {
         hasher.finish()
     }
 
-    /// Goal: memory is counted once: what a value shares with the one before is not its own.
+    /// Goal: memory that a value shares with its predecessor is counted only once.
     #[test]
     fn only_the_last_piece_counts_as_memory() {
         use crate::{Model, kv::KvModel};

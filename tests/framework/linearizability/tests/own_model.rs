@@ -1,4 +1,4 @@
-//! A model that a stranger writes, with nothing but the crate.
+//! Tests a model written outside the crate, using only its public API.
 
 #[path = "../examples/queue.rs"]
 #[expect(dead_code, reason = "its `main` is for people")]
@@ -7,7 +7,8 @@ mod queue;
 use linearizability::{Budget, Operation, Verdict, check};
 use queue::{Queue, Request, record};
 
-/// Goal: the example does what it says. Method: a queue passes, and one that gives a job out that was never put in does not.
+/// Goal: the example works as described. Method: a correct queue passes, and one that returns a job
+/// that was never pushed fails.
 #[test]
 fn the_example_distinguishes_a_queue_from_another_store() {
     let verdict = |history: &[_]| check(&Queue, history, &Budget::default()).verdict;

@@ -1,8 +1,10 @@
-//! This checker compared with the algorithm that Porcupine publishes, in the same run: public histories, hard ones, and growth.
+//! Compares this checker with Porcupine's published algorithm in the same run, on public histories,
+//! hard histories, and histories of growing size.
 //!
-//! `cargo bench -p linearizability --bench peer`; a word behind `--` chooses the rows whose name contains it. Porcupine's public histories are
-//! measured if `PORCUPINE_DATA` is the folder `test_data` of its repository. Each row is a process of its own, so that the
-//! memory is its own.
+//! Run `cargo bench -p linearizability --bench peer`. An argument after `--` selects the rows whose
+//! name contains it. Porcupine's public histories are measured if `PORCUPINE_DATA` is the
+//! `test_data` directory of its repository. Each row runs in its own process, so that its memory
+//! can be measured separately.
 mod porcupine;
 mod public;
 
@@ -16,10 +18,11 @@ use linearizability::kv::KvModel;
 use linearizability::register::RegisterModel;
 use linearizability::{Budget, Model, Operation, Verdict, check};
 
-/// How long the peer may take for a row: it would need ages for some.
+/// The peer's time limit per row. Some rows would otherwise take far too long.
 const PEER_MAX: Duration = Duration::from_secs(20);
 
-/// Rows of less than this are measured several times: the clock of the processor's time moves by some milliseconds at a time.
+/// Rows faster than this are repeated, because the CPU clock advances in steps of several
+/// milliseconds.
 const SHORT: Duration = Duration::from_millis(60);
 
 /// What makes a history wrong.
@@ -96,7 +99,8 @@ fn main() {
     }
 }
 
-/// Measures one row in this process, ours first: the memory printed is that of ours and the history.
+/// Measures one row in this process. This checker runs first, so the memory printed is only its own
+/// and the history's.
 fn measure(row: &Row) {
     let history = match row.wrong {
         Wrong::Nothing => linearizable(&row.shape),
@@ -106,7 +110,7 @@ fn measure(row: &Row) {
     let before = peak_memory();
     let (verdict, ours) = mean(|| check(&KvModel, &history, &Budget::default()).verdict);
     let memory = peak_memory();
-    // The peer is not asked to grow: it does not come to an end there.
+    // The peer skips the growth rows, because it would not finish them.
     let peer = (!row.name.starts_with("growth")).then(|| peer(&porcupine::StringKv, &history));
     print(&row.name, verdict, ours, peer.flatten(), (memory, before));
 }
@@ -133,7 +137,8 @@ fn print(name: &str, verdict: Verdict, ours: Duration, peer: Option<(bool, Durat
     );
 }
 
-/// The result, and the mean time of as many runs as fit into a moment, or of one that takes longer.
+/// Returns the result and the mean time, repeating the run until the total time is long enough to
+/// measure.
 fn mean<T>(mut run: impl FnMut() -> T) -> (T, Duration) {
     for runs in (0..).map(|power| 1 << power) {
         let begin = now();
@@ -176,7 +181,7 @@ fn public_files(folder: &Path) {
     println!("public: the worst ratio of all {all:.1}, of those above 1 ms {long:.1}");
 }
 
-/// Measures both on one public history; the peer's time, and the ratio.
+/// Measures both checkers on one public history. Returns the peer's time and the ratio.
 fn both<M: Model, P: Model<Input = M::Input, Output = M::Output>>(
     name: &str,
     models: (&M, &P),
@@ -188,7 +193,8 @@ fn both<M: Model, P: Model<Input = M::Input, Output = M::Output>>(
     peer.map(|(_, time)| (time, time.as_secs_f64() / ours.as_secs_f64()))
 }
 
-/// The processor time of this thread, where the system reports it; else the time since the first call. Both checkers have one thread.
+/// Returns this thread's CPU time if the system reports it, and otherwise the time since the first
+/// call. Both checkers are single-threaded.
 fn now() -> Duration {
     static BEGIN: OnceLock<Instant> = OnceLock::new();
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
@@ -196,7 +202,7 @@ fn now() -> Duration {
     nanoseconds.map_or_else(|| BEGIN.get_or_init(Instant::now).elapsed(), Duration::from_nanos)
 }
 
-/// The most memory that this process ever had, in bytes; 0 where the system does not report it.
+/// Returns the peak memory of this process in bytes, or 0 if the system does not report it.
 fn peak_memory() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

@@ -1,5 +1,7 @@
-//! The peer: the algorithm that Porcupine publishes (Wing and Gong, Lowe; the state hashed along with the set, as it does today), written
-//! again in Rust, on the models of its own tests. Parts follow each other, on one core, as ours do; the first illegal one ends the check.
+//! The peer: a Rust implementation of Porcupine's published algorithm (Wing and Gong, Lowe, with
+//! the state hashed along with the set as in current Porcupine), using the models of its own tests.
+//! Like this checker, it runs the parts on one core, here one after another, and stops at the first
+//! illegal part.
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Instant;
@@ -44,7 +46,7 @@ impl Model for StringKv {
 #[derive(Clone, Copy)]
 struct Node {
     operation: usize,
-    /// Of a call: where its return is.
+    /// For a call, the index of its return.
     matching: Option<usize>,
     next: usize,
     previous: usize,
@@ -55,7 +57,7 @@ type PartOf<'a, M> = Vec<&'a Operation<<M as Model>::Input, <M as Model>::Output
 /// The operations placed so far, one bit each; and the state that they lead to.
 type Entry<S> = (Vec<u64>, S);
 
-/// Decides a history; `None` if `deadline` is over before.
+/// Decides a history, or returns `None` if `deadline` passes first.
 pub(crate) fn check<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],

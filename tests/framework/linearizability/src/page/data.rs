@@ -1,4 +1,4 @@
-//! What the page is given, as one JSON value.
+//! The data for the page, as one JSON value.
 use std::collections::BTreeSet;
 
 use serde::Serialize;
@@ -12,8 +12,9 @@ use crate::{Annotation, Model, Operation, PENDING, PartReport, Report};
 /// How many states the explanation shows.
 const STATES_MAX: usize = 6;
 
-/// The whole page. Times are positions on the axis: 0, 1, 2, … for the distinct stamps in order, so that a long silence takes no
-/// space, and scripts, which know no 64-bit integers, stay exact.
+/// The whole page. Times are positions on the axis, which numbers the distinct stamps 0, 1, 2, … in
+/// order. A long pause therefore takes no space, and the scripts stay exact although they have no
+/// 64-bit integers.
 #[derive(Serialize)]
 pub(super) struct Page {
     title: String,
@@ -24,7 +25,8 @@ pub(super) struct Page {
     states: u64,
     /// The stamp at each position, in decimal.
     stamps: Vec<String>,
-    /// When that was, in microseconds since the start of the run. Empty if not all are known.
+    /// The time at each position, in microseconds since the start of the run. Empty unless all
+    /// times are known.
     micros: Vec<u64>,
     operations: Vec<Box>,
     parts: Vec<Part>,
@@ -119,7 +121,7 @@ impl Axis {
         Self(stamps.into_iter().collect())
     }
 
-    /// The position of a stamp; pending operations end just after everything.
+    /// Returns the position of a stamp. Pending operations end just after the last stamp.
     fn position(&self, stamp: u64) -> usize {
         self.0.binary_search(&stamp).unwrap_or(self.0.len())
     }
@@ -178,7 +180,8 @@ impl Axis {
         }
     }
 
-    /// The states of the best order between call and return of the first bad operation, the latest ones.
+    /// Lists the last few states of the best order between the call and the return of the first bad
+    /// operation.
     fn explain<M: Model>(
         &self,
         model: &M,

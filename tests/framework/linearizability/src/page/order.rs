@@ -12,7 +12,7 @@ pub(super) struct Order {
     operations: Vec<usize>,
     /// Where each takes effect on the axis.
     points: Vec<f64>,
-    /// The state before all, and after each operation.
+    /// The initial state, followed by the state after each operation.
     states: Vec<String>,
 }
 
@@ -27,7 +27,7 @@ impl Order {
     ) -> Self {
         let points = points(operations.iter().map(|&index| interval(index).0));
         let states = replay(model, history, operations);
-        // The state before all stands where the first operation does.
+        // The initial state has no position of its own, so it always gets the full space.
         let characters =
             std::iter::once(SHORT_MAX).chain(points.iter().map(|&point| space.characters(point as usize)));
         let states = states
@@ -39,7 +39,7 @@ impl Order {
     }
 }
 
-/// The state before all, and after each operation.
+/// Returns the initial state, followed by the state after each operation.
 pub(super) fn replay<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
@@ -54,8 +54,9 @@ pub(super) fn replay<M: Model>(
     states
 }
 
-/// A moment for each operation of an order, given their calls: as early as possible, after the one before. Those that share a call's
-/// moment are spread over the unit after it, in which, by construction of the axis, nothing returns.
+/// Given the calls of an order's operations, returns the earliest moment at which each can take
+/// effect after its predecessor. Operations that share a call's moment are spread over the
+/// following unit of the axis, in which by construction nothing returns.
 pub(super) fn points(calls: impl Iterator<Item = usize>) -> Vec<f64> {
     let mut latest = 0;
     let earliest: Vec<usize> = calls
@@ -73,7 +74,8 @@ pub(super) fn points(calls: impl Iterator<Item = usize>) -> Vec<f64> {
 
 #[cfg(test)]
 mod tests {
-    /// Goal: moments increase and stay behind their calls. Method: one order with shared moments, by hand.
+    /// Goal: the moments increase, and each is after its call. Method: check a handwritten order
+    /// with shared moments.
     #[test]
     fn points_increase_and_follow_their_calls() {
         assert_eq!(super::points([3, 0, 0, 5].into_iter()), [3.25, 3.5, 3.75, 5.5]);

@@ -1,5 +1,5 @@
-//! How much of a long history the page shows in full, so that a browser can bear it: all of a short one, of a long one what happened near the
-//! operation that fits nowhere.
+//! Limits the size of the page so that a browser can handle it. A short history is shown in full; a
+//! long one only near the operation that fits nowhere.
 use std::ops::Range;
 
 use super::text::SHORT_MAX;
@@ -8,7 +8,7 @@ use crate::{PartReport, Report};
 /// How many orders of a part the page offers. Each is as long as the part.
 const ORDERS_MAX: usize = 8;
 
-/// How many operations all orders of a part may have together; the best order is there in any case.
+/// The maximum total length of a part's orders. The best order is included regardless.
 const ORDERED_MAX: usize = 30_000;
 
 /// How many characters all texts may have together.
@@ -17,7 +17,7 @@ const CHARACTERS_MAX: usize = 2_000_000;
 /// The least space for a text, in characters.
 const SHORT_MIN: usize = 40;
 
-/// How far from the operation that fits nowhere texts are in full, in moments.
+/// Texts within this many moments of the operation that fits nowhere get the full space.
 const NEAR: usize = 200;
 
 /// The space for texts.
@@ -27,7 +27,8 @@ pub(super) struct Space {
 }
 
 impl Space {
-    /// The space on the page of so many operations. `bad`: call and return of the operation that fits nowhere, on the axis.
+    /// Divides the space on a page with this many operations. `bad` holds the axis positions of the
+    /// call and return of the operation that fits nowhere.
     pub(super) fn new(operations: usize, report: &Report, bad: Option<(usize, usize)>) -> Self {
         let near = bad.map_or(0..0, |(from, to)| from.saturating_sub(NEAR)..to + NEAR);
         let ordered = |part: &PartReport| orders(part).into_iter().map(Vec::len).sum::<usize>();
@@ -35,13 +36,13 @@ impl Space {
         Self { characters: (CHARACTERS_MAX / texts.max(1)).clamp(SHORT_MIN, SHORT_MAX), near }
     }
 
-    /// The longest text at this position of the axis.
+    /// Returns the maximum length of a text at this position of the axis.
     pub(super) fn characters(&self, position: usize) -> usize {
         if self.near.contains(&position) { SHORT_MAX } else { self.characters }
     }
 }
 
-/// The orders of a part that there is space for: the best one, then other maximal ones.
+/// Returns the orders of a part that fit on the page: the best one, then other maximal ones.
 pub(super) fn orders(part: &PartReport) -> Vec<&Vec<usize>> {
     let others = part.linearizations.iter().filter(|&order| *order != part.best);
     let count = (ORDERED_MAX / part.best.len().max(1)).clamp(1, ORDERS_MAX);

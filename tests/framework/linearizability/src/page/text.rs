@@ -1,4 +1,4 @@
-//! Texts of bearable length that cannot break out of the page.
+//! Shortens and escapes text for the page.
 
 /// The longest text of an operation or a state on the chart, in characters.
 pub(super) const SHORT_MAX: usize = 160;
@@ -6,7 +6,8 @@ pub(super) const SHORT_MAX: usize = 160;
 /// The longest text in the explanation, in characters.
 pub(super) const FULL_MAX: usize = 20_000;
 
-/// The text, or its two ends with a note on what is missing. The end is kept longer: values that grow differ there.
+/// Returns the text, or its two ends with a note on how much was omitted. More of the end is kept,
+/// because that is where growing values differ.
 pub(super) fn abbreviate(text: &str, characters_max: usize) -> String {
     let characters = text.chars().count();
     if characters <= characters_max {
@@ -18,7 +19,7 @@ pub(super) fn abbreviate(text: &str, characters_max: usize) -> String {
     format!("{start} … {} characters … {end}", characters - front - back)
 }
 
-/// JSON that may appear in an HTML script element: without `<` there is no `</script>` and no `<!--`.
+/// Escapes JSON for an HTML script element. Without `<`, it cannot contain `</script>` or `<!--`.
 pub(super) fn embeddable(json: &str) -> String {
     json.replace('<', "\\u003c")
 }

@@ -1,4 +1,4 @@
-//! The bank: what a read may see of transfers.
+//! Tests of what a read may see of transfers in the bank model.
 use crate::bank::{BankInput, BankModel, BankOutput};
 use crate::{Budget, Model, Operation, PENDING, Verdict, check};
 
@@ -12,7 +12,7 @@ fn read(balances: &[i64], call: u64, ret: u64) -> Entry {
     (BankInput::Read, Some(balances.to_vec()), call, ret)
 }
 
-/// Checks with the opening balances [10], and without knowing them.
+/// Checks a history twice: with the opening balances `[10]`, and with unknown opening balances.
 fn verdicts(entries: &[Entry]) -> [Verdict; 2] {
     let operation = |(input, output, call, ret): &Entry| Operation {
         client: 0,
@@ -33,11 +33,11 @@ fn reads_see_whole_transfers() {
     use Verdict::{Illegal, Ok};
     for (entries, verdict) in [
         (vec![read(&[10], 1, 2), transfer(4, 3, 4), read(&[6, 4, 0], 5, 6)], [Ok, Ok]),
-        // Half of it.
+        // A read sees half of a transfer.
         (vec![read(&[10], 1, 2), transfer(4, 3, 6), read(&[6], 4, 5)], [Illegal, Illegal]),
-        // A late answer says that it was done before.
+        // The second read misses a transfer that the first read has already seen.
         (vec![transfer(4, 1, 9), read(&[6, 4], 2, 3), read(&[10], 4, 5)], [Illegal, Illegal]),
-        // Nobody knows whether it was done.
+        // The transfer's outcome is unknown.
         (vec![transfer(4, 1, PENDING), read(&[10], 2, 3), read(&[6, 4], 4, 5)], [Ok, Ok]),
         // Two reads that no order explains, unless there was 9 at first.
         (vec![transfer(1, 1, 9), transfer(2, 1, 9), read(&[9, 1], 2, 8), read(&[8, 2], 2, 8)], [Illegal, Ok]),

@@ -1,4 +1,4 @@
-//! What the checker says when it may not search for ever.
+//! Tests of the checker's results when its budget is limited.
 use std::time::{Duration, Instant};
 
 use super::models::SlowModel;
@@ -9,7 +9,8 @@ use crate::{Budget, Limit, Operation, Verdict, check};
 
 const SMALL: Budget = Budget { states: 50_000, memory: usize::MAX, wall: Duration::from_secs(600) };
 
-/// Twenty concurrent appends and a Get that none of their 20! orders explains. (For a search that infers nothing from Gets.)
+/// Returns twenty concurrent appends and a Get that none of their 20! orders explains. This is hard
+/// for a search without inference.
 fn hard(key: &str) -> Vec<Kv> {
     let appends = (0..20).map(|number| append(key, &format!("<{number}>"), 1, 100));
     appends.chain([get(key, "never written", 200, 210)]).collect()
@@ -49,8 +50,9 @@ fn the_limit_in_states_is_kept() {
     }
 }
 
-/// Goal: memory ends a search too, before it is taken, and is given as the reason. Method: a limit that a list of states twice as long would
-/// break; the same history is decided with more.
+/// Goal: the memory limit ends a search before it is exceeded, and is reported as the reason.
+/// Method: use a limit that doubling the list of states would exceed; a larger limit decides the
+/// same history.
 #[test]
 fn memory_ends_the_search() {
     let budget = Budget { memory: 1 << 20, ..SMALL };
@@ -65,7 +67,8 @@ fn memory_ends_the_search() {
     assert_eq!((spent.verdict, spent.stopped_by), (Verdict::Unknown, Some(Limit::States)));
 }
 
-/// Goal: what states hold counts as memory, too. Method: a hundred appends of ten kilobytes, which are all alike, so that nothing can be inferred from the answer.
+/// Goal: the heap memory of states counts too. Method: use a hundred identical appends of ten
+/// kilobytes, so that nothing can be inferred from the answer.
 #[test]
 fn long_values_take_memory() {
     let text = "x".repeat(10_000);
@@ -111,7 +114,8 @@ fn wall_time_ends_the_search() {
     assert_eq!(report.verdict, Verdict::Illegal);
 }
 
-/// Goal: what was not looked at for lack of time is Unknown too, and listed as everything else: parts by key, operations by call. Method: no time at all.
+/// Goal: parts that were skipped for lack of time are Unknown too, and are listed as usual, with
+/// parts sorted by key and operations by call. Method: allow no time at all.
 #[test]
 fn without_time_nothing_is_decided() {
     let history = [get("z", "", 5, 6), put("a", "x", 3, 4), put("a", "y", 1, 2)];

@@ -1,10 +1,11 @@
-//! Large generated histories: decided, and with little search.
+//! Tests that large generated histories are decided with little search.
 use crate::generate::{Shape, illegal, linearizable, stale};
 use crate::kv::KvModel;
 use crate::{Budget, Verdict, check};
 
-/// Goal: 10 clients, 10,000 operations, 10 keys: decided in well under a second. Method: count states, which no busy machine
-/// changes; a state costs less than a microsecond (see the benchmark).
+/// Goal: 10,000 operations of 10 clients on 10 keys are decided in well under a second. Method:
+/// count states, because that does not depend on the machine's load; a state costs less than a
+/// microsecond (see the benchmark).
 #[test]
 fn large_histories_need_few_states() {
     for seed in 0..10 {
@@ -22,8 +23,8 @@ fn large_histories_need_few_states() {
     }
 }
 
-/// Goal: what no search decides is decided, and the wrong answer is named: one key, many clients, half of all calls without an answer.
-/// Method: no state may be explored.
+/// Goal: histories too hard for any search are decided, and the wrong answer is named, even with
+/// one key, many clients and half of all calls unanswered. Method: use a budget of zero states.
 #[test]
 fn long_histories_need_no_search() {
     let nothing = Budget { states: 0, ..Budget::default() };
@@ -39,8 +40,8 @@ fn long_histories_need_no_search() {
     }
 }
 
-/// Goal: a few values written twice, as in the public histories, where a client puts what it appends next, do not matter much. Method:
-/// write one in ten values again; count states.
+/// Goal: a few duplicate values do little harm. They occur in the public histories, where a client
+/// puts the value that it appends next. Method: repeat one value in ten and count states.
 #[test]
 fn some_equal_values_need_few_states() {
     for seed in 0..5 {

@@ -1,4 +1,5 @@
-//! What is decided without search, against the search and brute force: small histories in great numbers.
+//! Compares the verdicts from inference with those of the search and of brute force, on many small
+//! histories.
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use super::models::SearchedKv;
@@ -8,8 +9,8 @@ use crate::explain::Unaided;
 use crate::kv::{Input, KvModel, Op};
 use crate::{Budget, Operation, PENDING, Verdict, check, explain};
 
-/// A small history of one key: clients, changes and answers as of a store that was right, and then some of it made wrong. Values differ or
-/// repeat, answers get lost, stamps tie.
+/// Generates a small history for one key as a correct store would produce it, and may then corrupt
+/// it. Values may repeat, answers may be lost, and stamps may tie.
 fn small(random: &mut SmallRng) -> Vec<Kv> {
     let operations = random.random_range(2..9);
     let ties = random.random_bool(0.3);
@@ -26,7 +27,7 @@ fn small(random: &mut SmallRng) -> Vec<Kv> {
     let mut history: Vec<Kv> = (0..)
         .zip(moments)
         .map(|(number, (call, ret))| {
-            // Without ties each stamp is made a different one, calls before returns.
+            // Without ties, make all stamps distinct, with calls before returns.
             let (call, ret) = if ties { (call, ret) } else { (call * 64 + number, ret * 64 + 32 + number) };
             let op = match random.random_range(0..8) {
                 kind if kind < puts => Op::Put,
@@ -47,7 +48,8 @@ fn operation(random: &mut SmallRng, op: Op, number: u64, values: u64, call: u64,
     let value = match (op, values) {
         (Op::Get, _) => String::new(),
         (_, 0) => format!("{number}."),
-        // Few values, among them such as others together spell, and at times the empty one.
+        // Use few values, some of which are concatenations of others, and sometimes the empty
+        // value.
         _ => ["a", "aa", "b", ""][random.random_range(0..=values) as usize].to_owned(),
     };
     Operation {
@@ -59,7 +61,8 @@ fn operation(random: &mut SmallRng, op: Op, number: u64, values: u64, call: u64,
     }
 }
 
-/// Lets all operations take effect at some moment of their intervals, and the Gets answer accordingly. Some get lost.
+/// Lets each operation take effect at some moment in its interval, and sets the Gets' answers
+/// accordingly. Some answers are lost.
 fn answer(random: &mut SmallRng, history: &mut Vec<Kv>) {
     let lost = [0.0, 0.2, 0.5][random.random_range(0..3)];
     let mut effects: Vec<(u64, usize)> = history
@@ -105,7 +108,7 @@ fn spoil(random: &mut SmallRng, history: &mut [Kv]) {
     }
 }
 
-/// The operations without their returns from this moment on, and without those called later: what was known before it.
+/// Returns the stamp of the first return after which the history seen so far is not linearizable.
 fn first_bad_by_brute_force(history: &[Kv]) -> u64 {
     let mut returns: Vec<u64> = history.iter().map(|operation| operation.ret).collect();
     returns.sort_unstable();
@@ -146,9 +149,9 @@ fn agree(history: &[Kv], seed: u64) -> bool {
     expected
 }
 
-/// Goal: with inference and without it, verdicts are those of brute force; the operation that is named is the first one that
-/// fits nowhere, and the orders are legal. Method: many small histories. `LAB_HISTORIES` asks for more of them than a
-/// test may take.
+/// Goal: with and without inference, the verdicts match brute force, the named operation is the
+/// first that fits nowhere, and the orders are legal. Method: check many small histories. Set
+/// `LAB_HISTORIES` to check more than a normal test run has time for.
 #[test]
 fn small_histories_agree_with_search_and_brute_force() {
     let histories = histories(20_000);
@@ -157,7 +160,8 @@ fn small_histories_agree_with_search_and_brute_force() {
     assert!((histories / 4..histories * 3 / 4 + 1).contains(&ok), "{ok} of {histories} are linearizable");
 }
 
-/// Goal: it is the answers that decide, not the search. Method: count states, where values differ.
+/// Goal: inference decides these histories without a search. Method: use distinct values and count
+/// states.
 #[test]
 fn inferred_orders_need_no_search() {
     let appends = (0..30).map(|number| append("k", &format!("<{number}>"), 1, 100));
@@ -171,14 +175,15 @@ fn inferred_orders_need_no_search() {
     assert_eq!((stale.verdict, stale.first_bad()), (Verdict::Illegal, Some(31)));
 }
 
-/// Goal: each rule of what stands together is needed. Method: a history for each that breaks no other one.
+/// Goal: every rule about blocks is necessary. Method: for each rule, use a history that breaks
+/// only that rule.
 #[test]
 fn every_rule_has_its_history() {
     let illegal = |history: &[Kv]| {
         let report = check(&KvModel, history, &Budget { states: 0, ..Budget::default() });
         assert_eq!(report.verdict, Verdict::Illegal, "{history:#?}");
     };
-    // Nothing spells this value.
+    // No writes produce this value.
     illegal(&[put("k", "a", 1, 2), get("k", "b", 3, 4)]);
     // An Append has one place only.
     illegal(&[
@@ -189,11 +194,11 @@ fn every_rule_has_its_history() {
     ]);
     // A read before the Append that it saw.
     illegal(&[get("k", "a", 1, 2), append("k", "a", 3, 4)]);
-    // The initial state is no more.
+    // A read sees the initial state after it was overwritten.
     illegal(&[put("k", "a", 1, 2), get("k", "", 3, 4)]);
     // A Put that nobody saw, between a Put and its read.
     illegal(&[put("k", "a", 1, 2), put("k", "b", 3, 4), get("k", "a", 5, 6)]);
-    // An Append that nobody saw likewise.
+    // The same with an Append that no read saw.
     illegal(&[put("k", "a", 1, 2), append("k", "b", 3, 4), get("k", "a", 5, 6)]);
     // Two values, each seen before the other.
     let puts = [put("k", "a", 1, 20), put("k", "b", 1, 20)];

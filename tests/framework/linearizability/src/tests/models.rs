@@ -7,7 +7,7 @@ use crate::kv::{Input, KvModel, Op};
 use crate::part::Part;
 use crate::value::Value;
 
-/// The key/value service with all keys in one state: what partitioning must agree with.
+/// The key/value service with all keys in one state. Partitioned checks must agree with it.
 pub(super) struct WholeKv;
 
 impl Model for WholeKv {
@@ -87,8 +87,8 @@ fn subset(values: &[i64], choice: u32) -> Vec<i64> {
     values.iter().enumerate().filter(|(at, _)| choice >> at & 1 == 1).map(|(_, &value)| value).collect()
 }
 
-/// A model that needs a millisecond per step and never comes to an end soon: every operation of part "slow" leads to a new state.
-/// Operations of part "bad" are all illegal.
+/// A model whose steps are slow and whose search takes very long, because every operation of part
+/// "slow" leads to a new state. All operations of part "bad" are illegal.
 pub(super) struct SlowModel;
 
 impl Model for SlowModel {
@@ -164,7 +164,7 @@ impl Model for SearchedKv {
     }
 }
 
-/// A model that knows inference by its released names only.
+/// A model that implements inference only under the names of earlier releases.
 struct ReleasedKv;
 
 impl Model for ReleasedKv {

@@ -1,4 +1,4 @@
-//! Brute force: the definition, word by word, with nothing clever in it.
+//! A brute-force checker that follows the definition literally, without optimizations.
 use crate::{Model, Operation, PENDING, PartReport, Verdict};
 
 type History<M> = [Operation<<M as Model>::Input, <M as Model>::Output>];
@@ -27,7 +27,7 @@ fn extends<M: Model>(model: &M, history: &History<M>, placed: &mut [bool], state
     false
 }
 
-/// Nothing that is still to come returned before `next` was called.
+/// Returns whether no unplaced operation returned before `next` was called.
 fn may_come_next<I, O>(history: &[Operation<I, O>], placed: &[bool], next: usize) -> bool {
     history.iter().zip(placed).all(|(other, &placed)| placed || other.ret >= history[next].call)
 }
@@ -77,7 +77,7 @@ fn places_all_before<I, O>(history: &[Operation<I, O>], part: &PartReport, until
 fn assert_order_is_legal<M: Model>(model: &M, history: &History<M>, part: &[usize], order: &[usize]) {
     let mut state = model.init();
     let mut placed = vec![false; history.len()];
-    // The other parts are none of this order's business.
+    // Operations of other parts do not constrain this order.
     (0..history.len()).filter(|index| !part.contains(index)).for_each(|index| placed[index] = true);
     for &index in order {
         assert!(

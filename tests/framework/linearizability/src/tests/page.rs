@@ -1,4 +1,4 @@
-//! What the page is given; how it looks is the browser's test.
+//! Tests of the page's data. Its appearance is covered by the browser test.
 use super::{get, put};
 use crate::generate::{Shape, illegal};
 use crate::kv::KvModel;
@@ -25,7 +25,8 @@ fn captioned(
     (html, data)
 }
 
-/// Goal: no text can leave its place. Method: texts that look like the end of the data, and like the template's own marks.
+/// Goal: no string can escape from the data. Method: use strings that look like the end of the data
+/// and like the template's placeholders.
 #[test]
 fn texts_stay_data() {
     let hostile = "</script><b>&\"'/*SCRIPT*//*DATA*/<!--\u{2028}";
@@ -35,7 +36,7 @@ fn texts_stay_data() {
     assert!(!html.contains("<b>&") && html.matches("</html>").count() == 1);
 }
 
-/// Goal: the file asks nothing of a network.
+/// Goal: the page makes no network requests.
 #[test]
 fn the_page_is_self_contained() {
     let (html, _) = page(&[put("k", "x", 1, 2)], &[], "title");
@@ -67,7 +68,7 @@ fn times_marks_and_reasons() {
     assert_eq!(data["explanation"]["states"], serde_json::json!(["'new'"]));
 }
 
-/// Goal: the page speaks of the seconds of the run, or, if one of them is unknown, of none.
+/// Goal: the page shows times in seconds, but only if all of them are known.
 #[test]
 fn stamps_have_their_moments() {
     let history = [put("k", "old", 1, 2), get("k", "old", 3, 4)];
@@ -97,7 +98,8 @@ fn long_texts_are_abbreviated() {
     );
 }
 
-/// Goal: a browser can bear the page of 10,000 operations, and the fault is shown in full all the same. Method: the worst cases, one key and ten.
+/// Goal: the page for 10,000 operations is small enough for a browser, and still shows the fault in
+/// full. Method: use the worst cases, with one key and with ten.
 #[test]
 fn long_histories_make_no_enormous_page() {
     for keys in [1, 10] {
@@ -124,8 +126,8 @@ fn annotations_have_colours() {
     assert!(names.iter().all(|name| html.contains(&format!("--{name}: #"))), "{names:?}");
 }
 
-/// Goal: of many states that an answer could have seen, the latest are named; and all orders are offered that got far. Method: a read during ten puts, and the
-/// published history of two orders.
+/// Goal: if an answer could have seen many states, the latest are listed, and all orders that got
+/// far are offered. Method: use a read during ten puts, and the published history with two orders.
 #[test]
 fn the_latest_states_and_all_orders_are_shown() {
     let puts = (0..10).map(|number| put("k", &number.to_string(), 10 * number + 2, 10 * number + 3));

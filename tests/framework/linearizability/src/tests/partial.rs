@@ -53,8 +53,9 @@ fn a_legal_part_is_explained_in_full() {
     assert_eq!((&legal.parts[0].best, &legal.parts[0].linearizations), (&vec![1, 0], &vec![vec![1, 0]]));
 }
 
-/// Goal: the order that is shown first explains all that was seen before the wrong answer, though a longer one may leave something out. Method: reads that last longer,
-/// and fit only where an earlier answer does not.
+/// Goal: the first order shown explains everything seen before the wrong answer, even if a longer
+/// order exists that leaves something out. Method: add long-running reads that fit only where an
+/// earlier answer does not.
 #[test]
 fn the_best_order_explains_all_that_was_seen_before() {
     let mut history =
@@ -65,7 +66,8 @@ fn the_best_order_explains_all_that_was_seen_before() {
     assert!(report.parts[0].linearizations.iter().any(|order| order.len() > 3), "{report:?}");
 }
 
-/// Goal: late in a long history, too, it is shown what else could have been. Method: two appends at the end that two reads saw in either order.
+/// Goal: alternative orders are also shown late in a long history. Method: end with two appends
+/// that two reads saw in opposite orders.
 #[test]
 fn another_order_is_found_at_the_end_of_a_long_history() {
     let before: String = (0..220).map(|number| format!("{number},")).collect();

@@ -12,7 +12,8 @@ fn verdicts<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> 
     [check(model, history, &budget).verdict, check(&Unaided(model), history, &budget).verdict]
 }
 
-/// Goal: of changes that are alike, one order is tried. Method: thirty equal transfers without an answer, and a read that misses money.
+/// Goal: only one order of equivalent changes is tried. Method: use thirty equal transfers without
+/// an answer, and a read in which money is missing.
 #[test]
 fn equal_changes_need_alike() {
     let transfer = BankInput::Transfer { from: 0, to: 1, amount: 1 };

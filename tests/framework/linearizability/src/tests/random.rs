@@ -8,7 +8,8 @@ use crate::kv::{Input, KvModel, Op};
 use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
 use crate::{Budget, Model, Operation, PENDING, check};
 
-/// How many histories a test looks at. `LAB_HISTORIES` asks for more than a test may take.
+/// Returns the number of histories to check. Set `LAB_HISTORIES` to check more than a normal test
+/// run has time for.
 pub(super) fn histories(default: u64) -> u64 {
     std::env::var("LAB_HISTORIES").map_or(default, |count| count.parse().expect("a number"))
 }
@@ -153,7 +154,8 @@ fn pending_operations_agree_with_brute_force() {
     });
 }
 
-/// Goal: the order in which operations were recorded does not matter. Method: turn every history round.
+/// Goal: the order in which operations were recorded does not matter. Method: reverse every
+/// history.
 #[test]
 fn the_order_of_recording_does_not_matter() {
     for_many_seeds(|random, ties, seed| {

@@ -1,10 +1,10 @@
-//! Equal stamps excuse; stamps from the counter never are equal.
+//! Tests that equal stamps count as concurrent, and that the counter never produces equal stamps.
 use super::{get, put, verdict};
 use crate::kv::KvModel;
 use crate::{Budget, Stamps, check};
 
-/// Goal: operations that touch are concurrent, so a stale read at the very end of a write is excused: no false accusation where
-/// a clock stood still.
+/// Goal: operations that touch are concurrent, so a stale read at the very end of a write is
+/// accepted. A clock that does not advance therefore causes no false failure.
 #[test]
 fn operations_that_touch_are_concurrent() {
     for (call, legal) in [(9, true), (10, true), (11, false)] {

@@ -11,7 +11,7 @@ fn write(value: i64, call: u64, ret: u64) -> Register {
 }
 
 fn read(value: i64, call: u64, ret: u64) -> Register {
-    // The vectors begin with a register of 0, ours is empty.
+    // The vectors start with a register that holds 0, but this model's register starts empty.
     let output = RegisterOutput::Value((value != 0).then_some(value));
     Operation { client: 1, input: RegisterInput::Read, output, call, ret }
 }
