@@ -1,4 +1,5 @@
-//! What people get wrong: an answer that helps, an exit code, and no half results.
+//! Tests of user errors. Each must produce a helpful message and exit status 1, and leave no
+//! partial results.
 
 use std::{
     fs,
@@ -22,10 +23,11 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "job fails" job_fails "*** Starting job fails test.";
 };
 
-/// A refusal takes no time.
+/// The time limit for a refusal, which should be almost immediate.
 pub(super) const REFUSAL_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// Wants `process` to refuse with exit code 1 and a text that has `words` in it.
+/// Checks that `process` exits with status 1, prints all of `words`, does not panic, and leaves no
+/// results.
 pub(super) async fn check_refused(rig: &Rig, mut process: Process, words: &[&str]) {
     let status = process.exit_within(REFUSAL_TIME_MAX).await;
     let output = process.output();
@@ -38,7 +40,8 @@ pub(super) async fn check_refused(rig: &Rig, mut process: Process, words: &[&str
     rig.check(rig.merged().is_empty(), "--- there is a result");
 }
 
-/// Goal: wrong arguments are explained. Method: try them.
+/// Goal: invalid arguments are explained. Method: the test runs each program with various invalid
+/// arguments.
 async fn bad_arguments(sim: Sim) {
     let rig = Rig::new(&sim, "bad arguments");
     let file = rig.files[0].as_str();
@@ -81,7 +84,8 @@ async fn bad_arguments(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: two coordinators do not meet, and what a dead one has left is no obstacle. Method: sockets and folders of every kind.
+/// Goal: two coordinators do not interfere with each other, and the files of a dead one are no
+/// obstacle. Method: the test tries every kind of socket and directory.
 async fn bad_places(sim: Sim) {
     let rig = Rig::new(&sim, "bad places");
     let socket = SOCKET;
@@ -112,7 +116,7 @@ async fn bad_places(sim: Sim) {
         "--- it was overwritten",
     );
     if Path::new("/proc/self").exists() {
-        // Nobody can write there, not even root.
+        // Even root cannot write there.
         let process =
             rig.start_in(Path::new("/proc"), "mrcoordinator", &words(&["--listen=/tmp/never", &text]));
         check_refused(&rig, process, &["cannot write files in this directory"]).await;
@@ -122,8 +126,9 @@ async fn bad_places(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a checkpoint that is not ours, or not whole, is refused, and stays. Method: make one, then ask with other arguments, then
-/// damage it.
+/// Goal: a checkpoint that is damaged or belongs to another job is rejected and left in place.
+/// Method: the test creates a checkpoint, restarts the coordinator with other arguments, and then
+/// damages the file.
 async fn bad_checkpoints(sim: Sim) {
     let rig = Rig::new(&sim, "bad checkpoints");
     let save = rig.folder().join("save");
@@ -149,7 +154,8 @@ async fn bad_checkpoints(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: what was done with an input that has changed is not gone on with. Method: a file of the same size, written again within the same second.
+/// Goal: a job is not resumed if an input has changed. Method: the test rewrites a file with the
+/// same size within the same second.
 async fn changed_input(sim: Sim) {
     let rig = Rig::new(&sim, "changed input");
     let write = |text, millis: u64| {
@@ -167,8 +173,8 @@ async fn changed_input(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a task that nobody can do ends the job, with the reason and without results. Method: an application that must see whole
-/// files gets pieces.
+/// Goal: a task that no worker can complete ends the job, with the reason and without results.
+/// Method: an application that needs whole files is given pieces.
 async fn job_fails(sim: Sim) {
     let rig = Rig::new(&sim, "job fails");
     let coordinator = rig.coordinator(&["--split-bytes=100000", "--workers=2"]);

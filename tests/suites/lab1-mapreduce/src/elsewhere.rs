@@ -1,4 +1,5 @@
-//! A machine with several file systems, as most have: for any solution, and so quick that it follows each green part.
+//! A test for machines with several file systems, which most have. It applies to any solution, and
+//! is quick enough to run whenever the official tests pass.
 
 use std::time::Duration;
 
@@ -10,11 +11,13 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "other file system" other_file_system "*** Starting other file system test.";
 };
 
-/// For a job of six words. A task that is given out again after ten seconds may be done twice.
+/// The time limit for a job of six words. It allows for a task that is reassigned after ten seconds
+/// and runs twice.
 const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 
-/// Goal: a worker's files appear wherever the job is. Method: a working directory on another file system than the system's temporary folder, from where no file can
-/// be renamed to it. Error: a file that is written in that folder, and then renamed.
+/// Goal: a worker can create its files wherever the job runs. Method: the working directory is on a
+/// different file system from the system's temporary directory, so no file can be renamed from one
+/// to the other. Error: a file is written in the temporary directory and then renamed.
 async fn other_file_system(sim: Sim) {
     let Some(rig) = Rig::on_other_file_system(&sim, "other file system") else {
         sim.skip("there is no second file system here to which everybody may write")

@@ -1,4 +1,5 @@
-//! Faults of real jobs: processes die at any moment, stand still, come back, and say things twice.
+//! Tests of the faults that real jobs meet: processes die at any moment, stall, resume, and send
+//! duplicate reports.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -28,7 +29,8 @@ const ROUNDS: usize = 20;
 /// The number of result files of a job, unless an option sets it.
 const REDUCES: usize = 10;
 
-/// Goal: a worker may die at any instant. Method: twenty jobs; in each, workers are killed at random and replaced.
+/// Goal: a worker may die at any instant. Method: the test runs twenty jobs, and in each it kills
+/// workers at random and replaces them.
 async fn kill_workers(sim: Sim) {
     let rig = Rig::new(&sim, "kill workers");
     let correct = rig.sequential("wc").await;
@@ -49,13 +51,14 @@ async fn kill_workers(sim: Sim) {
     rig.passed();
 }
 
-/// Slow, because then more of it can be interrupted.
+/// Starts a deliberately slow worker, so that it is more likely to be interrupted in a task.
 fn slow_worker(rig: &Rig) -> Process {
     rig.early_worker("wc", &["--threads=1", "--no-combine"])
 }
 
-/// Goal: a coordinator may die at any instant, and its successor goes on. Method: twenty jobs; in each the coordinator is killed at
-/// random three times, and started again with the same arguments. The workers stay.
+/// Goal: a coordinator may die at any instant, and a restarted one resumes the job. Method: the
+/// test runs twenty jobs. In each, it kills the coordinator at three random moments and restarts it
+/// with the same arguments, while the workers keep running.
 async fn kill_coordinator(sim: Sim) {
     let rig = Rig::new(&sim, "kill coordinator");
     let correct = rig.sequential("wc").await;
@@ -83,20 +86,21 @@ async fn kill_coordinator(sim: Sim) {
     rig.passed();
 }
 
-/// Whether a coordinator was killed only after its last act, as happens on a fast machine. A successor would begin the job again, and wait for workers that
-/// have left.
+/// Returns whether the coordinator had finished everything before it was killed, as happens on a
+/// fast machine. A new coordinator would start the job again and wait for workers that have left.
 fn is_over(rig: &Rig) -> bool {
     !rig.exists("save") && (0..REDUCES).all(|reduce| rig.exists(&format!("mr-out-{reduce}")))
 }
 
-/// Goal: what is done and written down is not done again. Method: map calls that leave a file each; the coordinator is killed when
-/// three are done. At most the two under way are done twice.
+/// Goal: tasks that are recorded in the checkpoint do not run again. Method: each map call leaves a
+/// file, and the coordinator is killed when three are done. At most the two calls in progress may
+/// be repeated.
 async fn checkpoint_spares_work(sim: Sim) {
     let rig = Rig::new(&sim, "checkpoint spares work");
     let workers = [(); 2].map(|()| rig.early_worker("jobcount", &["--threads=1"]));
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
     let calls = || rig.names().iter().filter(|name| name.starts_with("mr-worker-jobcount")).count();
-    // The next call begins when the report of the last one has been answered.
+    // A worker starts its next call only after its previous report has been answered.
     rig.until("three maps are done, and written down", || calls() >= 5).await;
     coordinator.kill().await;
     let coordinator = rig.coordinator(&["--checkpoint=save", "--workers=2"]);
@@ -108,8 +112,9 @@ async fn checkpoint_spares_work(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a worker that stands still loses its task after ten seconds, and does no harm when it goes on. Method: one file, so that
-/// there is no other task to compare with.
+/// Goal: a stalled worker loses its task after ten seconds, and does no harm when it resumes.
+/// Method: the job has one input file, so there is no other task whose duration could trigger a
+/// backup.
 async fn stopped_worker(sim: Sim) {
     let rig = Rig::new(&sim, "stopped worker");
     let stopped = stop_one(&rig, 1, &[]).await;
@@ -117,9 +122,10 @@ async fn stopped_worker(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a file of results is there whole or not at all: its reader does not know when a worker began to write. Method: reduce calls that
-/// take three seconds; meanwhile, look at the results again and again: what was seen once may not change. Error: results are written where they belong, and
-/// not renamed to it when they are whole.
+/// Goal: an output file is either complete or absent, because its reader cannot know whether a
+/// worker is still writing it. Method: some reduce calls take three seconds. Meanwhile the test
+/// reads the results repeatedly, and a file that it has seen must not change. Error: results are
+/// written directly to their final name instead of being renamed when they are complete.
 async fn no_half_output(sim: Sim) {
     let rig = Rig::new(&sim, "no half output");
     let mut coordinator = rig.coordinator(&["--workers=3"]);
@@ -146,9 +152,10 @@ fn look_at_results(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
     }
 }
 
-/// Goal: a task that takes much longer than the others is given to a second worker, long before its time is up. Method: two files, and
-/// so much time that only a backup can be faster. Backup tasks (section 3.6 of the paper) are optional: where the coordinator starts none, nothing is
-/// tested, and the test says so.
+/// Goal: a task that takes much longer than the others is given to a second worker long before it
+/// times out. Method: the job has two files and such a long timeout that only a backup task can
+/// finish early. Backup tasks (section 3.6 of the paper) are optional, so if the coordinator starts
+/// none, the test is skipped and says so.
 async fn straggler(sim: Sim) {
     let rig = Rig::new(&sim, "straggler");
     let stopped = stop_one(&rig, 2, &["--timeout=100"]).await;
@@ -160,20 +167,22 @@ async fn straggler(sim: Sim) {
     rig.passed();
 }
 
-/// What came of a job in which a worker was stopped.
+/// The outcome of a job in which a worker was stopped.
 struct Stopped {
-    /// When there was a result, after the worker was stopped.
+    /// The time from stopping the worker until a result appeared.
     waited: Duration,
     files: usize,
 }
 
-/// A worker that was stopped goes on after this long.
+/// A stopped worker is resumed after this long.
 const WOKEN_AFTER: Duration = Duration::from_secs(20);
-/// The application takes so long at most, and two seconds at least: nobody has failed before.
+/// A map call of the application takes between two seconds and this long, so no worker can be
+/// presumed to have failed earlier.
 const TASK_TIME_MAX: Duration = Duration::from_secs(5);
 
 impl Stopped {
-    /// Another worker has come to the result: later than a task may take, and before the first one went on.
+    /// Checks that another worker produced the result, later than a task may take and before the
+    /// first worker resumed.
     fn was_taken_over(&self, rig: &Rig) {
         let (waited, expected) = (self.waited, TASK_TIME_MAX..WOKEN_AFTER);
         rig.check(expected.contains(&waited), &format!("--- the result came after {waited:?}"));
@@ -181,7 +190,8 @@ impl Stopped {
     }
 }
 
-/// A job over so many files, in which a worker is stopped for twenty seconds while it has one of them.
+/// Runs a job over `files` files, in which a worker is stopped for twenty seconds during a map
+/// task.
 async fn stop_one(rig: &Rig, files: usize, options: &[&str]) -> Stopped {
     let mut coordinator = rig.coordinator_of(&rig.files[..files], options);
     let sleeper = rig.early_worker("jobcount", &["--threads=1"]);
@@ -205,7 +215,7 @@ async fn stop_one(rig: &Rig, files: usize, options: &[&str]) -> Stopped {
     Stopped { waited, files }
 }
 
-/// The application `jobcount` counts how often map calls began; its only line says so.
+/// Checks the single output line of `jobcount`, which says how many map calls started.
 fn check_counted(rig: &Rig, calls: usize, why: &str) {
     let merged = rig.merged();
     let found = match merged.as_slice() {
@@ -216,8 +226,9 @@ fn check_counted(rig: &Rig, calls: usize, why: &str) {
     rig.check(merged == [format!("a {calls}")], &format!("--- {found}; there should be {calls}: {why}"));
 }
 
-/// Goal: a worker that dies between writing its files and giving them their names leaves nothing. Method: it dies before the nth
-/// rename, of a map task's ten and of a reduce task's one; another worker finishes the job.
+/// Goal: a worker that dies between writing its files and renaming them leaves nothing behind.
+/// Method: the worker dies before its nth rename, where a map task has ten renames and a reduce
+/// task has one. Another worker then finishes the job.
 async fn crash_before_rename(sim: Sim) {
     let rig = Rig::new(&sim, "crash before rename");
     let files = &rig.files[..2];
@@ -227,7 +238,7 @@ async fn crash_before_rename(sim: Sim) {
         let coordinator = rig.coordinator_of(files, &[]);
         let mut victim = rig.early_worker("wc", &["--threads=1", &format!("--die-before-rename={renames}")]);
         if victim.exit().await.success() {
-            // It has done the whole job with fewer renames of the kind that are counted.
+            // The worker finished the whole job before its count of renames reached the limit.
             rig.end_well([coordinator]).await;
             rig.check_merged("wc", &correct);
             rig.sim
@@ -242,9 +253,10 @@ async fn crash_before_rename(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a completion that is reported twice counts once, and a worker that leaves with a task is not waited for. Method: a client of
-/// our own takes a task and leaves; when another worker has done it, the client reports it too, again and again. Before that it has
-/// reported much of another job.
+/// Goal: a completion that is reported twice counts once, and the coordinator does not wait for a
+/// worker that leaves with a task. Method: the test's own client takes a task and disconnects. It
+/// then reports many tasks of another job. When another worker has done the first task, the client
+/// reports that task too, several times.
 async fn reported_twice(sim: Sim) {
     let rig = Rig::new(&sim, "reported twice");
     let correct = rig.sequential("wc").await;
@@ -256,7 +268,7 @@ async fn reported_twice(sim: Sim) {
     let Task::Map(taken) = order.task else { sim.fail(format!("the first task is {:?}", order.task)) };
     drop(first);
     let client = connect(&rig).await;
-    // Reports of another job say nothing about ours.
+    // Reports for another job must not affect this one.
     for map in 0..rig.files.len() {
         let task = Task::Map(u32::try_from(map).expect("there are not so many books"));
         let report = Report { job: order.job ^ 1, task, result: Ok(1) };
@@ -269,7 +281,7 @@ async fn reported_twice(sim: Sim) {
         jobs.any(|job| rig.exists(&format!("{job}/intermediate/mr-{taken}-0")))
     };
     rig.until("the task is done by another", is_there).await;
-    // The last one does not exist.
+    // The last of these tasks does not exist.
     for task in [order.task, order.task, order.task, Task::Map(1000)] {
         let report = Report { job: order.job, task, result: Ok(1) };
         client.report(context::current(), report).await.expect("the coordinator answers");

@@ -1,10 +1,12 @@
-//! Lab 1: the course's test script, test by test, and what it leaves untried. Real processes, in real time.
+//! The tests of Lab 1: each test of the course's script, and cases that the script does not cover.
+//! They run real processes in real time.
 //!
-//! For a test of one's own (the page *A test of your own* has an example), [`Rig`] has the books, a working directory, and the
-//! programs to run there; each is a [`Process`]. Such a test runs on the real clock: [`Case::on_real_clock`].
+//! To write your own test (the page *A test of your own* has an example), use [`Rig`], which
+//! provides the books, a working directory, and the programs to run there. Each running program is
+//! a [`Process`]. Such a test runs on the real clock; see [`Case::on_real_clock`].
 //!
-//! This crate must not know how the work is shared out: it starts the programs of `interface.rs`, and reads their files. Start reading at `official.rs`,
-//! then `rig.rs`.
+//! This crate must not depend on how a solution distributes the work. It starts the programs listed
+//! in `interface.rs` and reads their files. Start reading at `official.rs`, then `rig.rs`.
 
 #[cfg(feature = "inside")]
 mod bad_input;
@@ -37,7 +39,7 @@ pub use rig::Rig;
 use protocol::TestCase;
 use simulator::Case;
 
-/// Tests that use options of the reference's programs.
+/// Tests that use options of the reference solution's programs.
 #[cfg(feature = "inside")]
 const INSIDE: [&[Case]; 7] = [
     shapes::CASES,
@@ -49,11 +51,11 @@ const INSIDE: [&[Case]; 7] = [
     texts::CASES,
 ];
 
-/// Another solution has other options, or none.
+/// Other solutions may not have these options, so the tests are left out.
 #[cfg(not(feature = "inside"))]
 const INSIDE: [&[Case]; 0] = [];
 
-/// All tests of Lab 1, in the order of the course's script.
+/// Returns all tests of Lab 1, in the order of the course's script.
 pub fn cases() -> Vec<Case> {
     let official = [official::CASES, official_crash::CASES].concat();
     let real = official.into_iter().chain(INSIDE.concat()).map(Case::on_real_clock);

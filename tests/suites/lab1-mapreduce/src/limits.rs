@@ -1,5 +1,5 @@
-//! What a machine, its users and its other programs do: few open files, names that are no text, strangers at the socket, terminals that
-//! close.
+//! Tests of difficult environments: a low limit on open files, file names that are not UTF-8, other
+//! programs on the socket, and terminals that close.
 
 use std::{ffi::OsString, fs, os::unix::ffi::OsStringExt, process::ExitStatus, time::Duration};
 
@@ -22,8 +22,9 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "workers counted" workers_counted "*** Starting workers counted test.";
 };
 
-/// Goal: a job may have more files than a process may have open. Method: 200 inputs and 100 reduce tasks, at `ulimit -n 64`; with and
-/// without combiner, with one thread and with more than the limit allows.
+/// Goal: a job may have more files than a process can have open. Method: the test runs 200 inputs
+/// with 3 and with 100 reduce tasks under `ulimit -n 64`, without the combiner. It uses two
+/// threads, and then more threads than the limit allows.
 async fn few_descriptors(sim: Sim) {
     let rig = Rig::new(&sim, "few descriptors");
     let text = |number| format!("every file says this, and {}\n", "more ".repeat(number));
@@ -49,9 +50,10 @@ async fn few_descriptors(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: what could not be written is never taken for a result, even if it fails with the last bytes only. Method: programs that may write files of 2 KB;
-/// results that are larger, then intermediate files that are. Both fit into the buffers that programs usually have. Error: a buffer is not flushed, but
-/// dropped, and nobody hears of the error.
+/// Goal: a file that could not be written is never mistaken for a result, even if only its last
+/// bytes fail. Method: the programs may write files of at most 2 KB. First the results are larger
+/// than that, and then the intermediate files are. Both fit in a typical write buffer. Error: a
+/// buffer is dropped instead of flushed, so the write error goes unnoticed.
 async fn full_disk(sim: Sim) {
     let rig = Rig::new(&sim, "full disk");
     let limit = "trap '' XFSZ; ulimit -f 4;";
@@ -74,15 +76,16 @@ async fn full_disk(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a file's name may have any bytes; what is no text is shown as such. Method: two names that differ in such a byte only, as input,
-/// and as names of socket and checkpoint.
+/// Goal: a file name may contain any bytes, and invalid UTF-8 is shown escaped. Method: two input
+/// files have names that differ only in such a byte. The socket and the checkpoint have such names
+/// too.
 async fn names_of_bytes(sim: Sim) {
     let rig = Rig::new(&sim, "names of bytes");
     let name = |start: &[u8], byte: u8| OsString::from_vec([start, &[byte], b".txt"].concat());
     let files = [name(b"../a", 0xFE), name(b"../a", 0xFF)];
     for file in &files {
         if let Err(error) = fs::write(rig.folder().join(file), "some words") {
-            // A file system that takes no such names has no such files either.
+            // This file system rejects such names, so the case cannot occur on it.
             eprintln!("not tested, a file cannot be called so here: {error}");
             return rig.passed();
         }
@@ -108,13 +111,14 @@ async fn names_of_bytes(sim: Sim) {
     rig.passed();
 }
 
-/// How a worker reaches what listens at `place`.
+/// Returns the arguments for a worker that connects to `place`.
 fn visitor(place: &str) -> Vec<String> {
     words(&["--threads=1", "--retry=60", &format!("--coordinator={place}"), "wc"])
 }
 
-/// Goal: a worker that is sent to the wrong place says so at once, or after ten seconds if the peer is silent. Method: a file, a folder,
-/// and sockets whose owners talk differently, say nothing, or hang up. And a coordinator is not disturbed by such a visitor.
+/// Goal: a worker that is given the wrong address says so at once, or after ten seconds if the peer
+/// is silent. A coordinator is not disturbed by such a peer either. Method: the test tries a file,
+/// a directory, and sockets whose owners speak another protocol, say nothing, or hang up.
 async fn strangers(sim: Sim) {
     let rig = Rig::new(&sim, "strangers");
     fs::write(rig.folder().join("file"), "text").expect("it can be written");
@@ -160,15 +164,16 @@ async fn strangers(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: whichever signal asks a coordinator to end, it leaves no socket, and no part of a result. Method: each of them; one when some reduce tasks are done;
-/// and under `nohup` the end of the terminal is none.
+/// Goal: whichever signal terminates a coordinator, it leaves no socket and no partial results.
+/// Method: the test sends each signal, and sends one when some reduce tasks are done. Under
+/// `nohup`, closing the terminal must not terminate the coordinator.
 async fn signals(sim: Sim) {
     let rig = Rig::new(&sim, "signals");
     let listening = || rig.exists(SOCKET);
     for signal in [Signal::SIGHUP, Signal::SIGINT, Signal::SIGTERM] {
         let _step = rig.round(signal);
         let mut coordinator = rig.coordinator(&[]);
-        // It takes a worker, so it has begun to wait for signals.
+        // Once the coordinator has accepted a worker, its signal handlers are installed.
         let worker = rig.early_worker("jobcount", &["--threads=1"]);
         rig.until("a task is under way", || rig.names().iter().any(|name| name.starts_with("mr-worker")))
             .await;
@@ -205,7 +210,8 @@ async fn signals(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a worker is a process, whatever it does at the same time. Method: one of four threads, then four of one.
+/// Goal: workers are counted by process, however many tasks each runs at a time. Method: the test
+/// runs one worker with four threads, and then four workers with one thread each.
 async fn workers_counted(sim: Sim) {
     let rig = Rig::new(&sim, "workers counted");
     for (count, threads, expected) in

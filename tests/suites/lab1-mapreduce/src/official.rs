@@ -16,8 +16,9 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Official "early exit" early_exit "*** Starting early exit test.";
 };
 
-/// Goal: words are counted right, and the coordinator does not end before the results are there. Method: three workers; compare
-/// with the sequential program as soon as the coordinator has ended.
+/// Goal: words are counted correctly, and the coordinator does not exit before the results exist.
+/// Method: three workers run, and the output is compared with the sequential program's as soon as
+/// the coordinator has exited.
 async fn wc(sim: Sim) {
     let rig = Rig::new(&sim, "wc");
     let correct = rig.sequential("wc").await;
@@ -29,7 +30,8 @@ async fn wc(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: values arrive whole, and all of them; workers end when the job does. Method: two workers; compare when one has ended.
+/// Goal: all values arrive intact, and workers exit when the job is done. Method: two workers run,
+/// and the output is compared when one of them has exited.
 async fn indexer(sim: Sim) {
     let rig = Rig::new(&sim, "indexer");
     let correct = rig.sequential("indexer").await;
@@ -41,7 +43,8 @@ async fn indexer(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: two workers map at the same time. Method: each map call says which process it ran in, and how many it saw.
+/// Goal: two workers run map tasks at the same time. Method: each map call emits its process ID and
+/// the number of concurrent calls that it saw.
 async fn map_parallelism(sim: Sim) {
     let rig = Rig::new(&sim, "map parallelism");
     let coordinator = rig.coordinator_ahead(2).await;
@@ -56,7 +59,8 @@ async fn map_parallelism(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: two workers reduce at the same time. Method: each reduce call says how many it saw.
+/// Goal: two workers run reduce tasks at the same time. Method: each reduce call returns the number
+/// of concurrent calls that it saw.
 async fn reduce_parallelism(sim: Sim) {
     let rig = Rig::new(&sim, "reduce parallelism");
     let coordinator = rig.coordinator_ahead(2).await;
@@ -69,14 +73,14 @@ async fn reduce_parallelism(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: without a failure, each map task runs once. Method: each map call leaves a file, and takes 2 to 5 seconds; the
-/// reduce call counts the files.
+/// Goal: without failures, each map task runs once. Method: each map call leaves a file and takes 2
+/// to 5 seconds, and the reduce call counts the files.
 async fn job_count(sim: Sim) {
     let rig = Rig::new(&sim, "job count");
     let coordinator = rig.coordinator_ahead(2).await;
     let background = rig.worker("jobcount");
     rig.worker("jobcount").exit().await;
-    // These two find the job done, or no coordinator at all: either way they must end at once.
+    // These two find the job done or no coordinator at all. Either way, they must exit at once.
     let mut late = [rig.worker("jobcount"), rig.worker("jobcount")];
     for worker in &mut late {
         worker.exit().await;
@@ -90,8 +94,9 @@ async fn job_count(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: nobody leaves while there may be work, and the coordinator does not leave before all is done. Method: two reduce tasks take
-/// three seconds; when the first of four processes has ended, no output may change any more.
+/// Goal: no worker exits while there may be work left, and the coordinator does not exit before
+/// everything is done. Method: two reduce tasks take three seconds. Once the first of the four
+/// processes has exited, the output must not change.
 async fn early_exit(sim: Sim) {
     let rig = Rig::new(&sim, "early exit");
     let mut coordinator = rig.coordinator_ahead(3).await;
@@ -105,7 +110,7 @@ async fn early_exit(sim: Sim) {
     let first = rig.merged();
     rig.end_well([coordinator, one, two, three]).await;
     rig.check(first == rig.merged(), "--- output changed after first worker exited");
-    // The original would be content with two empty outputs.
+    // The course's script would accept two empty outputs.
     let correct: Vec<String> = rig.files.iter().map(|file| format!("{file} 1")).collect();
     rig.check(first == correct, "--- early_exit output is not one line for each file");
     let slow = rig.files.iter().any(|file| file.contains("sherlock") || file.contains("tom"));

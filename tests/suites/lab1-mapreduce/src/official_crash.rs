@@ -17,14 +17,15 @@ pub(super) const CASES: &[Case] = cases! {
 /// In the course's script, a dead worker is replaced after this time.
 const REPLACEMENT_DELAY: Duration = Duration::from_secs(1);
 
-/// Goal: the result is right though workers die in a third of all calls. Method: four workers at a time, each replaced when it has
-/// died, as long as there is a coordinator: its socket exists, and it has not ended.
+/// Goal: the result is correct although workers die in a third of all calls. Method: four workers
+/// run at first, and three of them are replaced whenever they die, as long as the coordinator's
+/// socket exists and it has not exited.
 async fn crash(sim: Sim) {
     let rig = Rig::new(&sim, "crash");
     let correct = rig.sequential("nocrash").await;
     let mut coordinator = rig.coordinator_ahead(0).await;
     let mut first = rig.worker("crash");
-    // The script's file `mr-done`.
+    // This stands in for the script's file `mr-done`.
     let done = AtomicBool::new(false);
     let ended = async {
         let status = coordinator.exit().await;

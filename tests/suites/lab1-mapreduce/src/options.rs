@@ -1,4 +1,5 @@
-//! Other ways to the same result: threads, splits, TCP, no combiner, and the summary.
+//! Tests of options that must not change the result: threads, splits, TCP, no combiner, and the
+//! summary.
 
 use std::{
     fs,
@@ -18,7 +19,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "ends when all know" ends_when_all_know "*** Starting ends when all know test.";
 };
 
-/// Goal: no option changes the result. Method: the same books with each of them.
+/// Goal: no option changes the result. Method: the test processes the same books with each option.
 async fn options_agree(sim: Sim) {
     let rig = Rig::new(&sim, "options agree");
     for app in ["wc", "grep:[Tt]he"] {
@@ -41,7 +42,8 @@ async fn options_agree(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: workers may come over TCP. Method: any free port; the coordinator says which.
+/// Goal: workers can connect over TCP. Method: the coordinator listens on any free port and prints
+/// its address.
 async fn tcp(sim: Sim) {
     let rig = Rig::new(&sim, "tcp");
     let correct = rig.sequential("wc").await;
@@ -56,7 +58,8 @@ async fn tcp(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: the summary says what happened, and says it as one JSON object. Method: a job without faults.
+/// Goal: the summary is one JSON object that describes the job correctly. Method: the test runs a
+/// job without faults.
 async fn summary(sim: Sim) {
     let rig = Rig::new(&sim, "summary");
     let mut coordinator = rig.coordinator(&["--json"]);
@@ -64,7 +67,7 @@ async fn summary(sim: Sim) {
     let status = coordinator.exit_within(Duration::from_secs(60)).await;
     rig.check(status.is_some_and(|status| status.success()), "--- the coordinator did not end well");
     let output = coordinator.output();
-    // Progress comes by another pipe: which of the two is read first is chance.
+    // Progress is written to another pipe, so the order of the two outputs is unpredictable.
     let object = output.lines().find_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     let number = |name: &str| object.as_ref().and_then(|object| object.get(name)?.as_u64());
     let maps = rig.files.len() as u64;
@@ -83,8 +86,9 @@ async fn summary(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a user with a large file hears once what `--split-bytes` would bring, and one that gives it gets pieces of the same size, and no word more; both hear
-/// how fast it was. Method: a file of 17 MB of spaces, with and without; the pieces are the map tasks of the summary.
+/// Goal: a user with a large file is told once how `--split-bytes` would help. A user who passes it
+/// gets equal pieces and no such note. Both are told the speed. Method: the test processes 17 MB of
+/// spaces with and without the option, and reads the number of pieces from the summary.
 async fn large_file(sim: Sim) {
     let rig = Rig::new(&sim, "large file");
     let file = [rig.write_input("large", vec![b' '; 17_000_000])];
@@ -110,14 +114,16 @@ async fn large_file(sim: Sim) {
     rig.passed();
 }
 
-/// How long a coordinator may stay for workers that do not know of the end.
+/// How long a coordinator may wait for workers that do not know that the job is over.
 const GRACE_MAX: f64 = 1.0;
-/// One of so many jobs ends sooner: a machine may be busy, but a habit shows in each.
+/// At least one of this many jobs must end sooner. A busy machine may delay some, but a systematic
+/// delay affects all.
 const JOBS: usize = 5;
 
-/// Goal: a coordinator ends when all workers know that the job is over; only for one that is expected and does not come it stays, for a second.
-/// Method: jobs with two workers, of which one has threads without work; then one that waits for a third. How soon workers know is up to them:
-/// where they only ask now and then nothing is tested, and the test says so.
+/// Goal: a coordinator exits as soon as all workers know that the job is over. It waits a second
+/// only for an expected worker that does not come. Method: the test runs jobs with two workers, one
+/// of which has idle threads, and then a job that expects a third worker. Workers may poll, in
+/// which case they learn of the end late; the test is then skipped and says so.
 async fn ends_when_all_know(sim: Sim) {
     let rig = Rig::new(&sim, "ends when all know");
     let mut stays = Vec::new();
@@ -136,7 +142,8 @@ async fn ends_when_all_know(sim: Sim) {
     rig.passed();
 }
 
-/// A job with two workers: for how many seconds its coordinator is there after the last report.
+/// Runs a job with two workers, and returns how many seconds its coordinator keeps running after
+/// the last report.
 async fn stay(rig: &Rig, expected: &str) -> f64 {
     let file = rig.folder().join("../journal-of-mine");
     let mut coordinator = rig.coordinator(&[expected, "--journal=../journal-of-mine"]);

@@ -1,4 +1,5 @@
-//! Whose files are whose: a job in a folder full of other people's files leaves these and its results, whatever happens to it.
+//! Tests that a job in a directory full of the user's files leaves only those files and its
+//! results, whatever happens to the job.
 
 use std::{collections::BTreeMap, fs, os::unix::fs::symlink, process::Command, time::Duration};
 
@@ -21,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "older checkpoint" older_checkpoint "*** Starting older checkpoint test.";
 };
 
-/// Names that people give to files, some of them much like those of a job.
+/// Names of a user's files, some of which resemble those of a job's files.
 const NAMES: [&str; 10] = [
     "book.txt",
     "mr-0-3",
@@ -37,7 +38,7 @@ const NAMES: [&str; 10] = [
 
 type Files = BTreeMap<String, Vec<u8>>;
 
-/// All files in the working directory, but no folders.
+/// Returns all files in the working directory, excluding directories.
 fn files(rig: &Rig) -> Files {
     let read = |name: String| Some((name.clone(), fs::read(rig.folder().join(name)).ok()?));
     rig.names().into_iter().filter_map(read).collect()
@@ -50,7 +51,8 @@ fn write_own(rig: &Rig) -> Files {
     files(rig)
 }
 
-/// What there is but `own`: the lines of the results. Wants all that is `own` to be as it was, and nothing else to be there.
+/// Returns the lines of the results. Checks that every file in `own` is unchanged and that nothing
+/// else is left.
 fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
     let mut now = files(rig);
     for (name, contents) in own {
@@ -67,8 +69,9 @@ fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
     lines
 }
 
-/// Goal: results of one job are the input of the next (§3.1 of the paper), and never lost by that. Method: a second job over the first one's results,
-/// by every name that they can have: where it would replace them it is refused, and nothing is touched; from another directory it works.
+/// Goal: the results of one job can be the input of the next (§3.1 of the paper) without being
+/// lost. Method: a second job reads the first job's results under every possible path. If it would
+/// replace them, it must be refused and change nothing. From another directory, it must succeed.
 async fn chained_jobs(sim: Sim) {
     let rig = Rig::new(&sim, "chained jobs");
     let text = rig.write_input("text", "one two two\nthree three three\n");
@@ -103,8 +106,9 @@ async fn chained_jobs(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a reader of `mr-out-*` finds the results of the last job only, and no file of theirs is lost. Method: ten reduce tasks, then three, where
-/// somebody has written a file of such a name, and changed a result.
+/// Goal: `mr-out-*` matches only the results of the latest job, and none of the user's files is
+/// lost. Method: the test runs a job with ten reduce tasks, creates a file with such a name, edits
+/// a result, and then runs a job with three.
 async fn earlier_results(sim: Sim) {
     let rig = Rig::new(&sim, "earlier results");
     let first = rig.write_input("first", "a b c d e f g h i j\n");
@@ -133,19 +137,20 @@ async fn earlier_results(sim: Sim) {
     rig.passed();
 }
 
-/// How people keep results, as the shell does it: from then on, those in `../kept` are theirs.
+/// Shell commands with which users keep results. Afterwards, the files in `../kept` belong to the
+/// user.
 const WAYS_TO_KEEP: [&str; 6] = [
     "cp -a . ../kept",
     "mkdir ../kept; mv mr-out-0 ../kept",
     "mkdir ../kept; ln mr-out-0 ../kept",
     "mkdir ../kept; tar cf - mr-out-0 | tar xf - -C ../kept",
-    // Perhaps with its old inode number.
+    // The restored file may get its old inode number.
     "tar cf ../backup mr-out-0; rm mr-out-0; tar xf ../backup; ln -s mr-tmp ../kept",
     "mkdir ../kept; mv mr-out-0 ../elsewhere; cp -p ../elsewhere ../kept/mr-out-0",
 ];
 
-/// Goal: results that somebody has kept are never lost, however that was done. Method: each way, and another job where they are now, which needs
-/// their name.
+/// Goal: results that a user has kept are never lost, however they were kept. Method: the test
+/// tries each way, and then runs another job that needs the same file name in their new directory.
 async fn kept_results(sim: Sim) {
     let rig = Rig::new(&sim, "kept results");
     let [one, two] = ["one", "two"].map(|name| rig.write_input(name, name));
@@ -182,8 +187,10 @@ const ROUNDS: usize = 40;
 /// About as long as the job takes, from the start of its programs.
 const JOB_MILLIS: u64 = 120;
 
-/// Goal: a job that is killed at any moment, and started again, leaves the files that were there and its results. Method: forty jobs in a folder
-/// full of files; each is ended twice at a random moment, by `kill -9` or as Ctrl-C does it, with its workers, and then left alone.
+/// Goal: a job that is killed at any moment and restarted leaves only its results and the files
+/// that were already there. Method: the test runs forty jobs in a directory full of files. Each job
+/// and its workers are interrupted twice at a random moment, by `kill -9` or as by Ctrl-C, and the
+/// job then runs to completion.
 async fn killed_among_files(sim: Sim) {
     let rig = Rig::new(&sim, "killed among files");
     let inputs: Vec<String> = (0..4)
@@ -213,7 +220,7 @@ enum Way {
 }
 
 impl Way {
-    /// All processes of a job.
+    /// Starts all processes of a job.
     fn start(self, rig: &Rig, inputs: &[String]) -> Vec<Process> {
         let options: &[&str] = match self {
             Way::Sequential => {
@@ -228,7 +235,7 @@ impl Way {
     }
 }
 
-/// Ends them all, the first one in one of two ways.
+/// Terminates all processes after a random delay. The first gets either SIGINT or SIGKILL.
 async fn interrupt(processes: Vec<Process>, rng: &mut SmallRng) {
     tokio::time::sleep(Duration::from_millis(rng.random_range(0..JOB_MILLIS))).await;
     let mut processes = processes.into_iter();
@@ -245,8 +252,9 @@ async fn interrupt(processes: Vec<Process>, rng: &mut SmallRng) {
     }
 }
 
-/// Goal: a worker that is started in another directory works where its coordinator is, and leaves nothing where it was started. Method: one such,
-/// which finds the coordinator by the path of its socket.
+/// Goal: a worker that is started in another directory writes its files in the directory of the
+/// coordinator, and leaves nothing where it was started. Method: such a worker finds the
+/// coordinator by the path of its socket.
 async fn other_directory(sim: Sim) {
     let rig = Rig::new(&sim, "other directory");
     let inputs = [rig.write_input("input", "some words, some more\n")];
@@ -264,13 +272,15 @@ async fn other_directory(sim: Sim) {
     rig.passed();
 }
 
-/// What a coordinator of the first release has left that was killed after the first of two map tasks, of `one two two` and `two three`.
+/// The checkpoint of a first-release coordinator that was killed after the first of two map tasks.
+/// The inputs were `one two two` and `two three`.
 const OLDER_CHECKPOINT: &[u8] = b"\xba\xf5\xf4\xeb\x1c6.824 MapReduce checkpoint 2\xb8\xc3s\xa3\xfd\xb6s\x1f\xc7\xc3\xad\x14E\x15\xb8\x1d\xae1\xc6\
     \x9fE\xab\xfd\\\xd1-\x8c\x06\xd3\x9f\x98\x02\x04../a\x0c\xfd\0\0\xa0\xd8\x85W4\x16\x04../b\n\xfd\0\0\xa0\xd8\x85W4\x16\x01\0\x01\0\0";
 /// The intermediate file of that map task.
 const OLDER_INTERMEDIATE: &[u8] = b"\x10\0\0\0\xe6\x1fX)\xfd\\\xd1-\x8c\x06\xd3\x9f\x98\0\0\x02\x12\0\0\0S\xd85q\x08one1two2\x04\x03\x01\x03\x01";
 
-/// Goal: a job that the first release has begun is gone on with. Method: its checkpoint, and the one file that was done.
+/// Goal: a job that the first release started can be resumed. Method: the test provides its
+/// checkpoint and the one intermediate file that was finished.
 async fn older_checkpoint(sim: Sim) {
     let rig = Rig::new(&sim, "older checkpoint");
     let long_ago = std::time::UNIX_EPOCH + Duration::from_secs(1_600_000_000);

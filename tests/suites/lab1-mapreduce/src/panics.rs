@@ -13,15 +13,15 @@ pub(super) struct Panic {
     pub(super) message: String,
 }
 
-/// Hears what a process writes, line by line, and detects the first panic.
+/// Reads a process's output line by line and detects the first panic.
 #[derive(Default)]
 pub(super) struct Listener {
-    /// The panic whose message is coming in.
+    /// The panic whose message is currently being read.
     coming: Option<Panic>,
 }
 
 impl Listener {
-    /// Takes in one more line. Returns a panic whose message is complete.
+    /// Processes one more line. Returns a panic once its message is complete.
     pub(super) fn hear(&mut self, line: &str) -> Option<Panic> {
         let line = line.trim_end();
         match &mut self.coming {
@@ -33,13 +33,13 @@ impl Listener {
         None
     }
 
-    /// Nothing more will come.
+    /// Handles the end of the output, and returns the panic that was being read, if any.
     pub(super) fn end(self) -> Option<Panic> {
         self.coming
     }
 }
 
-/// The first panic in all that a process has written.
+/// Returns the first panic in a process's complete output.
 pub(super) fn in_log(text: &str) -> Option<Panic> {
     let mut listener = Listener::default();
     text.lines().find_map(|line| listener.hear(line)).or_else(|| listener.end())

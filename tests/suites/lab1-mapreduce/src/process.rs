@@ -26,11 +26,12 @@ use super::{
     started::{Place, Started},
 };
 
-/// A process that is killed when this is dropped. What it writes goes to a file. If it panics, the test fails there and then.
+/// A process that is killed when this is dropped. Its output goes to a file. If it panics, the test
+/// fails immediately.
 pub struct Process {
     child: Child,
     place: Place,
-    /// Ends when nothing more can come.
+    /// The task that reads standard error. It ends when the stream closes.
     listener: Option<JoinHandle<()>>,
     pid: i32,
     log: PathBuf,
@@ -48,7 +49,8 @@ impl Process {
     ) -> Self {
         let output = File::create(&log).expect("the log can be written");
         let mut command = Command::new(program);
-        // By the environment: programs of somebody else's design need not know such options, and pass by what they do not know.
+        // Use environment variables rather than options, because programs that do not support them
+        // simply ignore them.
         set(&mut command, "MR_JOURNAL", journal.as_deref().map(Path::as_os_str));
         for name in ["MR_WORKERS", "MR_THREADS", "MR_TIMEOUT"] {
             let number = numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
@@ -57,7 +59,7 @@ impl Process {
         let mut child = command
             .args(arguments)
             .current_dir(folder)
-            // A backtrace would be in the way of the last words.
+            // A backtrace would hide the process's last message.
             .env_remove("RUST_BACKTRACE")
             .stdin(Stdio::null())
             .stdout(output.try_clone().expect("the log can be shared"))
@@ -73,24 +75,24 @@ impl Process {
         Self { child, place, listener, pid, log }
     }
 
-    /// Its number in the system.
+    /// Returns the process ID.
     pub fn pid(&self) -> i32 {
         self.pid
     }
 
-    /// Sends it a signal.
+    /// Sends the process a signal.
     pub fn signal(&self, signal: Signal) {
-        // It may have ended just now, but its number is its own until it is waited for.
+        // It may have just exited, but its PID is not reused until it has been waited for.
         kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
     }
 
-    /// Kills it as `kill -9` does, and waits until it is gone.
+    /// Kills the process as `kill -9` does, and waits until it is gone.
     pub async fn kill(mut self) {
         self.child.kill().await.expect("our own process can be killed");
         self.place.settled();
     }
 
-    /// Waits until it has ended, and says how.
+    /// Waits until the process has exited, and returns its status.
     pub async fn exit(&mut self) -> ExitStatus {
         let status = self.child.wait().await.expect("our own process can be waited for");
         if let Some(listener) = &mut self.listener {
@@ -101,18 +103,18 @@ impl Process {
         status
     }
 
-    /// How it ended, if it did so in time.
+    /// Returns the exit status, or `None` if the process does not exit within `time`.
     pub async fn exit_within(&mut self, time: Duration) -> Option<ExitStatus> {
         tokio::time::timeout(time, self.exit()).await.ok()
     }
 
-    /// All it has written so far, to both outputs.
+    /// Returns everything written so far to standard output and standard error.
     pub fn output(&self) -> String {
         fs::read_to_string(&self.log).expect("the log can be read")
     }
 }
 
-/// Sets a variable, or takes away what the caller of the tests has set.
+/// Sets an environment variable, or removes any value inherited from the caller of the tests.
 fn set(command: &mut Command, name: &str, value: Option<&OsStr>) {
     match value {
         Some(value) => command.env(name, value),
@@ -120,7 +122,8 @@ fn set(command: &mut Command, name: &str, value: Option<&OsStr>) {
     };
 }
 
-/// Copies what a process complains of to its log. A panic may leave others waiting for ever, so nobody waits for what comes of it.
+/// Copies a process's standard error to its log. A panic fails the test at once, because it may
+/// leave other processes waiting forever.
 async fn listen(stderr: ChildStderr, mut log: File, sim: Sim, place: Place) {
     let mut lines = BufReader::new(stderr);
     let (mut line, mut listener) = (Vec::new(), Listener::default());

@@ -1,4 +1,5 @@
-//! The frame of each test: a folder with the books, a fresh working directory in it, and processes that run there.
+//! The fixture of each test: a directory with the books, a fresh working directory inside it, and
+//! the processes that run there.
 
 use std::{
     env,
@@ -21,22 +22,23 @@ use super::{
     started::Started,
 };
 
-/// In the course's script, workers start so long after the coordinator.
+/// In the course's script, workers start this long after the coordinator.
 const HEAD_START: Duration = Duration::from_secs(1);
-/// How often is looked whether something has happened that another process does.
+/// The polling interval when waiting for another process to do something.
 const LOOK_INTERVAL: Duration = Duration::from_millis(2);
-/// Where the course's books are, seen from the workspace.
+/// The path of the course's books, relative to the workspace.
 const BOOKS: &str = "../shared/corpus";
 const SEED: u64 = 6824;
 
-/// A working directory, and what is needed to run jobs in it. Dropped, it takes all files with it; processes go when they are dropped.
+/// A working directory and everything needed to run jobs in it. Dropping it removes all its files.
+/// Each process is killed when its own handle is dropped.
 pub struct Rig {
     pub(super) sim: Sim,
     /// Title of the test.
     name: &'static str,
-    /// Kept for its drop: it removes everything.
+    /// Removes all files when dropped.
     root: TempDir,
-    /// The input files, as processes are given them.
+    /// The paths of the input files, as they are passed to the programs.
     pub files: Vec<String>,
     /// Whether they are the course's books, whose answers are known.
     pub real_books: bool,
@@ -44,12 +46,13 @@ pub struct Rig {
 }
 
 impl Rig {
-    /// Lays out the books, and announces the test.
+    /// Sets up the books and announces the test.
     pub fn new(sim: &Sim, name: &'static str) -> Self {
         Self::in_folder(sim, name, tempfile::tempdir().expect("a temporary directory can be made"))
     }
 
-    /// The same on another file system than that of the system's temporary folder; `None` if there is none to write to.
+    /// Works like `new`, but on a different file system from the system's temporary directory.
+    /// Returns `None` if no such file system is writable.
     pub fn on_other_file_system(sim: &Sim, name: &'static str) -> Option<Self> {
         other_file_system().map(|root| Self::in_folder(sim, name, root))
     }
@@ -68,12 +71,12 @@ impl Rig {
         Self { sim: sim.clone(), name, root, files, real_books, started }
     }
 
-    /// The working directory of all processes.
+    /// Returns the working directory of all processes.
     pub fn folder(&self) -> PathBuf {
         self.root.path().join("mr-tmp")
     }
 
-    /// Adds an input file, and returns its name as processes are given it.
+    /// Adds an input file, and returns the path to pass to the programs.
     pub fn write_input(&self, name: &str, contents: impl AsRef<[u8]>) -> String {
         fs::write(self.root.path().join(name), contents).expect("an input file can be written");
         format!("../{name}")
@@ -84,16 +87,17 @@ impl Rig {
         self.start_in(&self.folder(), program, arguments)
     }
 
-    /// The same in another folder.
+    /// Starts a program of the lab in another directory.
     pub fn start_in(&self, folder: &Path, program: &str, arguments: &[impl AsRef<OsStr>]) -> Process {
-        // Unless the test wants one of its own.
+        // Give the coordinator a journal, unless the test names its own.
         let is_named =
             |argument: &&_| AsRef::<OsStr>::as_ref(*argument).to_string_lossy().starts_with("--journal");
         let has_journal = program == COORDINATOR && !arguments.iter().any(|argument| is_named(&argument));
         self.start_as(&programs().join(program), folder, has_journal, None, arguments)
     }
 
-    /// The same with an order of the shell in front, for limits: `ulimit -n 64`, `nohup`.
+    /// Starts a program of the lab after a shell command that sets up limits or signals, such as
+    /// `ulimit -n 64`.
     pub fn start_after(&self, order: &str, program: &str, arguments: &[impl AsRef<OsStr>]) -> Process {
         let script = format!("{order} exec \"$0\" \"$@\"");
         let program = programs().join(program);
@@ -118,19 +122,19 @@ impl Rig {
         Process::start(&self.sim, program, &arguments, folder, (log, journal), numbered, &self.started)
     }
 
-    /// A round of a test with several begins: what was before is no part of the report of its failure.
+    /// Starts a new round of a test. Earlier rounds are left out of the report if this one fails.
     #[track_caller]
     pub fn round(&self, what: impl Display) -> Step {
         self.started.forget_ended();
         self.sim.step(what)
     }
 
-    /// A coordinator for all books.
+    /// Starts a coordinator for all books.
     pub fn coordinator(&self, options: &[&str]) -> Process {
         self.coordinator_of(&self.files, options)
     }
 
-    /// A coordinator for these files.
+    /// Starts a coordinator for these files.
     pub fn coordinator_of(&self, files: &[String], options: &[&str]) -> Process {
         let mut arguments = words(options);
         arguments.extend_from_slice(files);
@@ -149,18 +153,21 @@ impl Rig {
         fs::create_dir(self.folder()).expect("it has just been removed");
     }
 
-    /// A worker as the course's are: one task at a time. Ours hears of that from its environment; the argument is the course's.
+    /// Starts a worker that runs one task at a time, like the course's. It gets only the course's
+    /// argument; the reference worker reads its thread count from the environment.
     pub fn worker(&self, app: &str) -> Process {
         self.start_as(&programs().join(WORKER), &self.folder(), false, Some(("MR_THREADS", 1)), &[app])
     }
 
-    /// A worker that does not mind being there first.
+    /// Starts a worker that waits for the coordinator if it is not running yet.
     pub fn early_worker(&self, app: &str, options: &[&str]) -> Process {
         self.start(WORKER, &[words(&["--retry=20"]), words(options), words(&[app])].concat())
     }
 
-    /// The official beginning: a coordinator, and time for it to listen. It hears from its environment how many workers will come, so that one
-    /// a worker that comes when the others have done it all hears of that; its arguments are the course's.
+    /// Starts a coordinator as the course's script does, and gives it time to start listening. It
+    /// gets only the course's arguments. The environment tells it how many workers to expect, so
+    /// that a worker that connects after the others have finished still learns that the job is
+    /// over.
     pub async fn coordinator_ahead(&self, workers: usize) -> Process {
         let program = programs().join(COORDINATOR);
         let coordinator =
@@ -169,12 +176,14 @@ impl Rig {
         coordinator
     }
 
-    /// What the reference, the sequential program, makes of all books: all lines of output, in byte order.
+    /// Runs the sequential reference program on all books, and returns all output lines in byte
+    /// order.
     pub async fn sequential(&self, app: &str) -> Vec<String> {
         self.sequential_of(app, &self.files).await
     }
 
-    /// What the reference makes of these files: all lines of output, in byte order. It leaves no output behind.
+    /// Runs the sequential reference program on these files, and returns all output lines in byte
+    /// order. The output files are removed.
     pub async fn sequential_of(&self, app: &str, files: &[String]) -> Vec<String> {
         self.remove_outputs();
         let mut process = self.start(SEQUENTIAL, &[&[app.to_owned()], files].concat());
@@ -201,7 +210,7 @@ impl Rig {
         }
     }
 
-    /// All lines of `mr-out*` in byte order, without empty ones.
+    /// Returns all nonempty lines of `mr-out*` in byte order.
     pub fn merged(&self) -> Vec<String> {
         let outputs = self.names().into_iter().filter(|name| name.starts_with("mr-out"));
         let texts =
@@ -213,7 +222,7 @@ impl Rig {
         lines
     }
 
-    /// The names of all files in the working directory.
+    /// Returns the names of all files in the working directory.
     pub fn names(&self) -> Vec<String> {
         let entries = fs::read_dir(self.folder()).expect("the working directory is there");
         let mut names: Vec<String> = entries
@@ -223,12 +232,12 @@ impl Rig {
         names
     }
 
-    /// Whether there is a file of this name in the working directory.
+    /// Returns whether the working directory contains a file of this name.
     pub fn exists(&self, name: &str) -> bool {
         self.folder().join(name).exists()
     }
 
-    /// Waits until `condition` holds, which other processes must bring about.
+    /// Waits until other processes have made `condition` true.
     #[track_caller]
     pub fn until(&self, what: &str, condition: impl Fn() -> bool) -> impl Future<Output = ()> {
         let step = self.sim.step(format!("waiting until {what}"));
@@ -240,7 +249,8 @@ impl Rig {
         }
     }
 
-    /// Fails in the course's words. In front of them stands what led there: the rule that was broken, and what programs complained of.
+    /// Fails with the course's message unless `holds` is true. The message is preceded by the
+    /// causes: the rule that was broken, and the programs' error messages.
     #[track_caller]
     pub fn check(&self, holds: bool, message: &str) {
         if !holds {
@@ -258,7 +268,7 @@ impl Rig {
         self.check(merged == correct, &format!("{message}\n{}", first_difference(&merged, correct)));
     }
 
-    /// Nothing but results may be left, and what the applications themselves leave.
+    /// Checks that nothing is left but the results and the applications' own files.
     #[track_caller]
     pub fn check_clean(&self) {
         let names = self.names();
@@ -288,7 +298,7 @@ impl Rig {
         }
     }
 
-    /// The test has passed.
+    /// Reports that the test has passed.
     pub fn passed(&self) {
         self.sim.passed(Section {
             title: format!("*** Starting {} test.", self.name),
@@ -303,7 +313,7 @@ impl Rig {
     }
 }
 
-/// Whether a job calls one of its results so.
+/// Returns whether this is the name of a job's output file.
 pub(super) fn is_result(name: &str) -> bool {
     let number = name.strip_prefix("mr-out-").and_then(|number| number.parse::<u32>().ok());
     number.is_some_and(|number| name == format!("mr-out-{number}"))
@@ -313,7 +323,7 @@ pub(super) fn words(arguments: &[&str]) -> Vec<String> {
     arguments.iter().copied().map(str::to_owned).collect()
 }
 
-/// Of two sorted lists of lines.
+/// Describes the first difference between two sorted lists of lines.
 fn first_difference(merged: &[String], correct: &[String]) -> String {
     let at = merged.iter().zip(correct).take_while(|(a, b)| a == b).count();
     let (found, wanted) = (merged.get(at), correct.get(at));
@@ -333,21 +343,22 @@ fn first_difference(merged: &[String], correct: &[String]) -> String {
 
 fn other_file_system() -> Option<TempDir> {
     let device = |folder: &Path| fs::metadata(folder).map(|found| found.dev()).ok();
-    // Some programs ask where the folder is, and some believe to know.
+    // Some programs look up the temporary directory, and others assume `/tmp`.
     let temporary = [env::temp_dir(), "/tmp".into()].map(|folder| device(&folder));
     let folders = [PathBuf::from("/dev/shm"), programs()];
     let others = folders.into_iter().filter(|folder| !temporary.contains(&device(folder)));
     others.filter_map(|folder| tempfile::tempdir_in(folder).ok()).next()
 }
 
-/// The programs of the lab are next to the one that runs this.
+/// Returns the directory of the lab's programs, which are next to the current executable.
 fn programs() -> PathBuf {
     let own = env::current_exe().expect("a program knows where it is");
     own.parent().expect("a program is in a folder").to_owned()
 }
 
-/// Lays out the books in `root`: those of `CORPUS`, or the course's, or our own. Returns their names as seen from a folder in it,
-/// and whether their answers are known.
+/// Puts the books in `root`, taking them from `CORPUS` if it is set, else from the course if
+/// available, else from the generator. Returns their paths relative to a subdirectory of `root`,
+/// and whether their results are known.
 fn books(root: &Path) -> (Vec<String>, bool) {
     let workspace =
         Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("this crate is in the workspace");

@@ -1,4 +1,5 @@
-//! Jobs of unusual shape: many workers, few files, empty files, strange keys; and the answers that are known.
+//! Tests of unusual jobs (many workers, few files, empty files, strange keys) and of the known
+//! results for the course's books.
 
 use std::time::Duration;
 
@@ -16,11 +17,13 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "workers leave in time" workers_leave_in_time "*** Starting workers leave in time test.";
 };
 
-/// How long after the coordinator's job a worker may stay. One that asks once a second, of a coordinator that stays for one more, needs three.
+/// How long a worker may keep running after the job is done. A worker that polls once a second
+/// needs three seconds if the coordinator waits for one more.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// Goal: the course's books have the answers that the course's programs find. Method: count, index, compare; with other books,
-/// nothing is known.
+/// Goal: the course's books give the same results as with the course's programs. Method: the test
+/// counts and indexes the words and compares with known results. For other books, no results are
+/// known.
 async fn known_answers(sim: Sim) {
     let rig = Rig::new(&sim, "known answers");
     if rig.real_books {
@@ -68,7 +71,7 @@ async fn run(rig: &Rig, app: &str, workers: usize) -> Vec<usize> {
     (0..10).map(|reduce| text(reduce).unwrap_or_default().lines().count()).collect()
 }
 
-/// Goal: one worker is enough. Method: one worker, all books.
+/// Goal: one worker is enough. Method: one worker processes all books.
 async fn one_worker(sim: Sim) {
     let rig = Rig::new(&sim, "one worker");
     let correct = rig.sequential("indexer").await;
@@ -78,7 +81,8 @@ async fn one_worker(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: workers without work do no harm. Method: one file, three reduce tasks, six workers.
+/// Goal: idle workers do no harm. Method: six workers run a job with one file and three reduce
+/// tasks.
 async fn more_workers_than_tasks(sim: Sim) {
     let rig = Rig::new(&sim, "more workers than tasks");
     let file = &rig.files[..1];
@@ -91,7 +95,7 @@ async fn more_workers_than_tasks(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: every file is read once, however many there are. Method: sixty files, two workers.
+/// Goal: every file is read once, however many there are. Method: two workers process sixty files.
 async fn more_files_than_workers(sim: Sim) {
     let rig = Rig::new(&sim, "more files than workers");
     let text = |number| format!("every file says this, and {}\n", "more ".repeat(number));
@@ -107,7 +111,8 @@ async fn more_files_than_workers(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: an empty file is a file. Method: one among others, then alone.
+/// Goal: an empty file is valid input. Method: the test uses an empty file among other files, and
+/// then alone.
 async fn empty_files(sim: Sim) {
     let rig = Rig::new(&sim, "empty files");
     let empty = rig.write_input("empty", "");
@@ -124,8 +129,8 @@ async fn empty_files(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: keys with spaces, line breaks and any script arrive as they are. Method: file names are keys of one application, lines of
-/// text those of another.
+/// Goal: keys with spaces, line breaks or characters of any script arrive unchanged. Method: one
+/// application uses file names as keys, and another uses lines of text.
 async fn strange_keys(sim: Sim) {
     let rig = Rig::new(&sim, "strange keys");
     let names = ["a b", " leading", "line\nbreak", "naïve 日本語", "quo\"te'", "-dash", "tab\there"];
@@ -143,13 +148,13 @@ async fn strange_keys(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: when the job is done every worker ends soon, and well. Method: four workers, of which most have nothing to do; the results
-/// are there before the coordinator ends.
+/// Goal: when the job is done, every worker exits promptly and successfully. Method: four workers
+/// run, most of which have nothing to do. The results must exist before the coordinator exits.
 async fn workers_leave_in_time(sim: Sim) {
     let rig = Rig::new(&sim, "workers leave in time");
     let mut coordinator = rig.coordinator(&["--workers=4"]);
     let mut workers = [(); 4].map(|()| rig.early_worker("early_exit", &["--threads=1"]));
-    // A line for every file. Where there are no lines, there may be no output either.
+    // Wait for one line per input file, because a partition without lines may have no output file.
     rig.until("all results are there", || rig.merged().len() == rig.files.len()).await;
     let end = sim.now();
     for worker in &mut workers {

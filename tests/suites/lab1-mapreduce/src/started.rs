@@ -1,4 +1,4 @@
-//! All processes of a test, and what they are known to have said and done: for the report of a failure.
+//! Tracks all processes of a test and what they printed and did, for the report of a failure.
 
 use std::{
     fs,
@@ -17,14 +17,14 @@ use super::{
     work::Work,
 };
 
-/// Characters of the last words of a process.
+/// The maximum number of characters shown of a process's last message.
 const LAST_WORDS_MAX: usize = 200;
-/// So many lines of one kind are printed, and the number of the others.
+/// The maximum number of lines of one kind that are printed. The rest are only counted.
 const LINES_MAX: usize = 12;
-/// How the programs say why they end.
+/// The prefix of the programs' error messages.
 const COMPLAINT: &str = "error: ";
 
-/// The list. Clones are the same list.
+/// The list of processes. Clones share the same list.
 #[derive(Clone, Default)]
 pub(super) struct Started(Arc<Lock<Vec<One>>>);
 
@@ -34,21 +34,21 @@ struct One {
     log: PathBuf,
     journal: Option<PathBuf>,
     end: End,
-    /// It has closed its outputs, as it does when it ends.
+    /// Whether it has closed its outputs, as it does when it exits.
     is_silent: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
 enum End {
-    /// Nobody has heard of its end.
+    /// It is not known to have exited.
     Unknown,
-    /// The test waited for it, or killed it, and nothing is to be said of it any more.
+    /// The test has waited for it or killed it, and there is nothing to report.
     Settled,
-    /// It ended badly.
+    /// It exited with a failure status.
     Bad(ExitStatus),
 }
 
-/// A process on the list.
+/// A handle to one process in the list.
 #[derive(Clone)]
 pub(super) struct Place {
     list: Started,
@@ -56,17 +56,17 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// It ended by itself.
+    /// Records that the process exited by itself.
     pub(super) fn ended(&self, status: ExitStatus) {
         self.set(if status.success() { End::Settled } else { End::Bad(status) });
     }
 
-    /// The test has ended it.
+    /// Records that the test killed the process.
     pub(super) fn settled(&self) {
         self.set(End::Settled);
     }
 
-    /// Nothing more can come from it.
+    /// Records that the process has closed its outputs.
     pub(super) fn is_silent(&self) {
         self.list.0.lock()[self.index].is_silent = true;
     }
@@ -77,12 +77,12 @@ impl Place {
 }
 
 impl Started {
-    /// How many there have been.
+    /// Returns how many processes have been started.
     pub(super) fn count(&self) -> usize {
         self.0.lock().len()
     }
 
-    /// One more.
+    /// Adds a process to the list.
     pub(super) fn add(&self, program: &str, pid: i32, log: PathBuf, journal: Option<PathBuf>) -> Place {
         let mut list = self.0.lock();
         list.push(One {
@@ -96,7 +96,8 @@ impl Started {
         Place { list: self.clone(), index: list.len() - 1 }
     }
 
-    /// What came of an earlier round is of no interest when a later one fails.
+    /// Forgets the processes that have exited, because earlier rounds are irrelevant when a later
+    /// round fails.
     pub(super) fn forget_ended(&self) {
         for one in self.0.lock().iter_mut().filter(|one| one.end != End::Unknown) {
             one.end = End::Settled;
@@ -104,13 +105,13 @@ impl Started {
         }
     }
 
-    /// The rule that the coordinator of this round has broken, if it has.
+    /// Returns the rule that this round's coordinator has broken, if any.
     pub(super) fn broken_rule(&self) -> Option<String> {
         let journals = self.journals();
         journals.iter().find_map(|entries| Work::new(entries)?.broken_rule())
     }
 
-    /// Why programs ended badly, each reason once.
+    /// Returns the error messages of failed programs, without duplicates.
     pub(super) fn complaints(&self) -> Vec<String> {
         let mut reasons: Vec<String> = Vec::new();
         for one in self.0.lock().iter().filter(|one| one.end != End::Settled) {
@@ -126,7 +127,8 @@ impl Started {
         reasons
     }
 
-    /// How the job is going, and what those processes said last that are at work or have ended badly.
+    /// Describes the job's progress, and the last message of each process that is still running or
+    /// has failed.
     pub(super) fn report(&self, sim: &Sim) -> Vec<String> {
         let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         let now = sim.now().as_secs_f64();
@@ -142,7 +144,8 @@ impl Started {
         lines
     }
 
-    /// How far the job is, and which process keeps the test from its end if all is done.
+    /// Describes the job's progress or, if all tasks are done, the process that keeps the test from
+    /// ending.
     pub(super) fn progress(&self) -> String {
         let journals = self.journals();
         let works: Vec<Work<'_>> = journals.iter().filter_map(|entries| Work::new(entries)).collect();
@@ -154,7 +157,7 @@ impl Started {
             let is_left = |one: &&One| one.program == program && one.end == End::Unknown && !one.is_silent;
             list.iter().filter(is_left).count()
         };
-        // A coordinator of somebody else's design has no journal, but ends when all is done.
+        // A coordinator of another design writes no journal, but it exits when all tasks are done.
         match (left(COORDINATOR), left(WORKER)) {
             (1.., _) if works.is_empty() => String::new(),
             (1.., _) => "all tasks are done, and the coordinator has not ended".to_owned(),
@@ -187,7 +190,8 @@ impl One {
     }
 }
 
-/// Why a program ends, or else what it said last. An error's further lines are advice.
+/// Returns a program's last error message, or else its last line. The lines after an error message
+/// are only advice.
 fn last_words(text: &str) -> Option<&str> {
     text.lines().rfind(|line| line.starts_with(COMPLAINT)).or(text.lines().last())
 }

@@ -1,4 +1,5 @@
-//! Texts as people save them: the same lines and words, whatever the encoding, the ends of lines, and the pieces that a file is cut into.
+//! Tests that a text gives the same lines and words whatever its encoding, its line endings, and
+//! the pieces into which it is cut.
 
 use std::{
     fs,
@@ -16,7 +17,8 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "too large" too_large "*** Starting too large test.";
 };
 
-/// What a job says, by the sequential program and by coordinator and worker, with whole files and with pieces.
+/// Checks a job's output with the sequential program, and with a coordinator and a worker on whole
+/// files and on pieces.
 async fn check_all_ways(rig: &Rig, app: &str, files: &[String], splits: &[&str], expected: &[&str]) {
     let found = rig.sequential_of(app, files).await;
     rig.check(found == expected, &format!("--- mrsequential {app}: {found:?} instead of {expected:?}"));
@@ -31,7 +33,8 @@ async fn check_all_ways(rig: &Rig, app: &str, files: &[String], splits: &[&str],
 
 const SPLITS: &[&str] = &["--split-bytes=5", "--split-bytes=8"];
 
-/// Goal: lines are those that `grep` finds. Method: an empty line that is there and one that is not; ends of lines of both kinds.
+/// Goal: the lines are the same as those that `grep` finds. Method: the test uses files with and
+/// without empty lines, and both kinds of line ending.
 async fn lines(sim: Sim) {
     let rig = Rig::new(&sim, "lines as grep has them");
     let three = [rig.write_input("three", "one\ntwo\nthree\n")];
@@ -45,7 +48,9 @@ async fn lines(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a text says the same however it is saved. Method: UTF-8 with and without a byte order mark, UTF-16 in both orders; words, an index, and lines.
+/// Goal: a text gives the same results in every encoding. Method: the test counts words, builds an
+/// index and searches lines in UTF-8 with and without a byte order mark, and in UTF-16 with both
+/// byte orders.
 async fn encodings(sim: Sim) {
     let rig = Rig::new(&sim, "encodings");
     let text = "Ёлка hé\r\nhé 日本\r\n";
@@ -65,8 +70,8 @@ async fn encodings(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: a file that is no text is named, with the place and the reason, and counted in one way. Method: a file in Latin-1, by all programs that
-/// read files.
+/// Goal: a file that is not valid text is reported with the position and the reason, and is always
+/// counted in the same way. Method: every program that reads files is given a file in Latin-1.
 async fn not_text(sim: Sim) {
     let rig = Rig::new(&sim, "not text");
     let file = [rig.write_input("latin1", b"one\ncaf\xe9 noir\n")];
@@ -87,11 +92,11 @@ async fn not_text(sim: Sim) {
     rig.passed();
 }
 
-/// Far more than a start takes, and far less than reading such a file.
+/// Much longer than starting a program takes, and much shorter than reading such a file.
 const REFUSAL_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// Goal: what is beyond the limits that `--help` states is refused at once. Method: a file of 5 GB that takes no space, and more tasks than a directory
-/// has files.
+/// Goal: a job that exceeds the limits stated in `--help` is refused at once. Method: the test uses
+/// a sparse file of 5 GB, and more tasks than a directory can hold files for.
 async fn too_large(sim: Sim) {
     let rig = Rig::new(&sim, "too large");
     let large = rig.write_input("large", "");

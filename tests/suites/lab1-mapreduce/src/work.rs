@@ -1,4 +1,5 @@
-//! What became of the tasks, as the coordinators' journals record it: which rule was broken, and what nobody is doing.
+//! Analyses the coordinators' journals to find which rule was broken and which tasks no worker is
+//! running.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ pub(super) struct Work<'a> {
 }
 
 impl<'a> Work<'a> {
-    /// `None` if the coordinator has not begun.
+    /// Returns `None` if the coordinator has not started.
     pub(super) fn new(entries: &'a [Entry]) -> Option<Self> {
         let (start, maps, reduces, done_before) =
             entries.iter().enumerate().rev().find_map(|(at, entry)| match &entry.event {
@@ -26,7 +27,7 @@ impl<'a> Work<'a> {
         Some(Self { entries: &entries[start..], maps, reduces, done_before })
     }
 
-    /// The rule that was broken first, if one was.
+    /// Returns the first rule that was broken, if any.
     pub(super) fn broken_rule(&self) -> Option<String> {
         let mut done: BTreeSet<Task> = self.done_before.iter().copied().collect();
         for entry in self.entries {
@@ -47,12 +48,12 @@ impl<'a> Work<'a> {
         None
     }
 
-    /// Whether nothing is left to be done.
+    /// Returns whether all tasks are done.
     pub(super) fn is_done(&self) -> bool {
         self.all_done().collect::<BTreeSet<Task>>().len() == (self.maps + self.reduces) as usize
     }
 
-    /// How many tasks are done.
+    /// Describes how many tasks are done.
     pub(super) fn counts(&self) -> String {
         let done: BTreeSet<Task> = self.all_done().collect();
         let maps = done.iter().filter(|task| matches!(task, Task::Map(_))).count();
@@ -60,8 +61,8 @@ impl<'a> Work<'a> {
         format!("tasks done: {maps} of {} maps, {reduces} of {} reduces", self.maps, self.reduces)
     }
 
-    /// How far the job is, and which worker has each task that was given out and is not done. `seconds` makes a moment of the test of one since
-    /// 1970, and `now` is such a moment.
+    /// Describes the job's progress and the worker of each assigned but unfinished task. `seconds`
+    /// converts seconds since 1970 to the test's time, and `now` is the test's current time.
     pub(super) fn state(&self, seconds: impl Fn(f64) -> f64, now: f64) -> Vec<String> {
         let done: BTreeSet<Task> = self.all_done().collect();
         let mut lines = vec![self.counts()];
@@ -85,7 +86,7 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// Which worker was the last to be given this task, and what became of it.
+    /// Describes the last worker that was given this task, and what happened to it.
     fn holder(&self, task: Task, seconds: &impl Fn(f64) -> f64, now: f64) -> Option<String> {
         let at = self.entries.iter().rposition(|entry| entry.event == Event::Given(task))?;
         let Entry { at: when, worker, .. } = self.entries[at];
@@ -111,7 +112,7 @@ impl<'a> Work<'a> {
     }
 }
 
-/// What a person calls a task.
+/// Returns a task's name for messages.
 fn name(task: Task) -> String {
     match task {
         Task::Map(number) => format!("map task {number}"),
