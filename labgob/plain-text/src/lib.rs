@@ -1,24 +1,27 @@
-//! Text files as people save them: the one way in for everything that a user writes by hand or with another program.
+//! Reads text files in the forms in which people save them. Every file that a user writes by hand
+//! or with another program is read through this crate.
 //!
-//! A file may begin with a byte order mark, and be UTF-8 or, with a mark, UTF-16. Line ends stay as they are, since
-//! [`str::lines`] takes both kinds; only a whole file whose lines end with CR alone gets LF. What is no text is
-//! refused with the place and the likely cause; so is a file beyond the caller's limit, before it is read.
+//! A file may be UTF-8, with or without a byte order mark, or UTF-16 with one. Line endings are
+//! kept, because [`str::lines`] accepts both LF and CRLF. Only a whole file whose lines all end
+//! with CR alone is converted to LF. A file that is not text is rejected with the position and the
+//! likely cause. A file that exceeds the caller's size limit is rejected before it is read.
 
 use std::{borrow::Cow, error::Error, fmt, fs::File, io, io::Read, path::Path};
 
-/// How the characters of a file are written.
+/// The character encoding of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
-    /// UTF-8, with or without a mark.
+    /// UTF-8, with or without a byte order mark.
     Utf8,
-    /// UTF-16, the low byte first.
+    /// Little-endian UTF-16.
     Utf16Le,
-    /// UTF-16, the high byte first.
+    /// Big-endian UTF-16.
     Utf16Be,
 }
 
 impl Encoding {
-    /// What the first bytes of a file say, and how many of them are the byte order mark. Three bytes are enough.
+    /// Returns the encoding that a file's first bytes indicate, and the length of the byte order
+    /// mark. Three bytes are enough.
     pub fn of(first: &[u8]) -> (Self, usize) {
         match first {
             [0xEF, 0xBB, 0xBF, ..] => (Self::Utf8, 3),
@@ -29,7 +32,8 @@ impl Encoding {
     }
 }
 
-/// What a file is that begins so, and what to do about it, if it is one of the usual kinds that are no text.
+/// Recognizes common binary formats by their first bytes. Returns a description of the file, with
+/// advice where there is any.
 pub fn other_kind(first: &[u8]) -> Option<&'static str> {
     Some(match first {
         [0x1F, 0x8B, 8, ..] => "compressed; unpack it first, with gunzip",
@@ -47,10 +51,10 @@ pub fn other_kind(first: &[u8]) -> Option<&'static str> {
     })
 }
 
-/// Why bytes are no text.
+/// The reason why some bytes are not text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotText {
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
     /// What is wrong there, and what to do.
     pub why: String,
@@ -64,10 +68,11 @@ impl fmt::Display for NotText {
 
 impl Error for NotText {}
 
-/// The characters of a whole file, without its byte order mark.
+/// Decodes a whole file and removes its byte order mark.
 ///
 /// # Errors
-/// The first place that is not in the encoding which the mark announces, or else in UTF-8.
+/// Reports the first position that is invalid in the encoding that the mark indicates, or in UTF-8
+/// if there is no mark.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     if let Some(kind) = other_kind(bytes) {
         return Err(NotText { line: 1, why: format!("the file is {kind}") });
@@ -76,11 +81,11 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     decode_part(encoding, &bytes[mark..])
 }
 
-/// The characters of a part of a file, whose encoding is known from the file's beginning. Lines are counted from the
-/// part's.
+/// Decodes a part of a file whose encoding is already known from its beginning. Line numbers count
+/// from the start of the part.
 ///
 /// # Errors
-/// As [`decode`].
+/// Fails like [`decode`].
 pub fn decode_part(encoding: Encoding, bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     match encoding {
         Encoding::Utf8 => utf8(bytes).map(Cow::Borrowed),
@@ -123,20 +128,21 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
     Err(NotText { line: line(&text), why: "the file ends within a character of UTF-16".to_owned() })
 }
 
-/// Reads a text file of at most `bytes_max` bytes. Lines that all end with CR alone end with LF then.
+/// Reads a text file of at most `bytes_max` bytes. If all lines end with CR alone, the endings are
+/// converted to LF.
 ///
 /// # Errors
-/// If the file cannot be read, is larger ([`io::ErrorKind::FileTooLarge`]), or is no text
+/// Fails if the file cannot be read, is too large ([`io::ErrorKind::FileTooLarge`]), or is not text
 /// ([`io::ErrorKind::InvalidData`]). The message does not name the file.
 pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
     read_from(open(path, bytes_max)?, bytes_max)
 }
 
-/// The same for a file whose writer may have been killed: UTF-8 without a byte order mark, in which single lines may
-/// be damaged.
+/// Reads a text file whose writer may have been killed. Returns UTF-8 without a byte order mark, in
+/// which individual lines may be invalid.
 ///
 /// # Errors
-/// As [`read`], but only what is marked as UTF-16 is looked at.
+/// Fails like [`read`], except that the contents are validated only if they are marked as UTF-16.
 pub fn read_damaged(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     let mut bytes = bytes_from(open(path, bytes_max)?, bytes_max)?;
     let (encoding, mark) = Encoding::of(&bytes);
@@ -156,10 +162,10 @@ fn open(path: &Path, bytes_max: u64) -> io::Result<File> {
     if is_too_large { Err(too_large(bytes_max)) } else { Ok(file) }
 }
 
-/// The same for a source that does not know its size, as standard input does not.
+/// Reads text of at most `bytes_max` bytes from a source of unknown size, such as standard input.
 ///
 /// # Errors
-/// As [`read`].
+/// Fails like [`read`].
 pub fn read_from(source: impl Read, bytes_max: u64) -> io::Result<String> {
     text(bytes_from(source, bytes_max)?)
 }
@@ -170,8 +176,8 @@ fn bytes_from(source: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
     if bytes.len() as u64 > bytes_max { Err(too_large(bytes_max)) } else { Ok(bytes) }
 }
 
-/// Some spreadsheets save text like this: to everybody else it is a single line, and a comment at its beginning hides
-/// the rest.
+/// Returns whether all lines end with CR alone, as some spreadsheets save them. Other programs see
+/// a single line, so a comment at its start would hide the rest.
 fn has_only_cr(bytes: &[u8]) -> bool {
     !bytes.contains(&b'\n') && bytes.contains(&b'\r')
 }
@@ -222,7 +228,7 @@ mod tests {
     fn a_part_is_read_as_its_file_is() {
         let bytes = &wide(TEXT, u16::to_le_bytes)[2..];
         assert_eq!(decode_part(Encoding::Utf16Le, &bytes[12..]).unwrap(), TEXT[6..]);
-        // What would be a mark at the beginning of a file is none here.
+        // In the middle of a file, these bytes are not a byte order mark.
         assert!(decode_part(Encoding::Utf8, b"\xFF\xFEa").is_err());
     }
 
