@@ -1,4 +1,4 @@
-//! The answer: a verdict in words, an exit code, and the page.
+//! Produces the result: the printed verdict, the exit code, and the page.
 
 use std::{io, time::Duration};
 
@@ -15,7 +15,7 @@ use super::{
     models::{In, Out, Words},
 };
 
-/// The operations, and of each the number of its line and what else that says.
+/// The operations, with the line number and the extra fields of each.
 type History<W> = (Vec<Operation<In<W>, Out<W>>>, (Vec<usize>, Vec<String>));
 
 /// Checks the operations, and prints the verdict.
@@ -35,7 +35,8 @@ pub(crate) fn of<W: Words>(
     Ok(print::<W>(&model, question, &history, (&lines, notes), &report))
 }
 
-/// Notes are for the page only: without one they are left out, since they take as much memory as the rest.
+/// Converts lines to operations. Notes are kept only for the page, because they take as much memory
+/// as everything else.
 fn history<W: Words>(
     words: &mut W,
     lines: impl Iterator<Item = Result<Line, String>>,
@@ -55,7 +56,7 @@ fn history<W: Words>(
     Ok((history, (numbers, notes)))
 }
 
-/// Prints the verdict, writes the page. Returns the exit code.
+/// Prints the verdict, writes the page, and returns the exit code.
 fn print<W: Words>(
     model: &W::Model,
     question: &Question,
@@ -91,7 +92,8 @@ fn print<W: Words>(
     Ok(code)
 }
 
-/// Why a history is not linearizable: the operation that fits into no order, and how far there is one.
+/// Explains why a history is not linearizable, by naming the operation that fits into no order and
+/// how many earlier operations can be explained.
 fn reason<W: Words>(
     model: &W::Model,
     history: &[Operation<In<W>, Out<W>>],
@@ -115,7 +117,7 @@ fn reason<W: Words>(
     reason
 }
 
-/// The model, whose operations have notes: what else a line said.
+/// Wraps a model so that each operation carries a note with the extra fields of its line.
 struct Noted<'a, M>(&'a M);
 
 fn with_note<I, O>((operation, note): (Operation<I, O>, String)) -> Operation<(I, String), O> {

@@ -1,4 +1,4 @@
-//! Lines in the words of a bank.
+//! Translates lines into operations of the bank model.
 
 use std::collections::HashMap;
 
@@ -12,11 +12,11 @@ use super::{
 
 const BALANCES: &str = "{\"account\":balance, …}, in whole numbers of 64 bits";
 
-/// Accounts are numbered as they come.
+/// Translates a bank's lines. Accounts are numbered in order of appearance.
 #[derive(Default)]
 pub(crate) struct Bank {
     numbers: HashMap<String, u32>,
-    /// The read that returned first: when, and what it saw.
+    /// The return time and the result of the read that returned first.
     first_read: Option<(u64, Vec<i64>)>,
     first_transfer: Option<u64>,
     /// The opening balances from the command line.
@@ -30,7 +30,7 @@ impl Words for Bank {
         let mut names: Vec<_> = self.numbers.iter().map(|(name, &number)| (number, name.clone())).collect();
         names.sort_unstable();
         let (read, transfer) = (self.first_read.as_ref(), self.first_transfer.unwrap_or(u64::MAX));
-        // A read that saw no transfer shows what there was in the beginning.
+        // A read that returned before any transfer was called shows the opening balances.
         let opening = read.filter(|(returned, _)| *returned < transfer).map(|(_, seen)| seen.clone());
         let opening = self.initial.clone().or(opening);
         BankModel { names: names.into_iter().map(|(_, name)| name).collect(), opening }

@@ -69,7 +69,8 @@ fn parse_json(text: &str) -> Result<Json, String> {
     Json::read(serde_json::from_str(text).map_err(|_| r#"expected JSON, such as 0, null or '"text"'"#)?)
 }
 
-/// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
+/// Parses the command line, or prints clap's message and exits with status 0 for help or 2 for bad
+/// usage.
 pub(crate) fn parse() -> Question {
     let command = Cli::command().mut_subcommand("check", usage::without_empty_variables);
     let Command::Check(question) = usage::parse::<Cli>(command).command;

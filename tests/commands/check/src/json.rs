@@ -1,4 +1,4 @@
-//! JSON in which nothing is lost: numbers are what they say, however long they are and however they are written.
+//! Lossless JSON values. Numbers keep their exact value, whatever their length and notation.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -8,10 +8,10 @@ use serde::{
 };
 use serde_json::value::RawValue;
 
-/// As deep as values may be nested: each level takes some of the stack.
+/// The maximum nesting depth of a value. Each level uses stack space.
 pub(crate) const DEPTH_MAX: usize = 100;
 
-/// A value. Two are equal if they say the same: `1`, `1.0` and `10e-1` do, and so do objects whose fields are in another order.
+/// A JSON value. Equality ignores notation and field order, so `1`, `1.0` and `10e-1` are equal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Json {
     Null,
@@ -22,7 +22,7 @@ pub(crate) enum Json {
     Object(BTreeMap<String, Json>),
 }
 
-/// A number without limits: `digits` times ten to the power of `exponent`.
+/// A number of arbitrary precision: `digits` times ten to the power of `exponent`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Number {
     is_negative: bool,
@@ -31,7 +31,7 @@ pub(crate) struct Number {
     exponent: i64,
 }
 
-/// The fields of an object in their order, each with its value as it is written.
+/// The fields of an object in their original order, each with its unparsed value.
 pub(crate) struct Fields<'a>(pub(crate) Vec<(String, &'a RawValue)>);
 
 impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
@@ -57,7 +57,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
 }
 
 impl Json {
-    /// Reads what serde has found to be JSON.
+    /// Converts a raw value that serde has already validated as JSON.
     pub(crate) fn read(raw: &RawValue) -> Result<Self, String> {
         Json::read_at(raw.get(), 0)
     }
@@ -109,7 +109,7 @@ impl Json {
         items.as_slice().try_into().ok()
     }
 
-    /// The whole number that this is, if it is one that `T` has room for.
+    /// Returns the value as a `T`, if it is an integer that fits.
     pub(crate) fn whole<T: TryFrom<i128>>(&self) -> Option<T> {
         let Json::Number(number) = self else { return None };
         number.whole()?.try_into().ok()
@@ -145,9 +145,9 @@ impl Number {
 }
 
 impl fmt::Display for Number {
-    /// Equal numbers have equal texts, and no others.
+    /// Formats the number canonically. Two texts are equal if and only if the numbers are.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        /// Longer ones are written with an exponent.
+        /// A number that would need more zeros than this is written with an exponent.
         const ZEROS_MAX: i64 = 30;
         let Number { is_negative, digits, exponent } = self;
         if *is_negative {
@@ -168,7 +168,7 @@ impl fmt::Display for Number {
 }
 
 impl fmt::Display for Json {
-    /// As JSON. Equal values have equal texts, and no others.
+    /// Formats the value as canonical JSON. Two texts are equal if and only if the values are.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = |text: &String| serde_json::Value::from(text.as_str()).to_string();
         match self {
@@ -197,7 +197,7 @@ mod tests {
         Json::read(serde_json::from_str(text).expect("it is JSON"))
     }
 
-    /// Goal: values are equal exactly if they say the same, and so are their texts.
+    /// Goal: values, and their texts, are equal if and only if they have the same meaning.
     #[test]
     fn what_says_the_same_is_the_same() {
         let kinds: [&[&str]; 12] = [

@@ -9,37 +9,38 @@ use super::json::{Fields, Json};
 /// The largest history that is read, in bytes: more than two million operations.
 pub(crate) const BYTES_MAX: u64 = 256_000_000;
 
-/// One operation as the file has it.
+/// One operation as it appears in the file.
 #[derive(Debug)]
 pub(crate) struct Line {
     /// The line number, from 1. In a Jepsen history, this is the line of the last event.
     pub(crate) number: usize,
     pub(crate) client: usize,
-    /// In small letters.
+    /// The operation's name in lower case.
     pub(crate) op: String,
     pub(crate) key: String,
-    /// `None`: there is no such field.
+    /// `None` if the line has no such field.
     pub(crate) value: Option<Json>,
     pub(crate) outcome: Outcome,
     pub(crate) call: u64,
-    /// When an answer came, if one did that says what happened.
+    /// The return time, if the client received an answer with a definite outcome.
     pub(crate) ret: Option<u64>,
-    /// What this program does not know, as it is written.
+    /// The unknown fields, with their unparsed values.
     pub(crate) further: Vec<(String, String)>,
 }
 
-/// What the client knows of its operation. In brackets, what Jepsen calls it.
+/// What the client knows about its operation's outcome. Jepsen's names are in parentheses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// It was done (`ok`).
+    /// The operation took effect (`ok`).
     Done,
-    /// It was certainly not done (`fail`). `said`: by the field `ok`, where a compare-and-set says that another value was there.
+    /// The operation certainly did not take effect (`fail`). `said` is true if the field `ok`
+    /// states this, which for a compare-and-set means that the register held another value.
     NotDone { said: bool },
-    /// Nobody knows (`info`).
+    /// The outcome is unknown (`info`).
     Unknown,
 }
 
-/// The whole text of a file, or of standard input.
+/// Reads the whole text of a file, or of standard input.
 pub(crate) fn text(path: &Path) -> io::Result<String> {
     if path == Path::new("-") {
         plain_text::read_from(io::stdin().lock(), BYTES_MAX)
@@ -48,7 +49,7 @@ pub(crate) fn text(path: &Path) -> io::Result<String> {
     }
 }
 
-/// All operations of a text. Blank lines are none.
+/// Parses all operations in a text, skipping blank lines.
 pub(crate) fn read(text: &str) -> impl Iterator<Item = Result<Line, String>> {
     let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
     lines.map(|(number, line)| {
@@ -61,7 +62,7 @@ fn read_line(number: usize, text: &str) -> Result<Line, String> {
         return Err("an operation is a JSON object in one line: {\"client\":1, …}".to_owned());
     }
     let mut fields = serde_json::from_str::<Fields<'_>>(text).map_err(|error| {
-        // There is one line only, as far as the parser knows.
+        // The parser sees only one line, so its line number is meaningless.
         error.to_string().replace(" at line 1 column ", ", at column ")
     })?;
     let client =
@@ -70,7 +71,8 @@ fn read_line(number: usize, text: &str) -> Result<Line, String> {
     let key = fields.text("key")?.unwrap_or_default();
     let value = fields.take("value")?.map(Json::read).transpose()?;
     let call = fields.whole("call")?.ok_or("missing field `call`")?;
-    // A call without an answer says so: a forgotten field must not be taken for one.
+    // A call without an answer needs an explicit `null`, so that a forgotten field is not mistaken
+    // for one.
     let returned = fields.take("return")?.ok_or("missing field `return`")?;
     let ret = if returned.get() == "null" { None } else { Some(whole("return", returned)?) };
     match ret {
@@ -84,7 +86,7 @@ fn read_line(number: usize, text: &str) -> Result<Line, String> {
     Ok(Line { number, client, op, key, value, outcome, call, ret, further })
 }
 
-/// What the fields `ok` and `type` say. Without an answer, nobody knows.
+/// Determines the outcome from the fields `ok` and `type`. Without an answer, it is unknown.
 fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome, String> {
     let done = match fields.take("ok")?.map(RawValue::get) {
         None | Some("null") => None,
@@ -106,7 +108,8 @@ fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome, String>
 }
 
 impl<'a> Fields<'a> {
-    /// Takes the field of this name out. If there is none, letter case does not matter: Go writes `Client`.
+    /// Removes and returns the field with this name. If there is no exact match, case is ignored,
+    /// because Go writes `Client`.
     fn take(&mut self, name: &str) -> Result<Option<&'a RawValue>, String> {
         let places = |is_it: &dyn Fn(&str) -> bool| -> Vec<usize> {
             (0..self.0.len()).filter(|&place| is_it(&self.0[place].0)).collect()
@@ -133,7 +136,8 @@ impl<'a> Fields<'a> {
         self.take(name)?.map(text).transpose()
     }
 
-    /// What Jepsen and its relatives say in `type`. Anything else there is a field like any other.
+    /// Returns the outcome that the field `type` states in Jepsen's terms. With any other value,
+    /// `type` is treated as an ordinary extra field.
     fn jepsen_type(&self) -> Result<Option<Outcome>, String> {
         let Some((_, value)) = self.0.iter().find(|(name, _)| name.eq_ignore_ascii_case("type")) else {
             return Ok(None);
@@ -166,7 +170,8 @@ mod tests {
         read_line(7, text)
     }
 
-    /// Goal: what is wrong with a line is said in words. Method: one error each.
+    /// Goal: the error message explains what is wrong with a line. Method: use lines with one error
+    /// each.
     #[test]
     fn errors_are_named() {
         for (text, words) in [
@@ -191,7 +196,7 @@ mod tests {
         assert_eq!((fine.number, fine.ret, &fine.further[..]), (7, None, &[node][..]));
     }
 
-    /// Goal: what a client knows is read as it is meant, in our words and in Jepsen's.
+    /// Goal: outcomes are read correctly, both in our notation and in Jepsen's.
     #[test]
     fn outcomes_are_distinguished() {
         for (fields, outcome) in [

@@ -1,4 +1,4 @@
-//! Lines in the words of the models.
+//! Translates lines into operations of the models.
 
 use std::collections::HashMap;
 
@@ -14,14 +14,15 @@ use super::{
     lines::{Line, Outcome},
 };
 
-/// What a store understands.
+/// Translates lines for one kind of store.
 pub(crate) trait Words {
     type Model: Model;
 
-    /// The model that decides.
+    /// Returns the model against which the history is checked.
     fn model(&self) -> Self::Model;
 
-    /// The line as an operation; `None` if it says nothing (a read without an answer).
+    /// Converts a line to an operation. Returns `None` if it constrains nothing, like a read
+    /// without an answer.
     fn operation(&mut self, line: &Line) -> Parsed<Self::Model>;
 
     /// Returns advice for an answer that no order explains, if the file may mean something else.
@@ -39,13 +40,13 @@ const INITIAL_HINT: &str =
 const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register held another value; for a cas that \
     failed for any other reason, write `\"type\":\"fail\"`";
 
-/// An operation of a model, or nothing, or a complaint.
+/// An operation of a model, `None` for a line to skip, or an error message.
 pub(crate) type Parsed<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>, String>;
 
 pub(crate) type In<W> = <<W as Words>::Model as Model>::Input;
 pub(crate) type Out<W> = <<W as Words>::Model as Model>::Output;
 
-/// The operation of a line, with this content.
+/// Builds an operation from the client and times of a line, with this input and output.
 pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, O> {
     Operation { client: line.client, input, output, call: line.call, ret: line.ret.unwrap_or(PENDING) }
 }
@@ -55,7 +56,7 @@ pub(crate) fn unknown_op(line: &Line, known: &str) -> String {
 }
 
 impl Line {
-    /// What is asked for: some requests have two names.
+    /// Returns the canonical name of the request, because some requests have two names.
     pub(crate) fn request(&self) -> &str {
         match self.op.trim_start_matches(':') {
             "get" => "read",
@@ -64,7 +65,8 @@ impl Line {
         }
     }
 
-    /// Whether nothing follows from the line: what was not done changes nothing, and a read without an answer has seen nothing.
+    /// Returns whether the line constrains nothing. A failed operation changes nothing, and a read
+    /// without an answer has seen nothing.
     pub(crate) fn says_nothing(&self) -> Result<bool, String> {
         let is_read = self.request() == "read";
         let has_seen =
@@ -84,13 +86,13 @@ impl Line {
         self.value.as_ref().ok_or_else(|| "missing field `value`".to_owned())
     }
 
-    /// What a read saw; nothing written yet is `null`.
+    /// Returns the value that a read saw, which is `null` if nothing had been written.
     fn seen(&self) -> &Json {
         self.value.as_ref().unwrap_or(&Json::Null)
     }
 }
 
-/// Keys with texts.
+/// Keys with string values.
 pub(crate) struct Kv;
 
 impl Words for Kv {
@@ -124,8 +126,9 @@ fn kv(line: &Line, op: Op, text: String) -> Operation<Input, String> {
     operation(line, Input { op, key: line.key.clone(), value }, output)
 }
 
-/// Keys with one value each: the key/value service without appending, where a value is any JSON. (A text keeps its quotes, so that
-/// `null`, nothing written yet, is distinguished from the empty text.)
+/// Keys with one JSON value each, checked as a key/value service without appends. A string keeps
+/// its quotes, so that the empty string differs from `null`, which means that nothing has been
+/// written.
 pub(crate) struct Register;
 
 impl Words for Register {
@@ -175,7 +178,7 @@ impl Cas {
         *self.numbers.entry(value.to_string()).or_insert(next)
     }
 
-    /// What a compare-and-set asks for, and its answer.
+    /// Returns the request and the answer of a compare-and-set.
     fn compare_and_set(&mut self, line: &Line) -> Result<(RegisterInput, RegisterOutput), String> {
         let Some([old, new]) = line.written()?.as_pair() else {
             return Err(format!("the `value` of a cas is [old, new], not {}", line.written()?));
@@ -225,7 +228,7 @@ pub(crate) struct CasModel {
     texts: Vec<String>,
 }
 
-/// A request to one of them.
+/// A request to one of the registers.
 #[derive(Clone, Debug)]
 pub(crate) struct CasInput {
     key: String,
@@ -263,9 +266,9 @@ impl Model for CasModel {
         RegisterModel.forgets(&input.what, output)
     }
 
-    /// As for one register: a part has one key.
+    /// Works as for a single register, because each part has one key.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
-        // What a write answers says nothing.
+        // A write's answer carries no information.
         Some(part.classes(|input, output| (input.what, (!self.forgets(input, output)).then_some(*output))))
     }
 

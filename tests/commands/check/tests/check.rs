@@ -1,4 +1,4 @@
-//! `lab check` as a program: files in, verdicts and exit codes out.
+//! Runs `lab check` on files, and checks its verdicts and exit codes.
 
 use std::{fs, process::Output};
 
@@ -27,7 +27,8 @@ fn with(lines: &str) -> String {
     format!("{WRITTEN}{lines}\n")
 }
 
-/// Goal: a history that one order explains ends with 0, whatever the order of its lines; a get without an answer says nothing.
+/// Goal: a linearizable history exits with status 0, whatever the order of its lines. A get without
+/// an answer is ignored.
 #[test]
 fn a_linearizable_history_is_reported() {
     let gets = r#"{"client":3,"op":"get","key":"k","value":"xy","call":9,"return":12}
@@ -40,7 +41,8 @@ fn a_linearizable_history_is_reported() {
     contains(&printed, &["linearizable: 5 operations on 2 keys"]);
 }
 
-/// Goal: a wrong answer ends with 1; the line is named, and the page shows it, with fields that the command does not know.
+/// Goal: a wrong answer exits with status 1 and its line is named. The page shows it, including
+/// fields that the command does not know.
 #[test]
 fn a_wrong_answer_is_named_and_drawn() {
     let stale = r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
@@ -54,7 +56,8 @@ fn a_wrong_answer_is_named_and_drawn() {
     contains(&page, &["node=\\\"n7\\\"", "trace=\\\"a\\u003cb\\\""]);
 }
 
-/// Goal: what cannot be understood is named by its line, and ends with 2; so does a file that is not there.
+/// Goal: a malformed line is reported by its number and exits with status 2, as a missing file
+/// does.
 #[test]
 fn malformed_lines_are_named() {
     for (line, words) in [
@@ -88,8 +91,8 @@ fn malformed_lines_are_named() {
     contains(&String::from_utf8_lossy(&absent.stderr), &["absent.jsonl", "No such file"]);
 }
 
-/// Goal: the other models know their words: values are any JSON, nothing written yet is `null`, a refused compare-and-set changes
-/// nothing.
+/// Goal: the register models accept their operations. Values can be any JSON, an unwritten register
+/// is `null`, and a refused compare-and-set changes nothing.
 #[test]
 fn registers_and_compare_and_set() {
     let history = r#"{"client":1,"op":"read","value":null,"call":1,"return":2}
@@ -112,8 +115,9 @@ fn registers_and_compare_and_set() {
     contains(&printed, &["line 6, client 1, from 9 to 10: read('') -> 1"]);
 }
 
-/// Goal: many operations at once are no obstacle for registers. Method: forty writes and forty equal compare-and-sets overlap, and a read finds what nobody
-/// has written; a search of all their orders would not end.
+/// Goal: register histories with many concurrent operations are decided. Method: forty writes, or
+/// forty equivalent compare-and-sets, overlap, and a read returns a value that was never written. A
+/// search of all their orders would not finish.
 #[test]
 fn many_operations_at_once_are_decided() {
     let read = r#"{"client":0,"op":"read","value":99,"call":5,"return":6}"#;
@@ -130,8 +134,8 @@ fn many_operations_at_once_are_decided() {
     }
 }
 
-/// Goal: a write that was certainly not done changes nothing, and one whose outcome nobody knows may be done or not. Method: each with
-/// reads that show which it was.
+/// Goal: a write that certainly failed changes nothing, and one with an unknown outcome may or may
+/// not take effect. Method: follow each with reads that reveal which happened.
 #[test]
 fn outcomes_of_writes_count() {
     let read = |value: &str, call: u64| {
@@ -162,7 +166,7 @@ fn outcomes_of_writes_count() {
     contains(&complaints, &["line 1: a read that was not done has seen no `value`"]);
 }
 
-/// Goal: a value is what it says: numbers of any length, written in any way.
+/// Goal: numbers are compared by value, whatever their length and notation.
 #[test]
 fn numbers_are_compared_by_value() {
     for (written, read, code) in [
@@ -186,7 +190,8 @@ fn numbers_are_compared_by_value() {
     }
 }
 
-/// Goal: a history says the same however an editor saves it; what is no text, and what is too large, is refused with its cause.
+/// Goal: a history gives the same verdict however an editor saves it. A file that is not text or is
+/// too large is rejected with the cause.
 #[test]
 fn a_history_is_read_however_it_is_saved() {
     let history = with(r#"{"client":3,"op":"get","key":"k","value":"xé","call":9,"return":12}"#);
@@ -209,7 +214,8 @@ fn a_history_is_read_however_it_is_saved() {
     contains(&String::from_utf8_lossy(&large.stderr), &["larger than the limit of 256 MB"]);
 }
 
-/// Goal: transfers between accounts are checked: no read sees half of one, and the total stays.
+/// Goal: transfers between accounts are checked. No read may see half of a transfer, and the total
+/// must not change.
 #[test]
 fn a_bank_is_checked() {
     let history = |last: &str| {
@@ -236,8 +242,8 @@ fn a_bank_is_checked() {
     contains(&complaints, &["line 4: the `value` of a read is {\"account\":balance, …}"]);
 }
 
-/// Goal: what cannot be decided within the limits ends with 5 and says which. Method: many writes at a time, and a read that none of their orders
-/// explains.
+/// Goal: a history that cannot be decided within the limits exits with status 5 and names the
+/// limit. Method: use many concurrent writes, and a read that none of their orders explains.
 #[test]
 fn an_undecided_history_says_why() {
     let write = |client: usize| {
@@ -250,7 +256,7 @@ fn an_undecided_history_says_why() {
     contains(&printed, &["undecided: 31 operations on 1 keys: the limit of memory is reached"]);
 }
 
-/// Goal: the help says what a line looks like. Method: its example is a line.
+/// Goal: the help shows what a line looks like. Method: its example must be a valid line.
 #[test]
 fn the_help_shows_a_line() {
     let help = Lab::new().run(&["check", "--help"]);
