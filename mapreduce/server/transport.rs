@@ -64,7 +64,8 @@ impl FromStr for Address {
     }
 }
 
-/// Returns whether `host:port` is a TCP address. A socket with such a name is written `./host:port`.
+/// Returns whether `host:port` is a TCP address. A socket with such a name is written
+/// `./host:port`.
 fn is_host_and_port(host: &str, port: &str) -> bool {
     !host.contains('/') && !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit())
 }

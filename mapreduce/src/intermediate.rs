@@ -225,7 +225,8 @@ impl Reader {
 // lab: 1
 /// Calls `each` once for every key of all files, in byte order, with all its values (§3.1, step 5).
 ///
-/// The files are sorted already, so a merge is enough, and memory is bounded by the values of one key.
+/// The files are sorted already, so a merge is enough, and memory is bounded by the values of one
+/// key.
 pub(crate) fn merge(
     mut readers: Vec<Reader>,
     mut each: impl FnMut(&str, &Values) -> Result<()>,

@@ -9,7 +9,8 @@ use crate::{Split, Task};
 pub enum Order {
     /// Run this task and report the result.
     Run(TaskOrder),
-    /// There is nothing to do yet. Ask again at once: the coordinator has already waited before it answered.
+    /// There is nothing to do yet. Ask again at once: the coordinator has already waited before it
+    /// answered.
     Wait,
     /// The job is over.
     Exit {

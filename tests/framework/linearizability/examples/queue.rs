@@ -1,7 +1,8 @@
 //! A custom model for a queue. Two clients use a queue, their operations are recorded, and the
 //! checker decides whether it behaved like one.
 //!
-//! `cargo run -p linearizability --example queue` prints the verdict, and writes a page that shows the history.
+//! `cargo run -p linearizability --example queue` prints the verdict, and writes a page that shows
+//! the history.
 
 use std::{
     collections::VecDeque,

@@ -1,4 +1,5 @@
-//! Accounts with balances: transfers between two of them, and reads of all at once, as in Jepsen's bank test.
+//! Accounts with balances: transfers between two of them, and reads of all at once, as in Jepsen's
+//! bank test.
 //!
 //! A transfer takes from one account what it gives to the other, so the total stays the same in
 //! every legal order, and no read may see half of a transfer.

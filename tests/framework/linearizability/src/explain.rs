@@ -14,7 +14,8 @@ const NEAR: usize = 200;
 /// The number of states that this may explore, which takes a few milliseconds.
 const STATES: u64 = 5_000;
 
-/// How much memory the search for the first operation that fits nowhere may take at a time, in bytes.
+/// How much memory the search for the first operation that fits nowhere may take at a time, in
+/// bytes.
 const MEMORY: usize = 200 << 20;
 
 /// Returns a copy of the report with more [`linearizations`](PartReport::linearizations) for the

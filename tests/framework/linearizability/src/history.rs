@@ -8,8 +8,9 @@ pub const PENDING: u64 = u64::MAX;
 
 /// One operation of one client.
 ///
-/// An operation without an answer (its client died or gave up) is recorded with [`Operation::pending`]; the checker may place it
-/// anywhere after its call, or leave it out. A *read* without an answer constrains nothing, so do not record it.
+/// An operation without an answer (its client died or gave up) is recorded with
+/// [`Operation::pending`]; the checker may place it anywhere after its call, or leave it out. A
+/// *read* without an answer constrains nothing, so do not record it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
     /// The calling client, which selects the lane on the page. The checker ignores it.
@@ -53,7 +54,8 @@ impl Stamps {
 
     /// Returns the next stamp, which is greater than all earlier ones: 1, 2, 3, …
     pub fn next(&self) -> u64 {
-        // SeqCst: stamps taken by different threads must agree with the order in which the threads saw each other's effects.
+        // SeqCst: stamps taken by different threads must agree with the order in which the threads
+        // saw each other's effects.
         self.0.fetch_add(1, Ordering::SeqCst) + 1
     }
 }

@@ -11,7 +11,8 @@
 //! it, because no other combination produces its value.
 use super::part::NEVER;
 
-/// The place of an operation: its epoch, and its level there. A read has the level of the last change that it saw.
+/// The place of an operation: its epoch, and its level there. A read has the level of the last
+/// change that it saw.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
     /// The number of the epoch.

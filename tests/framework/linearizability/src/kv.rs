@@ -5,7 +5,8 @@ use super::part::Part;
 use super::spelling::spell;
 use super::value::Value;
 
-/// Get, Put and Append on one key; a missing key is an empty value. Histories are partitioned by key.
+/// Get, Put and Append on one key; a missing key is an empty value. Histories are partitioned by
+/// key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KvModel;
 

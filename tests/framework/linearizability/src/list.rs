@@ -187,7 +187,8 @@ mod tests {
             .collect()
     }
 
-    /// Goal: undoing restores all rings. Method: lift all in each order, undo; one of them never returned.
+    /// Goal: undoing restores all rings. Method: lift all in each order, undo; one of them never
+    /// returned.
     #[test]
     fn unlift_undoes_lift() {
         let operation = |(op, call, ret)| {

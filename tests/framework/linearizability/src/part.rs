@@ -144,7 +144,8 @@ mod tests {
         intervals.iter().map(read).collect()
     }
 
-    /// Goal: calls come before returns of the same stamp, numbers go by call, and an operation that never returned has no rank.
+    /// Goal: calls come before returns of the same stamp, numbers go by call, and an operation that
+    /// never returned has no rank.
     #[test]
     fn ranks_order_the_moments() {
         let history = reads(&[(5, 9), (0, 5), (5, 5), (7, PENDING), (9, 9)]);

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use super::search::LINEARIZATIONS_MAX;
 
-/// How long to search. All limits count over all parts of a history together; the first to be reached ends the check.
+/// How long to search. All limits count over all parts of a history together; the first to be
+/// reached ends the check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// Explored states (distinct pairs of placed operations and model state). A verdict under this limit alone does not depend on
-    /// the machine.
+    /// Explored states (distinct pairs of placed operations and model state). A verdict under this
+    /// limit alone does not depend on the machine.
     pub states: u64,
     /// The memory for explored states, in bytes. Each takes 100 to 250 bytes in the key/value
     /// model. The history and the structures built from it once are not counted. This limit does
@@ -95,7 +96,8 @@ impl Report {
     }
 }
 
-/// The verdict on one part. All operations are named by their index in the history given to [`check`](super::check()).
+/// The verdict on one part. All operations are named by their index in the history given to
+/// [`check`](super::check()).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartReport {
     /// The part's key; `None` if the model does not partition.
@@ -107,8 +109,9 @@ pub struct PartReport {
     pub verdict: Verdict,
     /// Explored states of this part.
     pub states_explored: u64,
-    /// The order found if the verdict is Ok; else the longest of the orders that explain all that was seen before
-    /// [`first_bad`](Self::first_bad) returned. Pending operations that need not have happened are absent.
+    /// The order found if the verdict is Ok; else the longest of the orders that explain all that
+    /// was seen before [`first_bad`](Self::first_bad) returned. Pending operations that need not
+    /// have happened are absent.
     pub best: Vec<usize>,
     /// Maximal partial orders, longest first. For every operation, this holds the longest order
     /// found that contains it, without duplicates and up to

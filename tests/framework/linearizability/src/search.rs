@@ -1,4 +1,5 @@
-//! The search for an order in one part: Wing and Gong's, with Lowe's cache, as a loop that can be paused anywhere.
+//! The search for an order in one part: Wing and Gong's, with Lowe's cache, as a loop that can be
+//! paused anywhere.
 //!
 //! After any change here, run `cargo test -p linearizability random`, which compares the verdicts
 //! on random histories with brute force.
@@ -57,7 +58,8 @@ use super::model::Model;
 use super::part::{NEVER, Part};
 use super::report::{PartReport, Verdict};
 
-/// How many maximal partial orders a report keeps. A page cannot show more, and each is as long as the history.
+/// How many maximal partial orders a report keeps. A page cannot show more, and each is as long as
+/// the history.
 pub const LINEARIZATIONS_MAX: usize = 64;
 
 /// The maximum total length of those orders. The first order is kept regardless.
@@ -67,7 +69,8 @@ const LINEARIZED_MAX: usize = 1 << 20;
 struct Frame {
     operation: u32,
     config: ConfigId,
-    /// The longest order recorded while this frame was in place. Never less than that of a frame above.
+    /// The longest order recorded while this frame was in place. Never less than that of a frame
+    /// above.
     recorded: usize,
     /// For a pending change, the return before which it was placed.
     stopper: u32,
@@ -338,7 +341,8 @@ impl<'a, M: Model> Search<'a, M> {
         self.verdict = Some(Verdict::Illegal);
     }
 
-    /// Keeps the present order if it is the longest so far for one of its operations, or the one that got furthest.
+    /// Keeps the present order if it is the longest so far for one of its operations, or the one
+    /// that got furthest.
     fn record(&mut self) {
         let prefix = (self.stack.len(), self.config());
         if (self.stopper, prefix.0) > (self.furthest.0, self.furthest.1.0) {

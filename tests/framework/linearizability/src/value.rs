@@ -26,7 +26,8 @@ impl Value {
         if piece.is_empty() {
             return self.clone();
         }
-        // The hash continues where the text before left off, so that it depends on the characters only, not on their pieces.
+        // The hash continues where the text before left off, so that it depends on the characters
+        // only, not on their pieces.
         let hash = piece.bytes().fold(self.hash_so_far(), |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
         });
@@ -185,7 +186,8 @@ mod tests {
         assert!(sizes[0] > 1 << 20 && sizes[1] < 200, "{sizes:?}");
     }
 
-    /// Goal: equality, hash and text depend on the characters only. Method: all ways to cut a text into three pieces.
+    /// Goal: equality, hash and text depend on the characters only. Method: all ways to cut a text
+    /// into three pieces.
     #[test]
     fn equal_characters_are_equal_values() {
         let text = "xyxxyyxé";
@@ -201,7 +203,8 @@ mod tests {
         }
     }
 
-    /// Goal: one different character is noticed, wherever it is, also when the hashes clash. Method: `same_characters` alone.
+    /// Goal: one different character is noticed, wherever it is, also when the hashes clash.
+    /// Method: `same_characters` alone.
     #[test]
     fn different_characters_are_different_values() {
         let text = "abcdef";

@@ -6,8 +6,8 @@
 //! referee keeps the facts that its messages have proved so far. A finding names the rule and the
 //! evidence against it.
 //!
-//! **A finding is an inference**, so it fails only a strict run; an official test lists it as a warning. Where two rules would
-//! explain the evidence, the finding names both.
+//! **A finding is an inference**, so it fails only a strict run; an official test lists it as a
+//! warning. Where two rules would explain the evidence, the finding names both.
 //!
 //! Each reply is checked against what was known *before its request arrived*, because the server
 //! must have known that much, whatever threads or queues it uses. A field that a message lacks is
@@ -226,8 +226,8 @@ impl Referee {
         self.understood.advice().or_else(hidden)
     }
 
-    /// Returns whether a leader has sent a log entry without a command, such as the no-op of §8. The
-    /// service may never see such an entry, so its indexes and those of the log may differ.
+    /// Returns whether a leader has sent a log entry without a command, such as the no-op of §8.
+    /// The service may never see such an entry, so its indexes and those of the log may differ.
     pub fn has_entries_without_commands(&self) -> bool {
         self.group.has_entries_without_commands
     }

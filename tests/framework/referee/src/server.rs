@@ -33,7 +33,8 @@ pub(crate) struct Server {
     /// The last entry of a snapshot that arrived in this incarnation and is not known to match its
     /// log.
     pub(crate) conflicting_snapshot: Option<Place>,
-    /// The last request of an older term that would have changed its log, until the log is seen again.
+    /// The last request of an older term that would have changed its log, until the log is seen
+    /// again.
     pub(crate) stale: Option<StaleRequest>,
     /// An upper bound for the last index of its log, or `None` if none is known.
     pub(crate) end_max: Option<i64>,

@@ -1,7 +1,8 @@
 //! Requests from a leader of an older term, which a server must ignore.
 //!
-//! The referee assumes that such a request has no effect. If the server's log later contradicts what
-//! the referee believes, that assumption may be what is wrong, so the finding mentions the request.
+//! The referee assumes that such a request has no effect. If the server's log later contradicts
+//! what the referee believes, that assumption may be what is wrong, so the finding mentions the
+//! request.
 
 use std::time::Duration;
 

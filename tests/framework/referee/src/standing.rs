@@ -88,7 +88,8 @@ impl Referee {
     }
 
     /// Returns the role and the term that a server's messages show, or `None` if they show neither.
-    /// The role is `unknown` for a leader that has seen a higher term: no message shows its reaction.
+    /// The role is `unknown` for a leader that has seen a higher term: no message shows its
+    /// reaction.
     pub fn role(&self, server: usize) -> Option<(&'static str, u64)> {
         let known = &self.group.servers[server];
         let term = known.term.term.max(known.answered_term);

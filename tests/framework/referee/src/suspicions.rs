@@ -1,5 +1,5 @@
-//! Heuristics about times, refusals and silence. They never fail a test, but the report of a failure
-//! mentions the most likely one.
+//! Heuristics about times, refusals and silence. They never fail a test, but the report of a
+//! failure mentions the most likely one.
 
 use std::{cmp::Reverse, time::Duration};
 

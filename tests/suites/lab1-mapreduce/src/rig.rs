@@ -280,7 +280,8 @@ impl Rig {
     }
 
     /// Waits for all of `workers` to exit. The course ignores exit statuses, and its own skeleton
-    /// exits with 1 once the coordinator is gone, so an official test only warns of a failure status.
+    /// exits with 1 once the coordinator is gone, so an official test only warns of a failure
+    /// status.
     pub async fn end_well(&self, workers: impl IntoIterator<Item = Process>) {
         for mut worker in workers {
             let status = worker.exit().await;

@@ -62,7 +62,8 @@ fn rows() -> Vec<Row> {
                 ("stale at 90 %", Wrong::Stale(90)),
             ] {
                 for (power, operations) in [(4, 10_000), (5, 100_000), (6, 1_000_000)] {
-                    // A key with a dozen operations may not have the three reads that an old answer takes.
+                    // A key with a dozen operations may not have the three reads that an old answer
+                    // takes.
                     if operations / keys < 100 && !matches!(wrong, Wrong::Nothing) {
                         continue;
                     }

@@ -1,12 +1,14 @@
-//! Porcupine's public histories, from a folder of its repository (`test_data`). They are not part of this one.
+//! Porcupine's public histories, from a folder of its repository (`test_data`). They are not part
+//! of this one.
 use std::collections::HashMap;
 
 use linearizability::kv::{Input, Op};
 use linearizability::register::{RegisterInput, RegisterOutput};
 use linearizability::{Operation, PENDING};
 
-/// A history of the key/value service: lines such as `{:process 9, :type :invoke, :f :append, :key "0", :value "x"}`. The line's number
-/// is its moment.
+/// A history of the key/value service: lines such as
+/// `{:process 9, :type :invoke, :f :append, :key "0", :value "x"}`. The line's number is its
+/// moment.
 pub(crate) fn kv(text: &str) -> Vec<Operation<Input, String>> {
     let mut open: HashMap<usize, Operation<Input, String>> = HashMap::new();
     let mut history = Vec::new();
@@ -44,7 +46,8 @@ pub(crate) fn kv(text: &str) -> Vec<Operation<Input, String>> {
     history
 }
 
-/// A history of a register: lines such as `INFO  jepsen.util - 2 :invoke :cas [2 4]`, with tabs. A read that timed out is left out.
+/// A history of a register: lines such as `INFO  jepsen.util - 2 :invoke :cas [2 4]`, with tabs. A
+/// read that timed out is left out.
 pub(crate) fn register(text: &str) -> Vec<Operation<RegisterInput, RegisterOutput>> {
     let mut open: HashMap<usize, Operation<RegisterInput, RegisterOutput>> = HashMap::new();
     let mut history = Vec::new();

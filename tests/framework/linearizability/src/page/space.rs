@@ -54,7 +54,8 @@ mod tests {
     use super::*;
     use crate::{Budget, check, register::RegisterModel};
 
-    /// Goal: of a very long history, the texts near the fault are long, and those far from it short.
+    /// Goal: of a very long history, the texts near the fault are long, and those far from it
+    /// short.
     #[test]
     fn there_is_space_near_the_fault() {
         let report = check(&RegisterModel, &[], &Budget::default());

@@ -27,7 +27,8 @@ fn verdicts(entries: &[Entry]) -> [Verdict; 2] {
     })
 }
 
-/// Goal: a read sees whole transfers, in one order. Method: one history for each way to be right or wrong.
+/// Goal: a read sees whole transfers, in one order. Method: one history for each way to be right or
+/// wrong.
 #[test]
 fn reads_see_whole_transfers() {
     use Verdict::{Illegal, Ok};
@@ -49,7 +50,8 @@ fn reads_see_whole_transfers() {
     }
 }
 
-/// Goal: a reader sees amount, source and destination of a transfer, and all accounts that have a name.
+/// Goal: a reader sees amount, source and destination of a transfer, and all accounts that have a
+/// name.
 #[test]
 fn transfers_and_balances_are_described() {
     let bank = BankModel { names: vec!["ann".into(), "bob".into()], opening: None };

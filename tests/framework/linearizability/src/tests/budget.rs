@@ -16,7 +16,8 @@ fn hard(key: &str) -> Vec<Kv> {
     appends.chain([get(key, "never written", 200, 210)]).collect()
 }
 
-/// Goal: a hard key does not hide an easy illegal one, wherever it stands among the keys. Method: hard keys before and after.
+/// Goal: a hard key does not hide an easy illegal one, wherever it stands among the keys. Method:
+/// hard keys before and after.
 #[test]
 fn an_easy_illegal_key_is_found_among_hard_ones() {
     let easy = [put("m", "new", 300, 310), get("m", "", 320, 330)];
@@ -37,8 +38,9 @@ fn a_spent_budget_is_unknown() {
     assert!(!report.parts[0].best.is_empty(), "how far it got is reported");
 }
 
-/// Goal: a limit below what is needed is Unknown, one that suffices gives the verdict. Method: a legal and an illegal history that
-/// need a hundred states each. (The state that is one too many may still decide.)
+/// Goal: a limit below what is needed is Unknown, one that suffices gives the verdict. Method: a
+/// legal and an illegal history that need a hundred states each. (The state that is one too many
+/// may still decide.)
 #[test]
 fn the_limit_in_states_is_kept() {
     let sequence: Vec<_> = (0..100).map(|at| append("k", "x", 2 * at, 2 * at + 1)).collect();
@@ -81,7 +83,8 @@ fn long_values_take_memory() {
     assert_eq!(found, [(Verdict::Unknown, Some(Limit::Memory)), (Verdict::Ok, None)]);
 }
 
-/// Goal: the limit counts all parts together. Method: ten keys of ten operations under a limit of fifty.
+/// Goal: the limit counts all parts together. Method: ten keys of ten operations under a limit of
+/// fifty.
 #[test]
 fn the_limit_is_shared_by_all_parts() {
     let history: Vec<_> =
@@ -98,7 +101,8 @@ fn reports_are_deterministic() {
     assert_eq!(check(&Unaided(&KvModel), &history, &SMALL), check(&Unaided(&KvModel), &history, &SMALL));
 }
 
-/// Goal: wall time ends a search too; an illegal part still wins if it is found first. Vector 6. Method: a slow model.
+/// Goal: wall time ends a search too; an illegal part still wins if it is found first. Vector 6.
+/// Method: a slow model.
 #[test]
 fn wall_time_ends_the_search() {
     let slow = (0..30).chain([u64::MAX]).map(|number| ("slow", number));

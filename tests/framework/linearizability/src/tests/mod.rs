@@ -1,4 +1,5 @@
-//! The checker against what is known about histories: brute force on small ones, published vectors, and its own guarantees.
+//! The checker against what is known about histories: brute force on small ones, published vectors,
+//! and its own guarantees.
 mod bank;
 mod budget;
 mod generated;

@@ -39,8 +39,8 @@ impl Model for WholeKv {
     }
 }
 
-/// A store that may keep any part of what it is given: the power-set construction of a model that makes choices. The state is the
-/// set of all contents that are still possible.
+/// A store that may keep any part of what it is given: the power-set construction of a model that
+/// makes choices. The state is the set of all contents that are still possible.
 pub(super) struct AnyModel;
 
 #[derive(Clone, Copy, Debug)]

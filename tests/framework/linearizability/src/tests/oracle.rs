@@ -32,7 +32,8 @@ fn may_come_next<I, O>(history: &[Operation<I, O>], placed: &[bool], next: usize
     history.iter().zip(placed).all(|(other, &placed)| placed || other.ret >= history[next].call)
 }
 
-/// What was known just before the stamp `until`: operations called by then, pending if they returned later.
+/// What was known just before the stamp `until`: operations called by then, pending if they
+/// returned later.
 pub(super) fn seen_before<I: Clone, O: Clone>(
     history: &[Operation<I, O>],
     until: u64,

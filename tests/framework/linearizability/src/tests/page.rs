@@ -45,7 +45,8 @@ fn the_page_is_self_contained() {
     }
 }
 
-/// Goal: times are positions; pending operations end after everything; the reason names the states the answer could have seen.
+/// Goal: times are positions; pending operations end after everything; the reason names the states
+/// the answer could have seen.
 #[test]
 fn times_marks_and_reasons() {
     let pending =
@@ -113,7 +114,8 @@ fn long_histories_make_no_enormous_page() {
     }
 }
 
-/// Goal: every sort of annotation has a colour of its own. Method: the names that the style sheet gives to colours.
+/// Goal: every sort of annotation has a colour of its own. Method: the names that the style sheet
+/// gives to colours.
 #[test]
 fn annotations_have_colours() {
     use AnnotationKind::{Crash, Leader, Note, Partition, Restart};

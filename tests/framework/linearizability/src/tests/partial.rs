@@ -29,7 +29,8 @@ fn states(history: &[Kv], order: &[usize]) -> Vec<String> {
         .collect()
 }
 
-/// Goal: the maximal partial orders and the operation that fits into none are those of the published vector.
+/// Goal: the maximal partial orders and the operation that fits into none are those of the
+/// published vector.
 #[test]
 fn maximal_orders_of_the_published_history() {
     let history = history();

@@ -23,7 +23,8 @@ fn equal_changes_need_alike() {
     assert_eq!(verdicts(&bank, &history), [Verdict::Illegal, Verdict::Unknown]);
 }
 
-/// Goal: a pending write that is overwritten unseen is left out. Method: thirty different writes without an answer, and a read of another value.
+/// Goal: a pending write that is overwritten unseen is left out. Method: thirty different writes
+/// without an answer, and a read of another value.
 #[test]
 fn pending_writes_need_forgets() {
     let write = |value| Operation::pending(0, RegisterInput::Write(value), RegisterOutput::Unknown, 1);
@@ -33,7 +34,8 @@ fn pending_writes_need_forgets() {
     assert_eq!(verdicts(&RegisterModel, &history), [Verdict::Illegal, Verdict::Unknown]);
 }
 
-/// Goal: a state that no read will see is given up. Method: twenty concurrent appends, read in reverse; two are equal, so nothing is inferred.
+/// Goal: a state that no read will see is given up. Method: twenty concurrent appends, read in
+/// reverse; two are equal, so nothing is inferred.
 #[test]
 fn concurrent_appends_need_can_become() {
     let values: Vec<String> = (0..20).map(|number| format!("<{}>", number.max(1))).collect();

@@ -84,7 +84,8 @@ fn agrees<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], ties:
     expected
 }
 
-/// Runs `one` for many seeds, with and without ties; both verdicts must be frequent, or the test would show little.
+/// Runs `one` for many seeds, with and without ties; both verdicts must be frequent, or the test
+/// would show little.
 fn for_many_seeds(one: impl Fn(&mut SmallRng, bool, u64) -> bool) {
     let histories = histories(4_000);
     for ties in [false, true] {
@@ -125,8 +126,8 @@ fn bank_histories_agree_with_brute_force() {
     }
 }
 
-/// Goal: the same for the key/value model with two keys. Method: brute force key by key is the same as brute force over the whole
-/// map (locality), so compare with both.
+/// Goal: the same for the key/value model with two keys. Method: brute force key by key is the same
+/// as brute force over the whole map (locality), so compare with both.
 #[test]
 fn kv_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
@@ -139,7 +140,8 @@ fn kv_histories_agree_with_brute_force() {
     });
 }
 
-/// Goal: an operation nobody saw return may take effect late, or never. Method: brute force with some returns taken away.
+/// Goal: an operation nobody saw return may take effect late, or never. Method: brute force with
+/// some returns taken away.
 #[test]
 fn pending_operations_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {

@@ -23,7 +23,8 @@ fn stamps_leave_no_ties() {
     assert_eq!(check(&KvModel, &[write, stale], &Budget::default()).verdict, verdict(false));
 }
 
-/// Goal: clones count together, in all threads. Method: four threads, all stamps different, each thread's own increasing.
+/// Goal: clones count together, in all threads. Method: four threads, all stamps different, each
+/// thread's own increasing.
 #[test]
 fn stamps_are_shared_by_clones() {
     let stamps = Stamps::new();
