@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The features that make the labs' tests use the storage and front end of the real servers.
-pub(crate) const DISK_FEATURES: &str = "cluster/disk,kvraft-suite/redis";
+pub(crate) const DISK_FEATURES: &str = "cluster/disk,kvraft-suite/redis,shardkv-suite/servers";
 /// The folder of the alternative solutions, which have short names such as `RAFT=classic`.
 const SOLUTIONS: &str = "tests/solutions";
 
@@ -81,7 +81,7 @@ impl Build {
         build.clean_if_moved()?;
         if on_disk {
             build = build.in_target_dir(build.target_dir.join("on-disk"));
-            build.features = Some(format!("{DISK_FEATURES},kvraft/read-index,kvraft/programs"));
+            build.features = Some(format!("{DISK_FEATURES},kvraft/read-index,shardkv/servers"));
             build.clean_if_moved()?;
         } else if !replacements.is_empty() {
             build = build.of_copy(&copy_name(&replacements), &replacements)?;

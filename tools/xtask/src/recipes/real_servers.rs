@@ -53,7 +53,7 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
         let packages = ["labrpc", "raft", "kvraft", "shardctrler", "shardkv", "torture"];
         cargo.args(packages.map(|name| option("package", name))).arg(option("features", REAL_FEATURES));
         cargo
-            .args(["--lib", "--test=tcp", "--test=programs", "--test=some_seconds", "--"])
+            .args(["--lib", "--test=tcp", "--test=programs", "--test=some_seconds", "--bin=ctrlerd", "--"])
             .args(request.get("TEST"));
         cargo
     };
