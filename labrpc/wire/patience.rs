@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::time::{Instant, Sleep, sleep};
+use tokio::time::{AnySleep, Instant, sleep};
 
 thread_local! {
     /// When bytes of the calls that are being polled have moved last.
@@ -31,7 +31,7 @@ pub async fn while_heard<T>(silence_max: Duration, attempt: impl Future<Output =
 
 /// The same with the caller's timer, for many attempts: to reset a timer costs less than to make one.
 pub async fn while_heard_by<T>(
-    mut timer: Pin<&mut Sleep>,
+    mut timer: Pin<&mut impl AnySleep>,
     silence_max: Duration,
     mut attempt: Pin<&mut impl Future<Output = T>>,
 ) -> Option<T> {

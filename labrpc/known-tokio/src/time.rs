@@ -5,7 +5,11 @@
 //! which has moved on by then. On the paused clock it would set the same timer again and again, and
 //! time would never pass. So after many such timers in a row, the next one lasts a millisecond.
 
-use std::cell::Cell;
+use std::{
+    cell::Cell,
+    pin::Pin,
+    task::{Context, Poll},
+};
 
 #[doc(no_inline)]
 pub use real::time::*;
@@ -34,16 +38,80 @@ fn adjusted_deadline(deadline: Instant) -> Instant {
     if deadline == Instant::now() { deadline + extension(deadline) } else { deadline }
 }
 
+pin_project_lite::pin_project! {
+    /// The future that [`sleep`] and [`sleep_until`] return. See [`real::time::Sleep`].
+    #[derive(Debug)]
+    #[must_use = "futures do nothing unless you `.await` or poll them"]
+    pub struct Sleep {
+        #[pin]
+        timer: real::time::Sleep,
+    }
+}
+
+impl Sleep {
+    /// Returns the instant at which the future will complete.
+    pub fn deadline(&self) -> Instant {
+        self.timer.deadline()
+    }
+
+    /// Returns whether the deadline has been reached.
+    pub fn is_elapsed(&self) -> bool {
+        self.timer.is_elapsed()
+    }
+
+    /// Sets a new deadline, whether or not the future has completed.
+    pub fn reset(self: Pin<&mut Self>, deadline: Instant) {
+        self.project().timer.reset(adjusted_deadline(deadline));
+    }
+}
+
+impl Future for Sleep {
+    type Output = ();
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
+        self.project().timer.poll(context)
+    }
+}
+
+/// This crate's [`Sleep`] or tokio's own. A public function that takes a timer accepts both, because
+/// programs outside this workspace use tokio itself.
+pub trait AnySleep: Future<Output = ()> {
+    /// Returns the instant at which the future will complete.
+    fn deadline(&self) -> Instant;
+    /// Sets a new deadline, whether or not the future has completed.
+    fn reset(self: Pin<&mut Self>, deadline: Instant);
+}
+
+impl AnySleep for Sleep {
+    fn deadline(&self) -> Instant {
+        Sleep::deadline(self)
+    }
+
+    fn reset(self: Pin<&mut Self>, deadline: Instant) {
+        Sleep::reset(self, deadline);
+    }
+}
+
+impl AnySleep for real::time::Sleep {
+    fn deadline(&self) -> Instant {
+        real::time::Sleep::deadline(self)
+    }
+
+    fn reset(self: Pin<&mut Self>, deadline: Instant) {
+        real::time::Sleep::reset(self, deadline);
+    }
+}
+
 /// Waits until `duration` has elapsed. See [`real::time::sleep`].
 #[track_caller]
 pub fn sleep(duration: Duration) -> Sleep {
-    real::time::sleep(adjusted_duration(duration))
+    Sleep { timer: real::time::sleep(adjusted_duration(duration)) }
 }
 
 /// Waits until `deadline` is reached. See [`real::time::sleep_until`].
 #[track_caller]
 pub fn sleep_until(deadline: Instant) -> Sleep {
-    real::time::sleep_until(adjusted_deadline(deadline))
+    Sleep { timer: real::time::sleep_until(adjusted_deadline(deadline)) }
 }
 
 /// Requires `future` to complete before `duration` has elapsed. See [`real::time::timeout`].
@@ -68,15 +136,20 @@ mod tests {
     fn a_loop_that_waits_until_a_deadline_has_passed_ends() {
         let runtime = real::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.expect("a runtime can be built").block_on(async {
-            for way in 0..4 {
+            for way in 0..5 {
                 let deadline = Instant::now() + Duration::from_millis(300);
+                let mut timer = Box::pin(sleep_until(deadline));
                 for _ in 0..1000 {
                     let Some(rest) = deadline.checked_duration_since(Instant::now()) else { break };
                     match way {
                         0 => sleep(rest).await,
                         1 => sleep_until(deadline).await,
                         2 => drop(timeout(rest, pending::<()>()).await),
-                        _ => drop(timeout_at(deadline, pending::<()>()).await),
+                        3 => drop(timeout_at(deadline, pending::<()>()).await),
+                        _ => {
+                            timer.as_mut().reset(deadline);
+                            timer.as_mut().await;
+                        }
                     }
                 }
                 assert_eq!(Instant::now() - deadline, Duration::from_millis(1), "way {way}");

@@ -108,6 +108,9 @@ pub(crate) fn answered(
     server.confirmed.answers(number, is_accepted || is_unknown);
     let is_heartbeat = append.count == Some(0);
     if !is_accepted {
+        // A server that visibly rejects an old leader's entries has ignored them.
+        let is_rejected = reply.success == Some(false);
+        server.stale.take_if(|stale| is_rejected && (stale.rule, stale.term) == (Rule::OldLeader, term));
         group.checks_heartbeats |= is_heartbeat && reply.success == Some(false) && reply.term == Some(term);
         if term < before.term.term {
             group.kept.note(Rule::OldLeader);

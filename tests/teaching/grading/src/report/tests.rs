@@ -46,6 +46,8 @@ fn run(seed: u64, message: Option<&str>) -> RunGrade {
     RunGrade {
         seed,
         hidden: false,
+        strict: false,
+        warning: None,
         isolated: false,
         failure,
         sections,

@@ -112,3 +112,22 @@ fn what_only_ones_own_raft_has_is_explained() {
     assert_eq!(first, "note: raft/src: not graded, ours is used, and may lack what yours has");
     assert!(errors.starts_with("error[E0599]: no method named `lead_by_all_means`"), "{said}");
 }
+
+/// The course's `TestBasicAgree2B` does not notice that the leader commits without a majority.
+#[test]
+fn a_warning_costs_points_only_under_a_strict_policy() {
+    for (strict, status) in [(false, "passed"), (true, "failed")] {
+        let policy = format!(
+            "labs = [\"2\"]\n[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[threaded]\nskip = true\n\
+             [defaults]\nruns = 1\nskip = true\nstrict = {strict}\n[test.TestBasicAgree2B]\nskip = false\n"
+        );
+        let rig = Rig::empty().policy(&policy);
+        copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
+        rig.patch("raft/src/replication.rs", "held[(held.len() - 1) / 2]", "held[held.len() - 1]");
+        let grade = rig.grade();
+        assert_eq!(verdict(&grade, "TestBasicAgree2B").0, status, "{grade:#}");
+        assert_eq!(notes(&grade).contains("2B: a warning, which costs no points"), !strict, "{grade:#}");
+        let page = fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
+        assert!(page.contains("a majority is 2") && page.contains("SEED=1 ARGS=--strict"), "{page}");
+    }
+}
