@@ -100,7 +100,7 @@ fn the_first_wrong_event_is_found_and_named() {
                 event(5, 0, 3, "TERM", "newer term seen", ""),
                 event(6, 0, 2, "TIMER", "election timeout", ""),
             ],
-            "current_term must survive",
+            "a term never decreases (line",
         ),
     ];
     for (events, wanted) in cases {

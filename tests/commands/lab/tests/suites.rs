@@ -139,7 +139,8 @@ fn a_debugger_gets_the_run() {
 fn suites_for_a_debugger_are_listed() {
     let folder = folder();
     let (cargo, suite) = (folder.path().join("cargo"), rig::folder().join("ground-suite"));
-    script(&cargo, &format!("echo '{{\"executable\":\"{}\"}}'", suite.display()));
+    let metadata = format!("[ \"$1\" != metadata ] || exec '{}' \"$@\"", env!("CARGO"));
+    script(&cargo, &format!("{metadata}\necho '{{\"executable\":\"{}\"}}'", suite.display()));
     let lab = Lab::new();
     let mut command = lab.command(&["debug", "--build-only"]);
     let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).env("CARGO", &cargo).output();
