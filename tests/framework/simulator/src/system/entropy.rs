@@ -5,7 +5,7 @@
 //! was given a seed, it serves the run's own stream; on all other threads it asks the kernel.
 //!
 //! getrandom 0.2, which rand 0.8 uses, calls `syscall(2)` instead. `futex.rs` defines that function
-//! and passes such calls on to [`fill`].
+//! and passes such calls on to `fill`.
 
 #![allow(unsafe_code, reason = "a C symbol can only be defined and a system call only be made this way")]
 
