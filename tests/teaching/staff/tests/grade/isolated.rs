@@ -60,8 +60,8 @@ fn one_log_for_all_servers_is_worth_nothing() {
 /// Goal: what is kept in a `static` and not in storage is gone after a crash, and the report names the invariant. Nor does a persister of one's own count.
 #[test]
 fn memory_does_not_outlive_a_crash() {
-    let rig =
-        submission("2", "classic-raft", &["TestPersist12C", "TestPersist32C", "TestSnapshotAllCrash2D"]);
+    let names = ["TestPersist12C", "TestPersist32C", "TestSnapshotAllCrash2D"];
+    let rig = submission("2", "classic-raft", &names);
     rig.patch(
         "raft/src/lib.rs",
         "State::restore(&persister, peers.len())",
@@ -77,7 +77,7 @@ fn memory_does_not_outlive_a_crash() {
     rig.patch("raft/src/state.rs", "impl State {\n", &format!("{MEMORY}impl State {{\n{REMEMBER}"));
     all_passed(&rig.grade());
     let grade = isolated(&rig);
-    all_failed(&grade, "check");
+    assert_eq!(points(&grade), 0.0, "{grade:#}");
     assert!(message(&grade).contains("must survive a crash"), "an invariant is named: {}", message(&grade));
 }
 
