@@ -111,7 +111,7 @@ const ON_COURSE: &str = "
 const TO_READ: &str = "
 ## To read
 
-The lab page says how many hours to expect, in which order to work, and which figures are normal. The other pages:
+The lab page says how many hours to expect and in which order to work. The other pages:
 
 ";
 
