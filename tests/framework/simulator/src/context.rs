@@ -292,7 +292,11 @@ impl Sim {
     /// one.
     pub(crate) fn note_violation(&self) {
         if let Some(broken) = self.shared.checks.take() {
-            self.keep_failure(FailureKind::Check, broken.message, "", 0, Vec::new());
+            let message = match self.shared.checks.warning() {
+                Some(warning) => format!("{}\n{}{warning}", broken.message, Failure::EARLIER),
+                None => broken.message,
+            };
+            self.keep_failure(FailureKind::Check, message, "", 0, Vec::new());
         }
         if let Some(Storm { whose, places }) = self.shared.checks.take_storm() {
             self.keep_failure(FailureKind::Storm, format!("a storm of messages: {whose}"), "", 0, places);
