@@ -13,6 +13,11 @@ mod scripted;
 
 use simulator::Case;
 
+#[cfg(feature = "servers")]
+const LARGE_SHARD: &[Case] = large_shard::CASES;
+#[cfg(not(feature = "servers"))]
+const LARGE_SHARD: &[Case] = &[];
+
 pub(super) fn cases() -> Vec<Case> {
     [
         ownership::CASES,
@@ -22,8 +27,7 @@ pub(super) fn cases() -> Vec<Case> {
         preempted::CASES,
         random_faults::CASES,
         late_messages::CASES,
-        #[cfg(feature = "servers")]
-        large_shard::CASES,
+        LARGE_SHARD,
     ]
     .concat()
 }
