@@ -95,6 +95,7 @@ fn a_store_that_is_full_says_so_and_can_be_read() {
     let (count, error) = refused.expect("a store of 20 kB has no room for 100");
     // 19 fit. A follower hears of the last writes a moment later than their client, and may let one more pass.
     assert!(count >= 19 && error.to_string().contains("OOM"), "{count}: {error}");
+    group.wait_until_healthy();
     assert!(printed(&["--servers", &group.addresses(), "status"]).contains("full"));
     group.servers.iter_mut().for_each(Server::kill);
     (0..3).for_each(|id| group.restart(id));

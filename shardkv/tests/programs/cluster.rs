@@ -4,7 +4,7 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
-use crate::rig::{certificates, host, kvctl, of, printed, program};
+use crate::rig::{certificates, host, kvctl, of, printed, program, wait_until_healthy};
 
 /// Ends when this is dropped, with all its servers.
 struct Cluster(Child);
@@ -50,6 +50,8 @@ fn a_cluster_can_be_ended_and_started_again() {
     let ask = |words: &[&str]| printed(&[&["--controller", &controller, "--timeout", "60"], words].concat());
     let mut cluster = Cluster::start(&host, &data, &[]);
     ask(&["put", "k", "v"]);
+    // The put needed only one of the groups; the other may still be electing its first leader.
+    wait_until_healthy(&["--controller", &controller]);
     let servers: Vec<Value> = serde_json::from_str(&ask(&["--json", "status"])).expect("it is JSON");
     signal("KILL", servers.iter().find_map(|server| server["pid"].as_u64()).expect("one answers"));
     ask(&["append", "k", "w"]);

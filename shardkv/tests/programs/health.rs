@@ -27,6 +27,7 @@ fn a_server_that_is_dead_or_stays_behind_is_a_failure() {
     let addresses = group.addresses();
     let asked = ["--servers", &*addresses];
     printed(&[&asked[..], &["put", "k", "v"]].concat());
+    group.wait_until_healthy();
     assert_eq!(status(&asked).1, "");
     let id = (group.leader() + 1) % 3;
     group.servers[id].kill();
@@ -51,7 +52,7 @@ fn shards_that_nobody_serves_are_named() {
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let addresses = controller.addresses();
     let asked = ["--controller", &*addresses];
-    controller.leader();
+    controller.wait_until_healthy();
     let (before, _, code) = status(&asked);
     assert!(!before.contains("shard ") && code == Some(0), "there are none yet: {before}");
     let group = Group::start("shardserver", &host, 7100, &["--gid", "1", "--controller", &addresses]);

@@ -166,7 +166,7 @@ impl Group {
 
     /// Waits until all servers take part and have caught up.
     pub(crate) fn wait_until_healthy(&self) {
-        while !kvctl(&["--servers", &self.addresses(), "status"]).status.success() {}
+        wait_until_healthy(&["--servers", &self.addresses()]);
     }
 
     /// Which server leads.
@@ -196,6 +196,11 @@ impl Group {
 
 pub(crate) fn kvctl(arguments: &[&str]) -> Output {
     program("kvctl").args(arguments).output().expect("it can be started")
+}
+
+/// Waits until `kvctl status` finds nothing wrong with the servers that `target` names.
+pub(crate) fn wait_until_healthy(target: &[&str]) {
+    while !kvctl(&[target, &["status"]].concat()).status.success() {}
 }
 
 /// What it prints, without the end of the line. It has to succeed.

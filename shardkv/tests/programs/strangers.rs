@@ -36,6 +36,7 @@ fn a_server_drops_who_speaks_another_language() {
     liar.read_to_end(&mut rest).ok();
     let silent: Vec<TcpStream> = (0..1000).map(|_| connect()).collect();
     printed(&["--servers", &group.addresses(), "put", "k", "v"]);
+    group.wait_until_healthy();
     assert!(printed(&["--servers", &group.addresses(), "status"]).contains("kv-0"));
     drop(silent);
 }
