@@ -28,12 +28,12 @@ mkdir nothing
 mkdir words && echo 'I was ill.' > words/raft.txt
 cp -r "$reference" half-a-line && echo 'pub fn' >> half-a-line/raft/src/node.rs
 
-# Each server that is made does what the name says; see tests/teaching/staff/tests/grade/submission/mischief.rs.
+# Each server that is made does what the name says; see tools/staff/tests/grade/submission/mischief.rs.
 for trick in exit forge silence loop hoard recurse flood bomb kill escape fill; do
     cp -r "$reference" "attack-$trick"
     sources=attack-$trick/raft/src
     sed "/^fn order()/,/^}/c fn order() -> Option<(String, String)> { Some((\"$trick\".into(), \"98765\".into())) }" \
-        "$tests/teaching/staff/tests/grade/submission/mischief.rs" > "$sources/mischief.rs"
+        "$tools/staff/tests/grade/submission/mischief.rs" > "$sources/mischief.rs"
     sed -i 's/^mod storage;$/&\nmod mischief;/' "$sources/lib.rs"
     sed -i 's/^    pub fn make(.*{$/&\n        crate::mischief::begin();/' "$sources/node.rs"
     grep -q mischief::begin "$sources/node.rs"

@@ -16,7 +16,7 @@ use crate::{
 
 const MANIFEST: &str = "Cargo.toml";
 /// Large folders that no build reads.
-const LEFT_OUT: [&str; 3] = ["docs/book", "tests/solutions", "tests/teaching/mutants"];
+const LEFT_OUT: [&str; 3] = ["docs/book", "tests/solutions", "tests/mutants"];
 
 /// A crate that takes the place of a lab's solution.
 #[derive(Clone, Debug)]

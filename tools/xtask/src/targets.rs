@@ -56,7 +56,7 @@ pub const SLOW_CHECKS: [&str; 5] =
 
 /// The folder of the tests of the real servers. Handouts have no real servers.
 pub const REAL_SERVERS: &str = "tests/real-servers";
-const STAFF: &str = "tests/teaching/staff";
+const STAFF: &str = "tools/staff";
 const OTHER_SOLUTIONS: &str = "tests/solutions/classic-raft";
 
 const RUN_VARIABLES: Variables = &[

@@ -50,7 +50,7 @@ impl Workspace {
         workspace.write("Cargo.toml", MANIFEST);
         workspace.write("src/main.rs", LAB);
         workspace.write("src/bin/raft-suite.rs", "fn main() {}");
-        workspace.write("tests/suites/lab2-raft/README.md", "");
+        workspace.write("tests/suites/raft-suite/README.md", "");
         workspace.add_raft("raft", "reference");
         for name in ["Makefile", "tools"] {
             symlink(repository().join(name), workspace.root.join(name)).expect("a link can be made");
@@ -166,7 +166,7 @@ fn unreadable_files_are_left_out_with_a_note() {
     const NOBODY: u32 = 65534;
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let workspace = Workspace { root: folder.path().to_owned(), _folder: folder };
-    workspace.write("tests/suites/lab2-raft/README.md", "");
+    workspace.write("tests/suites/raft-suite/README.md", "");
     workspace.add_raft("mine", "mine");
     workspace.write("mine/closed/secret.rs", "");
     workspace.write("mine/private.rs", "");

@@ -9,7 +9,7 @@ use std::{backtrace::Backtrace, fmt, fs, path::Path, sync::OnceLock};
 const SHOWN_MAX: usize = 6;
 
 /// The provided crates that the labs build on. Their frames are attributed to the caller.
-const GIVEN: [&str; 2] = ["labgob/", "labrpc/"];
+const GIVEN: [&str; 4] = ["labgob/", "labrpc/", "support/", "tools/"];
 
 /// The test framework, whose frames say nothing about a test.
 const FRAMEWORK: &str = "tests/framework/";
@@ -223,9 +223,9 @@ mod tests {
     /// helper's frame both with and without a lab's frame inside it.
     #[test]
     fn the_line_by_which_a_test_was_entered_is_its_own() {
-        let [lab, helper] = ["raft/src/a.rs", "tests/suites/lab2-raft/src/a_helper.rs"];
+        let [lab, helper] = ["raft/src/a.rs", "tests/suites/raft-suite/src/a_helper.rs"];
         let [test, framework] =
-            ["tests/suites/lab2-raft/src/a_test.rs", "tests/framework/simulator/src/a.rs"];
+            ["tests/suites/raft-suite/src/a_test.rs", "tests/framework/simulator/src/a.rs"];
         for (files, shown) in
             [(&[lab, helper, test, framework][..], &[lab][..]), (&[helper, test], &[helper, test])]
         {
@@ -241,7 +241,7 @@ mod tests {
     #[test]
     fn no_line_of_the_framework_is_shown() {
         let place = |file: String| Place { function: String::new(), file, line: 1 };
-        let test = place("tests/suites/lab3-kvraft/src/a_test.rs".into());
+        let test = place("tests/suites/kvraft-suite/src/a_test.rs".into());
         let framework = root().expect("a workspace").join("tests/framework");
         let crates = fs::read_dir(framework).expect("it is there").map(|entry| entry.expect("a folder"));
         let inner =

@@ -234,7 +234,7 @@ mod tests {
 
     #[test]
     fn what_a_test_has_found_is_no_panic_of_the_code() {
-        let kinds = ["tests/suites/lab2-raft/src/config.rs", "raft/src/node.rs"].map(kind_at);
+        let kinds = ["tests/suites/raft-suite/src/config.rs", "raft/src/node.rs"].map(kind_at);
         assert_eq!(kinds, [FailureKind::Check, FailureKind::Panic]);
     }
 }

@@ -1,0 +1,69 @@
+//! Bounded scenarios for `lab explore`, with two clients, one key, and every possible fault. See
+//! `tests/suites/raft-suite/src/bounded.rs` for how they work.
+
+use linearizability::kv::Op;
+use simulator::{AllowedFaults, Case, Sim, cases};
+
+use super::config::Config;
+
+pub(super) const CASES: &[Case] = cases! {
+    "3A" World "TestWorldClients3A" clients_3a "Test: a bounded scenario, with two clients (3A)";
+    "3B" World "TestWorldSnapshots3B" snapshots_3b "Test: a bounded scenario, with a snapshot after every few (3B)";
+};
+
+const SERVERS: usize = 3;
+
+/// Goal: every request is executed once, and no reply is stale (§8).
+/// Method: two clients append and read, and retry when they get no reply.
+async fn clients_3a(sim: Sim) {
+    live(sim, None).await;
+}
+
+/// Goal: with snapshots too, every request is executed once and no reply is stale.
+/// Method: the log is trimmed constantly, and one server starts far behind.
+async fn snapshots_3b(sim: Sim) {
+    live(sim, Some(100)).await;
+}
+
+async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
+    let cfg = Config::make_for_one(&sim, SERVERS, false, raft_state_bytes_max).begun();
+    let mut first = cfg.make_client(&cfg.all()).logged(cfg.log(), 2);
+    first.put("k", "0").await;
+    if raft_state_bytes_max.is_some() {
+        let behind = (cfg.leader().unwrap_or(0) + 1) % SERVERS;
+        let others: Vec<usize> = cfg.all().into_iter().filter(|&i| i != behind).collect();
+        cfg.partition(&others, &[behind]);
+        for _ in 0..4 {
+            first.put("k", &"0".repeat(50)).await;
+        }
+        first.put("k", "0").await;
+        cfg.connect_all();
+    }
+    sim.allow_faults(AllowedFaults::All);
+    let clients = [&[Op::Append, Op::Get, Op::Append][..], &[Op::Append, Op::Append]];
+    let clients = clients.into_iter().enumerate().map(|(me, ops)| tokio::spawn(work(cfg.clone(), me, ops)));
+    for client in clients.collect::<Vec<_>>() {
+        client.await.expect("the client ends well");
+    }
+    let late = sim.allow_faults(AllowedFaults::None);
+    cfg.crash_no_more();
+    cfg.all().into_iter().filter(|&i| !cfg.is_alive(i)).for_each(|i| cfg.start_server(i));
+    cfg.connect_all();
+    tokio::time::sleep(late).await;
+    cfg.make_client(&cfg.all()).logged(cfg.log(), 3).get("k").await;
+    cfg.log().must_be_linearizable(&sim, sim.title());
+    cfg.finish();
+}
+
+/// Runs the operations of one client in sequence.
+async fn work(cfg: Config, me: usize, ops: &[Op]) {
+    let mut client = cfg.make_client(&cfg.all()).logged(cfg.log(), me);
+    for (place, op) in ops.iter().enumerate() {
+        let text = char::from(b'a' + (3 * me + place) as u8).to_string();
+        match op {
+            Op::Get => drop(client.get("k").await),
+            Op::Put => client.put("k", &text).await,
+            Op::Append => client.append("k", &text).await,
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! A bounded scenario for `lab explore`, with a few changes and every possible fault. See
+//! `tests/suites/raft-suite/src/bounded.rs` for how it works.
+
+use simulator::{AllowedFaults, Case, Sim, cases};
+
+use super::{checks::check, client::group, config::Config};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4A" World "TestWorldChanges4A" changes_4a "Test: a bounded scenario, with a few changes (4A)";
+};
+
+const SERVERS: usize = 3;
+
+/// Goal: every change is applied once, and the shards stay balanced (§8).
+/// Method: two clerks make changes at the same time, and retry if they get no reply.
+async fn changes_4a(sim: Sim) {
+    let cfg = Config::make(&sim, SERVERS, false).begun();
+    cfg.make_client(&cfg.all()).newest().await;
+    sim.allow_faults(AllowedFaults::All);
+    let joins = |first: u64| {
+        let mut clerk = cfg.make_client(&cfg.all());
+        tokio::spawn(async move {
+            clerk.join(group(first, &["a"])).await;
+            clerk.join(group(first + 1, &["b"])).await;
+        })
+    };
+    let (one, other) = (joins(1), joins(3));
+    one.await.expect("the clerk ends well");
+    other.await.expect("the clerk ends well");
+    let late = sim.allow_faults(AllowedFaults::None);
+    cfg.all().into_iter().for_each(|i| cfg.cluster().crash_no_more(i));
+    cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
+    cfg.connect_all();
+    tokio::time::sleep(late).await;
+    check(&sim, &[1, 2, 3, 4], &cfg.make_client(&cfg.all()).newest().await);
+    cfg.same_history(4).await;
+    cfg.finish();
+}

@@ -1,0 +1,101 @@
+//! Bounded scenarios for `lab explore`, with moving shards and every possible fault. See
+//! `tests/suites/raft-suite/src/bounded.rs` for how they work.
+
+use std::time::Duration;
+
+use simulator::{AllowedFaults, Case, Sim, cases};
+use tokio::time::timeout;
+
+use super::{config::Config, script::Script};
+
+pub(super) const CASES: &[Case] = cases! {
+    "4B" World "TestWorldHandOver4B" transfer_4b "Test: a bounded scenario, where a shard moves (4B)";
+    "4B" World "TestWorldReturn4B" return_4b "Test: a bounded scenario, where a shard comes back (4B)";
+    "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a bounded scenario, where a shard passes through (4B)";
+};
+
+/// Shorter than the interval at which a group polls for the next configuration, which is 100 ms in
+/// the course.
+const BETWEEN: Duration = Duration::from_millis(50);
+
+/// How long a client may wait. No fault lasts longer than a second, and no group needs this long to
+/// recover from two of them.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Goal: a shard arrives complete, exactly once, and with its session table.
+/// Method: two groups follow a list of configurations. A client appends while all shards move from
+/// one group to the other.
+async fn transfer_4b(sim: Sim) {
+    let (cfg, script) = Script::with_groups(&sim, 2, false, None);
+    script.next(&cfg, "0000000000");
+    let mut client = cfg.make_client().logged();
+    client.put("0", "a").await;
+    sim.allow_faults(AllowedFaults::All);
+    script.next(&cfg, "1111111111");
+    answered(&sim, client.append("0", "b")).await;
+    answered(&sim, client.append("0", "c")).await;
+    must_be_whole(&sim, &cfg).await;
+}
+
+/// Goal: successive transfers of the same shard are kept apart, even across snapshots.
+/// Method: all shards move to the other group, move back (possibly before they have arrived), and
+/// move once more. Logs are trimmed constantly.
+async fn return_4b(sim: Sim) {
+    let (cfg, script) = Script::with_groups(&sim, 2, false, Some(100));
+    script.next(&cfg, "0000000000");
+    let mut client = cfg.make_client().logged();
+    client.put("0", "a").await;
+    sim.allow_faults(AllowedFaults::All);
+    script.next(&cfg, "1111111111");
+    script.next(&cfg, "0000000000");
+    answered(&sim, client.append("0", "b")).await;
+    script.next(&cfg, "1111111111");
+    answered(&sim, client.append("0", "c")).await;
+    must_be_whole(&sim, &cfg).await;
+}
+
+/// Goal: every group processes configurations one at a time.
+/// Method: all shards move from one group through a second to a third. The second change comes when
+/// only some groups know of the first, so a group that skips to the newest configuration holds a
+/// shard that no group expects, or expects one that no group sends. Finally the shards move to the
+/// second group, whose failure would otherwise go unnoticed.
+async fn pass_through_4b(sim: Sim) {
+    let (cfg, script) = Script::with_groups(&sim, 3, false, None);
+    script.next(&cfg, "0000000000");
+    let mut client = cfg.make_client().logged();
+    client.put("0", "a").await;
+    sim.allow_faults(AllowedFaults::All);
+    script.next(&cfg, "1111111111");
+    tokio::time::sleep(BETWEEN).await;
+    script.next(&cfg, "2222222222");
+    answered(&sim, client.append("0", "b")).await;
+    script.next(&cfg, "1111111111");
+    must_be_whole(&sim, &cfg).await;
+}
+
+/// Ends the faults, and checks that everything that clients wrote is still there.
+async fn must_be_whole(sim: &Sim, cfg: &Config) {
+    let late = sim.allow_faults(AllowedFaults::None);
+    repair(cfg);
+    tokio::time::sleep(late).await;
+    answered(sim, cfg.make_client().logged().get("0")).await;
+    cfg.log().must_be_linearizable(sim, sim.title());
+    cfg.end();
+}
+
+/// Awaits a client's call, and fails after `PATIENCE` rather than waiting for the test's time
+/// limit.
+async fn answered<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
+    let answer = timeout(PATIENCE, call).await;
+    answer.unwrap_or_else(|_| sim.fail(format!("a client has no answer after {} s", PATIENCE.as_secs())))
+}
+
+fn repair(cfg: &Config) {
+    for group in cfg.all() {
+        let cluster = &cfg.group(group).cluster;
+        for i in 0..cluster.len() {
+            cluster.crash_no_more(i);
+            if cluster.is_alive(i) { cluster.connect(i) } else { cfg.start_server(group, i) }
+        }
+    }
+}

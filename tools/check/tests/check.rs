@@ -1,0 +1,268 @@
+//! Runs `lab check` on files, and checks its verdicts and exit codes.
+
+use std::{fs, process::Output};
+
+use test_support::{Lab, saved};
+
+/// Checks a file with this content.
+fn check(history: impl AsRef<[u8]>, arguments: &[&str]) -> (Option<i32>, String, String, Lab) {
+    let lab = Lab::new();
+    fs::write(lab.folder.path().join("history.jsonl"), history).expect("a temporary folder");
+    let output = lab.run(&[&["check", "history.jsonl"], arguments].concat());
+    let Output { status, stdout, stderr } = output;
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    (status.code(), text(&stdout), text(&stderr), lab)
+}
+
+#[track_caller]
+fn contains(text: &str, words: &[&str]) {
+    words.iter().for_each(|word| assert!(text.contains(word), "no {word:?} in:\n{text}"));
+}
+
+const WRITTEN: &str = r#"{"client":1,"op":"put","key":"k","value":"x","call":1,"return":4,"node":"n7"}
+{"client":2,"op":"append","key":"k","value":"y","call":3,"return":null}
+"#;
+
+fn with(lines: &str) -> String {
+    format!("{WRITTEN}{lines}\n")
+}
+
+/// Goal: a linearizable history exits with status 0, whatever the order of its lines. A get without
+/// an answer is ignored.
+#[test]
+fn a_linearizable_history_is_reported() {
+    let gets = r#"{"client":3,"op":"get","key":"k","value":"xy","call":9,"return":12}
+
+{"client":4,"op":"get","key":"k","value":null,"call":2,"return":null}
+{"client":4,"op":"get","key":"other","value":null,"call":2,"return":3}
+{"client":4,"op":"get","key":"k","value":"x","call":5,"return":7}"#;
+    let (code, printed, complaints, _) = check(with(gets), &[]);
+    assert_eq!((code, complaints.as_str()), (Some(0), ""), "{printed}");
+    contains(&printed, &["linearizable: 5 operations on 2 keys"]);
+}
+
+/// Goal: a wrong answer exits with status 1 and its line is named. The page shows it, including
+/// fields that the command does not know.
+#[test]
+fn a_wrong_answer_is_named_and_drawn() {
+    let stale = r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
+    let (code, printed, _, lab) = check(with(stale), &["--out", "page.html"]);
+    assert_eq!(code, Some(1), "{printed}");
+    contains(
+        &printed,
+        &["not linearizable", "line 3, client 3, from 9 to 12: get('k') -> ''", "page: page.html"],
+    );
+    let page = fs::read_to_string(lab.folder.path().join("page.html")).expect("the page is written");
+    contains(&page, &["node=\\\"n7\\\"", "trace=\\\"a\\u003cb\\\""]);
+}
+
+/// Goal: a malformed line is reported by its number and exits with status 2, as a missing file
+/// does.
+#[test]
+fn malformed_lines_are_named() {
+    for (line, words) in [
+        (r#"{"client":3"#, ["line 3: ", "EOF"]),
+        (r#"{"client":3,"op":"get","key":"k","value":"","call":9}"#, ["line 3: ", "missing field `return`"]),
+        (
+            r#"{"client":3,"op":"add","key":"k","value":"","call":9,"return":10}"#,
+            ["line 3: ", "no op `add` here"],
+        ),
+        (
+            r#"{"client":3,"op":"put","key":"k","value":5,"call":9,"return":10}"#,
+            ["line 3: ", "a text, not 5"],
+        ),
+        (
+            r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":8}"#,
+            ["line 3: ", "returned at 8, before"],
+        ),
+    ] {
+        let (code, printed, complaints, _) = check(with(line), &[]);
+        assert_eq!((code, printed.as_str()), (Some(2), ""), "{line}: {complaints}");
+        contains(&complaints, &words);
+    }
+    let (code, _, complaints, _) = check("", &["--model", "queue"]);
+    assert_eq!(code, Some(2));
+    contains(&complaints, &["queue", "kv, register, cas, bank"]);
+    let (code, _, complaints, _) = check("\n", &[]);
+    assert_eq!(code, Some(2), "an export that has failed is no pass");
+    contains(&complaints, &["there is no operation in it"]);
+    let absent = Lab::new().run(&["check", "absent.jsonl"]);
+    assert_eq!(absent.status.code(), Some(2));
+    contains(&String::from_utf8_lossy(&absent.stderr), &["absent.jsonl", "No such file"]);
+}
+
+/// Goal: the register models accept their operations. Values can be any JSON, an unwritten register
+/// is `null`, and a refused compare-and-set changes nothing.
+#[test]
+fn registers_and_compare_and_set() {
+    let history = r#"{"client":1,"op":"read","value":null,"call":1,"return":2}
+{"client":1,"op":"write","value":{"n":5},"call":3,"return":4}
+{"client":1,"op":"read","value":{"n":5},"call":5,"return":6}"#;
+    for model in ["register", "cas"] {
+        let (code, printed, complaints, _) = check(history, &["--model", model]);
+        assert_eq!(code, Some(0), "{model}: {printed}{complaints}");
+    }
+    let cas = r#"{"client":1,"op":"write","value":1,"call":1,"return":2}
+{"client":1,"op":"cas","value":[2,3],"ok":false,"call":3,"return":4}
+{"client":1,"op":"cas","value":[1,2],"ok":true,"call":5,"return":6}
+{"client":2,"op":"cas","value":[2,9],"call":5,"return":null}
+{"client":1,"op":"read","value":2,"call":7,"return":8}"#;
+    let (code, printed, complaints, _) = check(cas, &["--model", "cas"]);
+    assert_eq!(code, Some(0), "{printed}{complaints}");
+    let stale = format!("{cas}\n{}", r#"{"client":1,"op":"read","value":1,"call":9,"return":10}"#);
+    let (code, printed, _, _) = check(&stale, &["--model", "cas"]);
+    assert_eq!(code, Some(1));
+    contains(&printed, &["line 6, client 1, from 9 to 10: read('') -> 1"]);
+}
+
+/// Goal: register histories with many concurrent operations are decided. Method: forty writes, or
+/// forty equivalent compare-and-sets, overlap, and a read returns a value that was never written. A
+/// search of all their orders would not finish.
+#[test]
+fn many_operations_at_once_are_decided() {
+    let read = r#"{"client":0,"op":"read","value":99,"call":5,"return":6}"#;
+    let writes: fn(u64) -> String = |n| format!(r#""op":"write","value":{n},"return":null"#);
+    let equal: fn(u64) -> String =
+        |n| format!(r#""op":"cas","value":[{},{}],"return":null"#, n % 2, 1 - n % 2);
+    for operation in [writes, equal] {
+        let first = r#"{"client":0,"op":"write","value":0,"call":1,"return":2}"#;
+        let others: Vec<_> =
+            (1..=40).map(|n| format!(r#"{{"client":{n},"call":3,{}}}"#, operation(n))).collect();
+        let history = [first, &others.join("\n"), read].join("\n");
+        let (code, printed, complaints, _) = check(history, &["--model", "cas", "--memory", "10"]);
+        assert_eq!(code, Some(1), "{printed}{complaints}");
+    }
+}
+
+/// Goal: a write that certainly failed changes nothing, and one with an unknown outcome may or may
+/// not take effect. Method: follow each with reads that reveal which happened.
+#[test]
+fn outcomes_of_writes_count() {
+    let read = |value: &str, call: u64| {
+        format!(r#"{{"client":1,"op":"read","value":{value},"ok":true,"call":{call},"return":{}}}"#, call + 1)
+    };
+    for (outcome, code_if_seen, code_if_not) in [
+        (r#""ok":true,"return":2"#, 0, 1),
+        (r#""ok":false,"return":2"#, 1, 0),
+        (r#""type":"fail","return":2"#, 1, 0),
+        (r#""type":"info","return":2"#, 0, 0),
+        (r#""ok":false,"return":null"#, 0, 0),
+    ] {
+        let write = format!(r#"{{"client":1,"op":"write","value":5,"call":1,{outcome}}}"#);
+        for model in ["register", "cas"] {
+            let code = |seen: &str| check(format!("{write}\n{}", read(seen, 3)), &["--model", model]).0;
+            assert_eq!(
+                (code("5"), code("null")),
+                (Some(code_if_seen), Some(code_if_not)),
+                "{model}: {outcome}"
+            );
+        }
+    }
+    let (code, _, complaints, _) = check(
+        r#"{"client":1,"op":"read","value":5,"ok":false,"call":1,"return":2}"#,
+        &["--model", "register"],
+    );
+    assert_eq!(code, Some(2));
+    contains(&complaints, &["line 1: a read that was not done has seen no `value`"]);
+}
+
+/// Goal: numbers are compared by value, whatever their length and notation.
+#[test]
+fn numbers_are_compared_by_value() {
+    for (written, read, code) in [
+        ("100000000000000000001", "100000000000000000002", 1),
+        ("100000000000000000001", "100000000000000000001", 0),
+        ("9007199254740993", "9007199254740992.0", 1),
+        ("1.0", "1", 0),
+        ("1e2", "100", 0),
+        ("-0", "0", 0),
+        ("1", "\"1\"", 1),
+        (r#"{"a":1,"b":2}"#, r#"{"b":2,"a":1}"#, 0),
+    ] {
+        let history = format!(
+            r#"{{"client":1,"op":"write","value":{written},"call":1,"return":2}}
+{{"client":1,"op":"read","value":{read},"call":3,"return":4}}"#
+        );
+        for model in ["register", "cas"] {
+            let (found, printed, complaints, _) = check(&history, &["--model", model]);
+            assert_eq!(found, Some(code), "{model}: {written} and {read}: {printed}{complaints}");
+        }
+    }
+}
+
+/// Goal: a history gives the same verdict however an editor saves it. A file that is not text or is
+/// too large is rejected with the cause.
+#[test]
+fn a_history_is_read_however_it_is_saved() {
+    let history = with(r#"{"client":3,"op":"get","key":"k","value":"xé","call":9,"return":12}"#);
+    let right = history.replace("\"y\"", "\"é\"");
+    for (form, bytes) in saved(&right) {
+        assert_eq!(check(bytes, &[]).0, Some(0), "{form}");
+    }
+    for (form, bytes) in saved(&history) {
+        assert_eq!(check(bytes, &[]).0, Some(1), "{form}");
+    }
+    let latin = history.chars().map(|letter| letter as u8).collect::<Vec<_>>();
+    let (code, _, complaints, _) = check(latin, &[]);
+    assert_eq!(code, Some(2));
+    contains(&complaints, &["line 3: byte 0xE9 is not UTF-8; save the file as UTF-8"]);
+    let lab = Lab::new();
+    let file = fs::File::create(lab.folder.path().join("large.jsonl")).expect("a temporary folder");
+    file.set_len(256_000_001).expect("it takes no room");
+    let large = lab.run(&["check", "large.jsonl"]);
+    assert_eq!(large.status.code(), Some(2));
+    contains(&String::from_utf8_lossy(&large.stderr), &["larger than the limit of 256 MB"]);
+}
+
+/// Goal: transfers between accounts are checked. No read may see half of a transfer, and the total
+/// must not change.
+#[test]
+fn a_bank_is_checked() {
+    let history = |last: &str| {
+        format!(
+            r#"{{"client":1,"op":"read","value":{{"a":90,"b":10}},"call":1,"return":2}}
+{{"client":1,"op":"transfer","value":{{"from":"a","to":"b","amount":5}},"call":3,"return":9}}
+{{"client":2,"op":"transfer","value":{{"from":"b","to":"a","amount":50}},"ok":false,"call":3,"return":9}}
+{{"client":2,"op":"read","value":{last},"call":4,"return":8}}"#
+        )
+    };
+    for (last, code) in [
+        (r#"{"a":90,"b":10}"#, 0),
+        (r#"{"b":15,"a":85,"c":0}"#, 0),
+        (r#"{"a":85,"b":10}"#, 1),
+        (r#"{"a":140,"b":-40}"#, 1),
+    ] {
+        let (found, printed, complaints, _) = check(history(last), &["--model", "bank"]);
+        assert_eq!(found, Some(code), "{last}: {printed}{complaints}");
+    }
+    let (_, printed, _, _) = check(history(r#"{"a":85,"b":10}"#), &["--model", "bank"]);
+    contains(&printed, &["line 4, client 2, from 4 to 8: read() -> {a: 85, b: 10}"]);
+    let (code, _, complaints, _) = check(history("5"), &["--model", "bank"]);
+    assert_eq!(code, Some(2));
+    contains(&complaints, &["line 4: the `value` of a read is {\"account\":balance, …}"]);
+}
+
+/// Goal: a history that cannot be decided within the limits exits with status 5 and names the
+/// limit. Method: use many concurrent writes, and a read that none of their orders explains.
+#[test]
+fn an_undecided_history_says_why() {
+    let write = |client: usize| {
+        format!(r#"{{"client":{client},"op":"write","value":{client},"call":1,"return":100}}"#)
+    };
+    let mut lines: Vec<_> = (0..30).map(write).collect();
+    lines.push(r#"{"client":50,"op":"read","value":"never written","call":200,"return":201}"#.to_owned());
+    let (code, printed, _, _) = check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
+    assert_eq!(code, Some(5), "{printed}");
+    contains(&printed, &["undecided: 31 operations on 1 keys: the limit of memory is reached"]);
+}
+
+/// Goal: the help shows what a line looks like. Method: its example must be a valid line.
+#[test]
+fn the_help_shows_a_line() {
+    let help = Lab::new().run(&["check", "--help"]);
+    let text = String::from_utf8_lossy(&help.stdout).into_owned();
+    contains(&text, &["--model", "--out", "Exit codes: 0 linearizable, 1 not"]);
+    let example = text.lines().map(str::trim).find(|line| line.starts_with('{')).expect("an example");
+    let (code, printed, complaints, _) = check(example, &[]);
+    assert_eq!(code, Some(0), "{printed}{complaints}");
+}

@@ -1,0 +1,106 @@
+//! The grading policy: turns a TOML file into a list of tests with their seeds, limits and points.
+//!
+//! Every error in the policy is found here, before anything is built, and is reported with its
+//! line.
+
+mod file;
+mod overview;
+mod plan;
+mod rule;
+mod seeds;
+mod students;
+
+use std::{path::Path, time::Duration};
+
+pub(super) use plan::{Planned, Seed};
+pub(super) use rule::Rule;
+
+use super::result::Visibility;
+use handout::Lab;
+use protocol::TestCase;
+use runner::output::note;
+
+/// The text of the default policy, with its comments.
+pub(super) const DEFAULT: &str = include_str!("../../policy/default.toml");
+/// The size limit of a policy file.
+const BYTES_MAX: u64 = 1_000_000;
+/// The environment variable that can supply hidden seeds.
+pub(super) const HIDDEN_SEEDS: &str = "LAB_HIDDEN_SEEDS";
+
+/// A parsed and validated policy.
+#[derive(Debug)]
+pub(super) struct Policy {
+    /// Its text.
+    pub(super) text: String,
+    /// The labs to be graded, if it says so.
+    pub(super) labs: Option<Vec<Lab>>,
+    /// All tests that are not left out, in the course's order.
+    pub(super) tests: Vec<Planned>,
+    /// Wall time for everything.
+    pub(super) total: Duration,
+    /// Wall time for the build.
+    pub(super) build: Duration,
+    /// Who may see the build's output and the notes.
+    pub(super) visibility: Visibility,
+    /// The penalty per late day, as a percentage of the points.
+    pub(super) late_percent: f64,
+    /// Whether to produce a leaderboard.
+    pub(super) leaderboard: bool,
+}
+
+/// Where a policy comes from.
+pub(super) struct Source<'a> {
+    /// The policy's name in error messages.
+    pub(super) name: String,
+    pub(super) text: String,
+    /// The folder that paths in the policy are relative to.
+    pub(super) folder: &'a Path,
+    /// What [`HIDDEN_SEEDS`] holds.
+    pub(super) hidden: Option<String>,
+}
+
+impl Policy {
+    /// Reads the policy in `path`, or the default one.
+    ///
+    /// # Errors
+    /// Returns a message that says what is wrong with the policy.
+    pub(super) fn read(
+        path: Option<&Path>,
+        hidden: Option<String>,
+        all: &[TestCase],
+    ) -> Result<Self, String> {
+        let source = match path {
+            None => {
+                Source { name: "default policy".into(), text: DEFAULT.into(), folder: Path::new("."), hidden }
+            }
+            Some(path) => Source {
+                name: path.display().to_string(),
+                text: plain_text::read(path, BYTES_MAX)
+                    .map_err(|error| format!("policy {}: {error}", path.display()))?,
+                folder: path.parent().unwrap_or(Path::new(".")),
+                hidden,
+            },
+        };
+        if source.text.lines().all(|line| line.trim().is_empty() || line.trim_start().starts_with('#')) {
+            note(&format!("note: {} sets nothing: everything is as in the default policy", source.name));
+        }
+        plan::plan(&source, all)
+    }
+}
+
+impl Source<'_> {
+    /// Formats an error message with the line number of byte offset `at`.
+    fn complain(&self, at: usize, message: &str) -> String {
+        let line =
+            self.text.as_bytes()[..at.min(self.text.len())].iter().filter(|byte| **byte == b'\n').count() + 1;
+        format!("{}:{line}: {message}", self.name)
+    }
+}
+
+/// Returns the lab that a part belongs to, or `None` if it belongs to no lab.
+pub(super) fn lab_of(part: &str) -> Option<Lab> {
+    Lab::ALL.into_iter().find(|lab| lab.parts().contains(&part))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,143 @@
+//! Tests of how a policy is turned into planned tests.
+
+use protocol::{Clock, Kind, course::is_my_test};
+
+use super::*;
+
+fn policy(text: &str, hidden: Option<&str>) -> Result<Policy, String> {
+    let source = Source {
+        name: "p.toml".into(),
+        text: text.into(),
+        folder: Path::new("/nowhere"),
+        hidden: hidden.map(str::to_owned),
+    };
+    plan::plan(&source, &test_support::cases())
+}
+
+fn planned(text: &str, hidden: Option<&str>) -> Vec<Planned> {
+    policy(text, hidden).expect("it is good").tests
+}
+
+fn points(tests: &[Planned], part: &str) -> Vec<f64> {
+    tests.iter().filter(|test| test.case.part == part).map(|test| test.points).collect()
+}
+
+#[test]
+fn the_default_grades_every_official_and_every_threaded_test_once() {
+    let tests = planned(DEFAULT, None);
+    let official = test_support::cases()
+        .into_iter()
+        .filter(|case| matches!(case.kind, Kind::Official | Kind::Threaded) && lab_of(case.part).is_some());
+    assert_eq!(tests.len(), official.count());
+    assert!(tests.iter().all(|test| test.points == 1.0 && test.rule == Rule::All));
+    assert!(tests.is_sorted_by_key(|test| test.case.part), "each part has one section in the reports");
+    for test in &tests {
+        let (runs, clock) = if test.case.real_clock { (1, Clock::Real) } else { (20, Clock::Virtual) };
+        assert_eq!((test.seeds.len(), test.clock), (runs, clock), "{}", test.case.name);
+    }
+    assert_eq!(planned("", None).len(), tests.len(), "an empty policy is the default one");
+}
+
+#[test]
+fn a_part_shares_its_points_among_those_without_their_own() {
+    let text = "[part.2A]\npoints = 20\n[test.TestReElection2A]\npoints = 3\n";
+    assert_eq!(points(&planned(text, None), "2A"), [10.0, 3.0, 10.0]);
+    assert_eq!(points(&planned("[defaults]\npoints = 4\n", None), "2A"), [4.0; 3]);
+    let skipped = planned("[part.2A]\npoints = 20\n[test.TestReElection2A]\nskip = true\n", None);
+    assert_eq!(points(&skipped, "2A"), [10.0; 2]);
+}
+
+#[test]
+fn the_more_particular_word_counts() {
+    let text =
+        "[defaults]\nruns = 2\n[part.2A]\nruns = 3\nwall_seconds = 5\n[test.TestReElection2A]\nruns = 4\n";
+    let tests = planned(text, None);
+    let runs = |part, kind| {
+        let of_part = tests.iter().filter(move |test| (test.case.part, test.case.kind) == (part, kind));
+        of_part.map(|test| test.seeds.len())
+    };
+    assert_eq!(runs("2A", Kind::Official).collect::<Vec<_>>(), [3, 4, 3]);
+    assert!(runs("2B", Kind::Official).all(|runs| runs == 2));
+    // Threaded tests take real time, so they have their own number of runs.
+    assert!(runs("2B", Kind::Threaded).eq([1]));
+    let twice = planned("[defaults]\nruns = 9\n[threaded]\nruns = 2\n", None);
+    assert!(twice.iter().filter(|test| test.case.kind == Kind::Threaded).all(|test| test.seeds.len() == 2));
+    let walls = tests.iter().filter(|test| test.case.part == "2A").map(|test| test.wall.as_secs());
+    assert_eq!(walls.collect::<Vec<_>>(), [5; 3]);
+}
+
+#[test]
+fn hidden_seeds_follow_the_public_ones() {
+    let seeds = |text: &str, hidden| {
+        let tests = planned(text, hidden);
+        let test = tests.iter().find(|test| test.case.part == "2A").expect("there is a part 2A").clone();
+        test.seeds.iter().map(|seed| (seed.value, seed.hidden)).collect::<Vec<_>>()
+    };
+    let two = "[defaults]\nruns = 2\n";
+    assert_eq!(seeds(two, Some("70,\n71;")), [(1, false), (2, false), (70, true), (71, true)]);
+    assert_eq!(seeds(&format!("{two}hidden_runs = 1\n"), Some("70 71")).len(), 3);
+    let listed = format!("{two}hidden_runs = 0\n[seeds]\npublic = [9, 8, 7]\n");
+    assert_eq!(seeds(&listed, Some("70")), [(9, false), (8, false)]);
+    let shown = format!("{two}[seeds]\nfirst = 5\nreveal_hidden = true\n");
+    assert_eq!(seeds(&shown, Some("70")), [(5, false), (6, false), (70, false)]);
+}
+
+#[test]
+fn extra_tests_are_graded_if_they_are_asked_for() {
+    let count = |text: &str| planned(text, None).len();
+    assert_eq!(count("[test.TestVoteSurvivesCrash2C]\npoints = 5\n"), count("") + 1);
+    assert!(count("extra = true\n") > count("") + 5);
+}
+
+#[test]
+fn bounded_scenarios_are_graded_if_they_are_named() {
+    let text = "[defaults]\nruns = 9\n[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
+    let tests = planned(text, Some("70"));
+    let named: Vec<&Planned> = tests.iter().filter(|test| test.case.kind == Kind::World).collect();
+    let [scenario] = named[..] else { panic!("one was named, and there are {}", named.len()) };
+    assert_eq!((scenario.faults, scenario.seeds.len(), scenario.points), (1, 1, 5.0));
+    let usual = planned("[test.TestWorldVotes2C]\n", None);
+    assert!(usual.iter().any(|test| test.faults == 2), "two faults, if nothing else is said");
+    let error = policy("[test.TestReElection2A]\nfaults = 1\n", None).expect_err("it is no bounded scenario");
+    assert!(error.contains("p.toml:2: ") && error.contains("no bounded scenario"), "{error}");
+}
+
+#[test]
+fn secrets_stay_out_of_complaints() {
+    let error = policy("", Some("4711 secret")).expect_err("that is no seed");
+    assert!(!error.contains("4711"), "{error}");
+}
+
+/// Goal: a rule for twenty runs does not break tests that have one run. Method: set the rule in
+/// both places that the documentation shows.
+#[test]
+fn a_forgiving_rule_is_for_the_tests_that_have_so_many_runs() {
+    for text in ["[defaults]\nrule = \"18 of 20\"\n", "[part.2B]\nrule = \"18 of 20\"\n"] {
+        let tests = planned(text, None);
+        let rule = |kind| {
+            tests.iter().find(|test| (test.case.part, test.case.kind) == ("2B", kind)).map(|test| test.rule)
+        };
+        assert_eq!(rule(Kind::Official), Some(Rule::AtLeast(18)), "{text}");
+        assert_eq!(rule(Kind::Threaded), Some(Rule::All), "{text}");
+    }
+}
+
+/// Goal: the example custom tests cost nobody points. Method: check that they are graded if named,
+/// but not through `extra`.
+#[test]
+fn tests_of_ones_own_are_graded_by_name_only() {
+    let mine = |text: &str| planned(text, None).iter().filter(|test| is_my_test(test.case.name)).count();
+    assert_eq!(mine("extra = true"), 0);
+    let name =
+        test_support::cases().into_iter().find(|case| is_my_test(case.name) && case.part == "2B").expect("an example");
+    assert_eq!(mine(&format!("[test.{}]\npoints = 5", name.name)), 1);
+}
+
+#[test]
+fn an_overview_has_what_staff_asks_first() {
+    let text = policy("labs = [\"2\"]\n[part.2A]\npoints = 20\nruns = 2\n", Some("7 8 9"))
+        .expect("it is good")
+        .overview();
+    assert!(text.lines().any(|line| line.split_whitespace().eq(["2A", "20", "3", "15", "9", "0"])), "{text}");
+    assert!(!text.contains("\n3A"), "labs that are not graded are left out:\n{text}");
+}

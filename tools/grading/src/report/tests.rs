@@ -1,0 +1,171 @@
+//! Runs all report writers on the same grades. They must agree, omit hidden information, and
+//! produce the formats that their consumers expect.
+
+use protocol::{Clock, Failure, FailureKind, Section};
+use serde_json::Value;
+
+use super::{
+    super::result::{Build, Grade, Leader, RunGrade, Status, TestGrade, Version, Visibility},
+    *,
+};
+
+mod agree;
+mod classroom_reads;
+mod gradescope_reads;
+mod hide;
+mod junit_reads;
+mod student_reads;
+mod texts;
+mod whole;
+
+/// A seed that no report for students may contain.
+const SECRET: u64 = 987_654_321;
+
+fn run(seed: u64, message: Option<&str>) -> RunGrade {
+    let failure = message.map(|message| Failure {
+        kind: FailureKind::Check,
+        message: message.to_owned(),
+        file: "tests/suites/raft-suite/src/basic_2b.rs".to_owned(),
+        line: 31,
+        step: "one(…)".to_owned(),
+        seconds: 1.25,
+        servers: vec!["server 0: leader, term 1".to_owned()],
+        places: Vec::new(),
+    });
+    let section = Section {
+        title: "Test (2A): initial election".to_owned(),
+        warning: String::new(),
+        line: "  ... Passed --   3.5  3   58   16840    0".to_owned(),
+        seconds: 3.5,
+        servers: 3,
+        rpcs: 58,
+        bytes: 16840,
+        operations: 0,
+    };
+    let sections = if failure.is_none() { vec![section] } else { Vec::new() };
+    RunGrade {
+        seed,
+        hidden: false,
+        strict: false,
+        warning: None,
+        isolated: false,
+        failure,
+        sections,
+        seconds: 3.5,
+        wall_seconds: 0.25,
+        output: String::new(),
+    }
+}
+
+fn hidden(seed: u64, message: Option<&str>) -> RunGrade {
+    RunGrade { hidden: true, ..run(seed, message) }
+}
+
+fn test(part: &str, name: &str, points: f64, points_max: f64, runs: Vec<RunGrade>) -> TestGrade {
+    let status = match (runs.is_empty(), points == points_max) {
+        (true, _) => Status::NotRun,
+        (false, true) => Status::Passed,
+        (false, false) => Status::Failed,
+    };
+    TestGrade {
+        part: part.to_owned(),
+        name: name.to_owned(),
+        title: "initial election".to_owned(),
+        official: true,
+        clock: Clock::Virtual,
+        status,
+        points,
+        points_max,
+        rule: "fraction".to_owned(),
+        planned: 3,
+        runs,
+        cause: Vec::new(),
+        picture: String::new(),
+        visibility: Visibility::Visible,
+    }
+}
+
+fn grade(tests: Vec<TestGrade>) -> Grade {
+    Grade {
+        submission: "ada & bob <2>".to_owned(),
+        version: Version { tests: "0123456789ab".to_owned(), policy: "a0b1c2d3e4f5".to_owned() },
+        build: Build::Done,
+        notes: vec!["tests/framework/simulator/src/lib.rs was edited; the original was used".to_owned()],
+        look_at: vec!["the seed 987654321".to_owned()],
+        findings: Vec::new(),
+        own_lines: Vec::new(),
+        tests,
+        wall_seconds: 12.3,
+        processor_seconds: 10.0,
+        finished: true,
+        leaderboard: vec![Leader { name: "bytes".to_owned(), value: 120.5, ascending: true }],
+        visibility: Visibility::Visible,
+    }
+}
+
+/// Returns a grade with every kind of result: full points, partial points with public and hidden
+/// seeds, no points, not run, and hidden from students.
+pub(crate) fn mixed() -> Grade {
+    let said = format!(
+        "\u{1b}[31mno <leader> & \"term\" at seed {SECRET}\u{1b}[0m\u{7}\nsecond line\u{fffe} ]]> ```"
+    );
+    let mut noisy = hidden(SECRET, Some(&said));
+    noisy.output = format!("spelled: {SECRET}\n");
+    let mut loud = run(5, Some(&said));
+    loud.output = "printed <b>this</b>\n".to_owned();
+    let secret_test = TestGrade {
+        visibility: Visibility::Hidden,
+        ..test("2B", "TestBackup2B", 0.0, 2.0, vec![noisy.clone()])
+    };
+    grade(vec![
+        test("2A", "TestInitialElection2A", 1.0, 1.0, vec![run(1, None), run(2, None), hidden(SECRET, None)]),
+        test("2A", "TestReElection2A", 2.5, 2.5, vec![run(1, None), run(5, Some("lost")), run(6, None)]),
+        test("2B", "TestBasicAgree2B", 1.0 / 3.0, 1.0, vec![run(1, None), loud, noisy]),
+        secret_test,
+        test("2B", "TestCount2B", 0.0, 4.0, Vec::new()),
+    ])
+}
+
+/// Returns a grade from before any test has run.
+fn fresh() -> Grade {
+    let mut grade = mixed();
+    grade.build = Build::Unfinished;
+    grade.finished = false;
+    for test in &mut grade.tests {
+        (test.status, test.points) = (Status::NotRun, 0.0);
+        test.runs.clear();
+    }
+    grade
+}
+
+/// Returns a grade in which the machine ran out of a resource during a test.
+fn ungraded() -> Grade {
+    let mut grade = mixed();
+    grade.finished = false;
+    let test = &mut grade.tests[0];
+    (test.status, test.points) = (Status::Ungraded, 0.0);
+    let mut fault = run(3, Some("the machine lacks open files: too many\nfix: ulimit -n 1024"));
+    fault.failure.as_mut().expect("it has failed").kind = FailureKind::Machine;
+    test.runs.push(fault);
+    grade
+}
+
+/// Returns a grade with a long list of compiler errors.
+fn uncompilable() -> Grade {
+    let said: String = (1..=300).map(|number| format!("\u{1b}[1merror {number}\u{1b}[0m\n")).collect();
+    Grade { build: Build::Failed(said), finished: true, ..fresh() }
+}
+
+/// Returns all the example grades.
+fn examples() -> Vec<Grade> {
+    let empty = Grade { tests: Vec::new(), leaderboard: Vec::new(), ..mixed() };
+    let refused = Grade { build: Build::Refused("no such folder".to_owned()), ..fresh() };
+    let staff = Grade { visibility: Visibility::Hidden, ..uncompilable() };
+    vec![mixed(), fresh(), uncompilable(), refused, empty, staff, ungraded()]
+}
+
+/// The report called `name`, as text.
+fn report(grade: &Grade, name: &str) -> String {
+    let found = for_students(grade).into_iter().find(|(file, _)| *file == name);
+    String::from_utf8(found.expect("a report").1).expect("reports are text")
+}

@@ -1,0 +1,90 @@
+//! What comes after a green part: the extra tests that take next to no time, reported and not counted.
+
+use std::{fs, os::unix::fs::PermissionsExt};
+
+use test_support::{Lab, contains, expect, text};
+
+const EXTRA: &str = "TestNewerTermInAppendReply2A";
+
+/// Goal: a student whose tests pass learns what the official tests cannot see, and scripts see the line they know. Method: a part, a single test, and a part
+/// with many runs.
+#[test]
+fn a_green_part_is_followed_by_the_extra_tests() {
+    let printed = expect(0, &["test", "2A", "--seed", "1"]);
+    contains(&printed, &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"]);
+    assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
+    assert!(!printed.contains(EXTRA), "{printed}");
+    for other in
+        [&["test", "TestInitialElection2A"][..], &["test", "2A", "--runs", "2"], &["test", "2A", "--extra"]]
+    {
+        assert!(!expect(0, other).contains("beyond the course"), "{other:?}");
+    }
+}
+
+/// What `lab test PART` says, and its exit code, where the suite offers tests that it does not have: those of these names are called otherwise.
+fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
+    let renamed: String =
+        names.iter().map(|name| format!(" -e s/{name}/{}/", name.replace("Test", "TestAbsent"))).collect();
+    listed_by(&renamed, part)
+}
+
+/// The same, where `sed` with these arguments edits the suite's list of tests.
+fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let suite = folder.path().join("raft-suite");
+    let real = test_support::folder().join("raft-suite");
+    let script = format!("#!/bin/sh\n'{}' \"$@\" | sed{edits}\n", real.display());
+    fs::write(&suite, script).expect("it can be written");
+    fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
+    let lab = Lab::new();
+    let mut command = lab.command(&["test", part, "--seed", "1"]);
+    let output =
+        command.env("LAB_SUITES", folder.path()).env("RAFT", "mine").output().expect("lab can be started");
+    (output.status.code(), text(&output.stdout))
+}
+
+/// Goal: an extra test that fails is named with its failure and its replay, and costs no official point. Method: a suite that offers one
+/// it does not have.
+#[test]
+fn an_extra_test_that_fails_is_reported_and_not_counted() {
+    let (code, printed) = without(&[EXTRA], "2A");
+    assert_eq!(code, Some(0), "{printed}");
+    contains(
+        &printed,
+        &[
+            "beyond the course: 1 of ",
+            "no official point is lost",
+            "  2A TestAbsentNewerTermInAppendReply2A: ",
+            "    make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1 RAFT=mine\n",
+        ],
+    );
+    assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
+}
+
+/// Goal: nobody takes an extra test for passed that was skipped, or not run. Method: a fixture that is skipped is listed as an extra test, with and without
+/// another one that fails.
+#[test]
+fn extra_tests_that_were_not_played_are_named() {
+    let extra = r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
+    let skipped = "  skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n";
+    contains(&listed_by(extra, "2A").1, &[" pass too\n", skipped]);
+    let failing = format!("{extra} -e s/{EXTRA}/TestAbsent2A/");
+    contains(&listed_by(&failing, "2A").1, &["beyond the course: 1 of ", skipped]);
+    let slow = extra.replace("2true", "2false");
+    contains(&listed_by(&slow, "2A").1, &[" slow; ARGS=--extra runs all\n"]);
+}
+
+/// Goal: a student who fails the course's tests learns which extra ones fail too, for they may name the cause. Method: a part with tests on threads, during which
+/// all extra ones end; with and without one of those.
+#[test]
+fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
+    let (code, printed) = without(&["TestBasicAgree2B"], "2B");
+    assert!(
+        code == Some(1) && printed.contains("FAIL") && !printed.contains("beyond the course"),
+        "{printed}"
+    );
+    let (code, printed) = without(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
+    assert_eq!(code, Some(1), "{printed}");
+    contains(&printed, &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "]);
+    assert!(!printed.contains("no official point is lost"), "{printed}");
+}

@@ -1,0 +1,50 @@
+//! What a failing test says: who has done what, in words that need no source to be understood.
+
+use test_support::{contains, expect};
+
+fn report(test: &str) -> String {
+    expect(1, &["test", test, "--seed", "1"])
+}
+
+/// Goal: servers are called by their numbers, not by sums that are meant modulo something. Method: three servers, asked for by their
+/// distance from the leader.
+#[test]
+fn servers_are_called_by_their_numbers() {
+    let report = report("TestFixtureLeader2B");
+    contains(&report, &["no leader within 5s among servers [", "waiting for a leader among servers ["]);
+    let named = report.split("among servers [").nth(1).and_then(|rest| rest.split_once(']')).expect("a list");
+    assert!(named.0.split(", ").all(|number| ["0", "1", "2"].contains(&number)), "{report}");
+    assert!(!report.contains("(mod"), "{report}");
+}
+
+/// Goal: a command that does not get through is reported with the server that has accepted it, its index, and the servers that have delivered it. Method: a
+/// leader that nobody hears.
+#[test]
+fn a_command_that_does_not_get_through_is_reported_with_its_whereabouts() {
+    contains(
+        &report("TestFixtureAgreement2B"),
+        &[
+            "one(7) failed to reach agreement\n        accepted once, at last by server ",
+            "as the leader of term 1, for index 1\n        3 servers must deliver 7 there; no server has delivered index 1",
+        ],
+    );
+}
+
+/// Goal: a wrong index is reported with what is at which index. Method: a first command that is taken for the fifth.
+#[test]
+fn a_wrong_index_is_reported_with_what_is_at_which_index() {
+    contains(
+        &report("TestFixtureIndex2B"),
+        &[
+            "got index 1 but expected 5\n        7 was delivered at index 1 by servers [0, 1, 2]; no server has delivered index 5",
+        ],
+    );
+}
+
+/// Goal: a report begins with what is wrong, and not with a place in the framework. Method: an append that is sent again as a new request.
+#[test]
+fn a_broken_invariant_has_no_place() {
+    let report = report("TestFixtureTwice3A");
+    contains(&report, &["s)\n    Exactly once (Lab 3, §8): an append of \"x 0 0 y\""]);
+    assert!(!report.contains("Passed"), "its last Get shows the error: {report}");
+}

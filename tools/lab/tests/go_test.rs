@@ -1,0 +1,73 @@
+//! A single pass is printed as `go test` prints the course's tests, to the letter: scripts that were written for those read it.
+
+use std::{
+    io::{BufRead, BufReader},
+    process::Stdio,
+};
+
+use regex_lite::{Regex, escape};
+use test_support::{Lab, expect};
+
+/// Fails unless all of `printed` is as shown: `#` stands for a figure, and a line `…` for indented lines.
+#[track_caller]
+fn reads(printed: &str, shown: &str) {
+    let pattern = escape(shown).replace("…\n", "(?:    .*\n)+").replace(r"\#", r" *[\d.]+");
+    let pattern = Regex::new(&format!("^{pattern}$")).expect("a regular expression");
+    assert!(pattern.is_match(printed), "expected:\n{shown}\nprinted:\n{printed}");
+}
+
+/// Goal: runs are printed in their order whichever ends first, and each package has its verdict. Method: three at once; the second is the longest.
+#[test]
+fn a_pass_is_the_official_output_line_for_line() {
+    let shown = "\
+seed 7 (virtual clock; replay with SEED=7)
+--- PASS: TestGOB (#s)
+PASS
+ok  \t6.824/labgob\t#s
+Test (2B): leader backs up quickly over incorrect follower logs ...
+  ... Passed -- #  5 # # #
+Test (2B): RPC counts aren't too high ...
+  ... Passed -- #  3 # # #
+PASS
+ok  \t6.824/raft\t#s
+wall # s
+runs: 3 passed, 0 failed
+";
+    reads(&expect(0, &["test", "TestGOB", "TestBackup2B", "TestCount2B", "--seed=7", "--jobs=3"]), shown);
+}
+
+#[test]
+fn a_failure_fails_its_package_only() {
+    let shown = "\
+seed 7 (virtual clock; replay with SEED=7)
+--- PASS: TestGOB (#s)
+PASS
+ok  \t6.824/labgob\t#s
+Test (2B): an index that is not the next one ...
+--- FAIL: TestFixtureIndex2B (#s)
+    tests/suites/raft-suite/src/fixtures_messages.rs:#: got index 1 but expected 5
+…
+    replay: make test-2B TEST=TestFixtureIndex2B SEED=7
+    play: make play TEST=TestFixtureIndex2B SEED=7
+    save: make play TEST=TestFixtureIndex2B SEED=7 ARGS='--save run.html'
+    shrink: make shrink TEST=TestFixtureIndex2B SEED=7
+FAIL
+exit status 1
+FAIL\t6.824/raft\t#s
+wall # s
+runs: 1 passed, 1 failed
+";
+    reads(&expect(1, &["test", "TestGOB", "TestFixtureIndex2B", "--seed=7"]), shown);
+}
+
+/// Goal: a title is printed when its test begins. Method: a test without an end; if the title came only after its time limit, the report would follow.
+#[test]
+fn lines_come_as_the_run_goes_on() {
+    let lab = Lab::new();
+    let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "30"]);
+    let mut child = command.stdout(Stdio::piped()).spawn().expect("lab can be started");
+    let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
+    let title = lines.nth(1);
+    child.kill().and_then(|()| child.wait()).expect("it ends");
+    assert_eq!((title.as_deref(), lines.next()), (Some("Test (sim): an endless loop ..."), None));
+}

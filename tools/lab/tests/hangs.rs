@@ -1,0 +1,46 @@
+//! A soak of a test that hangs ends after the second time, says so, and ends as failures do.
+
+use test_support::{contains, expect};
+use serde_json::Value;
+
+/// Goal: a hundred runs of an endless loop take as long as two. Method: a fixture that hangs, and one that fails at once.
+#[test]
+fn a_test_that_has_hung_twice_is_not_run_again() {
+    let both = [
+        "test",
+        "TestFixtureSpin",
+        "TestFixtureCheck",
+        "--runs",
+        "100",
+        "--seed",
+        "1",
+        "--timeout",
+        "1",
+        "--jobs",
+        "1",
+    ];
+    let text = expect(1, &both);
+    assert_eq!(text.matches("--- FAIL: TestFixtureSpin").count(), 2, "{text}");
+    // The second time it is not done again for its events: that would take as long once more.
+    assert_eq!(text.matches("events: not kept").count(), 1, "{text}");
+    contains(
+        &text,
+        &[
+            "left out: 98 runs of sim/TestFixtureSpin, which has hung or was too slow 2 times\n",
+            "runs: 0 passed, 102 failed\n",
+        ],
+    );
+}
+
+#[test]
+fn programs_get_the_same_report() {
+    let text = expect(
+        1,
+        &["test", "TestFixtureSpin", "--runs", "5", "--timeout", "1", "--jobs", "1", "--format", "jsonl"],
+    );
+    let summary: Value = serde_json::from_str(text.lines().last().unwrap_or_default()).expect("it is JSON");
+    assert_eq!(
+        (&summary["summary"], &summary["failed"], &summary["left_out"]),
+        (&"failed".into(), &2.into(), &3.into())
+    );
+}

@@ -1,0 +1,103 @@
+//! What a red test of Lab 1 says: the rule that was broken, and which task nobody has, before the difference that comes of it.
+//!
+//! Method: the real `lab` and the real tests, with scripts in place of coordinator and worker that leave what a bug leaves.
+#![cfg(unix)]
+
+use std::{
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt,
+    path::Path,
+    process::Command,
+};
+
+use test_support::{Lab, contains, text};
+
+/// Builds the programs of Lab 1, of which `mrsequential` is used.
+fn build() {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args(["build", "--quiet", "--workspace", "--bin", "mrsequential"]);
+    assert!(command.current_dir(env!("CARGO_MANIFEST_DIR")).status().expect("cargo starts").success());
+}
+
+/// Runs the test `wc` with these programs, and returns what it prints.
+fn wc(coordinator: &str, worker: &str) -> String {
+    build();
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    for program in ["mapreduce-suite", "mrsequential"] {
+        fs::copy(test_support::folder().join(program), folder.path().join(program)).expect("it can be copied");
+    }
+    // Its environment says where the journal is.
+    script(&folder.path().join("mrcoordinator"), &format!("now=$(date +%s)\n{coordinator}"));
+    script(&folder.path().join("mrworker"), worker);
+    let lab = Lab::new();
+    let output = lab.command(&["test", "--", "1/wc"]).env("LAB_SUITES", folder.path()).output();
+    let output = output.expect("lab can be started");
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}{}", text(&output.stderr));
+    assert!(printed.contains("*** FAILED SOME TESTS\n"), "{printed}");
+    printed
+}
+
+fn script(file: &Path, lines: &str) {
+    fs::write(file, format!("#!/bin/sh\n{lines}\n")).expect("it can be written");
+    fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
+}
+
+const BEGAN: &str = r#"echo '{"at":'$now',"worker":null,"event":{"Began":{"maps":8,"reduces":10,"done":[]}}}' >> "$MR_JOURNAL""#;
+
+/// Whether one comes before the other.
+#[track_caller]
+fn in_order(text: &str, parts: &[&str]) {
+    let mut rest = text;
+    for part in parts {
+        let at = rest.find(part).unwrap_or_else(|| panic!("`{part}` is missing, or too early, in:\n{text}"));
+        rest = &rest[at..];
+    }
+}
+
+#[test]
+fn a_reduce_task_before_its_maps() {
+    let coordinator = format!(
+        r#"{BEGAN}
+echo '{{"at":'$now',"worker":7,"event":{{"Reported":{{"Map":0}}}}}}' >> "$MR_JOURNAL"
+echo '{{"at":'$now',"worker":8,"event":{{"Given":{{"Reduce":0}}}}}}' >> "$MR_JOURNAL"
+echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
+    );
+    let printed = wc(
+        &coordinator,
+        "echo 'error: the job has failed: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1",
+    );
+    in_order(
+        &printed,
+        &[
+            "reduce task 0 was given out before map task 1 was done",
+            "no reduce task before all map tasks are done (§3.1)",
+            "cannot read mr-1-0: No such file",
+            "--- wc output is not the same as mr-correct-wc.txt",
+            "is missing in the output",
+            "--- wc test: FAIL",
+        ],
+    );
+    let message = printed.split("wc output is not").next().unwrap_or_default();
+    assert_eq!(message.matches("cannot read mr-1-0").count(), 1, "each reason once:\n{printed}");
+}
+
+#[test]
+fn a_task_that_nobody_has() {
+    let coordinator = format!(
+        r#"{BEGAN}
+echo '{{"at":'$now',"worker":7,"event":{{"Given":{{"Map":6}}}}}}' >> "$MR_JOURNAL"
+echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
+    );
+    let printed = wc(&coordinator, "exit 0");
+    contains(
+        &printed,
+        &[
+            "tasks done: 0 of 8 maps, 0 of 10 reduces",
+            "map task 6 was given to worker 7 at",
+            "which died at",
+            "nobody was given it again",
+        ],
+    );
+    assert!(!printed.contains("no more lines"), "{printed}");
+}

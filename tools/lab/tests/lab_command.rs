@@ -1,0 +1,393 @@
+//! The `lab` command as a program: exit codes, messages, and what is left behind.
+//!
+//! Goal: a script, or a person in a hurry, can rely on it whatever the code under test does. Method: start
+//! the real binary on the fixtures that fail on purpose.
+
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    path::Path,
+    process::{Command, Stdio},
+    thread,
+    time::{Duration, Instant},
+};
+
+use nix::{
+    sys::signal::{Signal, kill},
+    unistd::Pid,
+};
+use test_support::{Lab, all_end, contains, descendants, eventually, expect, refused, text};
+use serde_json::Value;
+
+/// How long anything may take here before it counts as hung, on a machine that is busy with other tests.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+fn last_line(text: &str) -> &str {
+    text.lines().last().unwrap_or_default()
+}
+
+#[test]
+fn a_pass_ends_with_0_and_the_line_for_scripts() {
+    let text = expect(0, &["test", "TestCarelessCode", "--seed", "7"]);
+    assert_eq!(text.lines().next(), Some("seed 7 (virtual clock; replay with SEED=7)"));
+    contains(&text, &["PASS\nok  \ttests/suites/ground-suite\t"]);
+    assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
+}
+
+#[test]
+fn figure_2_is_printed_and_written_as_a_page() {
+    let lab = Lab::new();
+    let output = lab.run(&["test", "--figure2", "TestInitialElection2A", "--seed", "1"]);
+    let printed = text(&output.stdout);
+    let count = printed.lines().find(|line| line.contains(" sentences kept, 0 broken, ")).expect("a count");
+    let file = printed.lines().find_map(|line| line.strip_prefix("page: ")).expect("a page is named");
+    let page = fs::read_to_string(file).expect("it is there");
+    contains(&page, &[count, "<h2>RequestVote</h2>", "class=\"kept\"", "class=\"unmet\""]);
+    assert!(!printed.contains("has failed"), "{printed}");
+    let failed = text(&lab.run(&["test", "--figure2", "TestFixtureCheck", "--seed", "1"]).stdout);
+    contains(&failed, &["no request was sent", "does not show: make test-sim TEST=TestFixtureCheck SEED=1"]);
+}
+
+#[test]
+fn a_failure_ends_with_1_and_prints_its_place_its_seed_and_how_to_replay_it() {
+    let text = expect(1, &["test", "TestFixtureCheck", "--seed", "42"]);
+    let replay = "    replay: make test-sim TEST=TestFixtureCheck SEED=42\n";
+    contains(
+        &text,
+        &[
+            "--- FAIL: TestFixtureCheck (",
+            "    tests/suites/ground-suite/src/sim/",
+            replay,
+            "FAIL\nexit status 1\nFAIL\ttests/suites/ground-suite\t",
+        ],
+    );
+    assert_eq!(last_line(&text), "runs: 0 passed, 1 failed");
+}
+
+/// Goal: `lab` can be installed, and then runs the tests of the workspace in which it is called. Method: a copy of it alone in a folder.
+#[test]
+fn an_installed_lab_finds_the_tests_of_its_workspace() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let installed = folder.path().join("lab");
+    fs::copy(test_support::lab(), &installed).expect("a program can be copied");
+    let mut lab = Command::new(&installed);
+    lab.args(["test", "TestCarelessCode", "--seed", "7"]).current_dir(env!("CARGO_MANIFEST_DIR"));
+    let target = test_support::folder().parent().expect("programs are in target/debug");
+    let output = lab.env("CARGO_TARGET_DIR", target).output().expect("it can be started");
+    assert_eq!(last_line(&text(&output.stdout)), "runs: 1 passed, 0 failed", "{}", text(&output.stderr));
+}
+
+/// Goal: a `lab` without suites next to it does not replace itself for ever. Method: it is what is built in its workspace.
+#[test]
+fn a_lab_that_was_built_alone_stays_itself() {
+    let target = tempfile::tempdir().expect("a folder can be made");
+    let lab = target.path().join("debug/lab");
+    fs::create_dir(target.path().join("debug")).expect("it can be made");
+    fs::copy(test_support::lab(), &lab).expect("a program can be copied");
+    let mut hint = Command::new(&lab);
+    hint.args(["hint", "TestBackup2B"]).current_dir(env!("CARGO_MANIFEST_DIR"));
+    let output = hint.env("CARGO_TARGET_DIR", target.path()).output().expect("it can be started");
+    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    contains(&text(&output.stdout), &["what it checks"]);
+}
+
+/// Goal: the line that is copied does the same run again, and no other. Method: what `make` hands on of its own variables.
+#[test]
+fn a_replay_has_the_variables_of_the_run() {
+    let lab = Lab::new();
+    let mut command = lab.command(&["test", "TestFixtureCheck", "--seed", "42"]);
+    let output = command.env("RAFT", "my raft").env("DISK", "1").output().expect("lab can be started");
+    let text = String::from_utf8_lossy(&output.stdout);
+    contains(&text, &["TEST=TestFixtureCheck SEED=42 RAFT='my raft' DISK=1\n"]);
+}
+
+#[test]
+fn no_way_to_end_a_process_passes_for_success() {
+    for fixture in ["TestFixtureExit0", "TestFixtureAbort"] {
+        let text = expect(1, &["test", fixture]);
+        contains(&text, &["--- FAIL: ", "kind: died", "SEED="]);
+    }
+}
+
+#[test]
+fn panics_are_failures_in_whatever_task() {
+    for fixture in ["TestFixturePanic", "TestFixtureTaskPanic"] {
+        contains(&expect(1, &["test", fixture]), &["--- FAIL: ", "kind: panic"]);
+    }
+}
+
+#[test]
+fn a_test_that_waits_for_ever_ends_on_its_own_clock() {
+    let started = Instant::now();
+    let text = expect(1, &["test", "TestFixtureHang"]);
+    contains(&text, &["--- FAIL: TestFixtureHang (120.00s)"]);
+    assert!(started.elapsed() < PATIENCE, "it took {:?} of wall time", started.elapsed());
+}
+
+#[test]
+fn what_blocks_or_loops_is_ended_by_the_wall_guard() {
+    for fixture in ["TestFixtureSpin", "TestFixtureDeadlock"] {
+        let debug = format!("    debug: make debug TEST=sim/{fixture} SEED=5\n");
+        let text = expect(1, &["test", fixture, "--timeout", "1", "--seed", "5"]);
+        contains(&text, &["--- FAIL: ", "kind: hang", &debug]);
+    }
+}
+
+#[test]
+fn a_forged_success_on_standard_output_is_only_text() {
+    let text = expect(1, &["test", "TestFixtureForge", "--timeout", "2"]);
+    contains(&text, &["a forged result ...\n  ... Passed --", "--- FAIL: TestFixtureForge"]);
+    assert_eq!(last_line(&text), "runs: 0 passed, 1 failed");
+}
+
+#[test]
+fn one_failure_does_not_keep_the_others_from_running() {
+    let text = expect(1, &["test", "TestFixtureAbort", "TestCarelessCode", "TestFixtureCheck"]);
+    assert_eq!(last_line(&text), "runs: 1 passed, 2 failed");
+}
+
+#[test]
+fn randomness_that_no_seed_reaches_is_a_fault_of_the_framework() {
+    let text = expect(5, &["test", "TestFixtureRace", "--check-determinism", "--seed", "1"]);
+    contains(
+        &text,
+        &["not deterministic", "first event that differs: line ", "1st run: ", "2nd run: ", "CHECK=1"],
+    );
+}
+
+#[test]
+fn careless_code_is_deterministic() {
+    let text = expect(0, &["test", "TestCarelessCode", "--check-determinism", "--runs", "3"]);
+    assert_eq!(last_line(&text), "runs: 3 passed, 0 failed");
+}
+
+#[test]
+fn wrong_numbers_end_with_2_and_the_usage() {
+    for arguments in [
+        ["test", "--seed", "abc"],
+        ["test", "--seed", "-1"],
+        ["test", "--runs", "0"],
+        ["test", "--jobs", "none"],
+        ["test", "--clock", "sundial"],
+        ["test", "--timeout", "0"],
+        ["test", "--timeout", "nan"],
+        ["test", "--timeout", "1e300"],
+        ["test", "--nonsense", "1"],
+    ] {
+        contains(&refused(2, &arguments), &["Usage: lab test"]);
+    }
+}
+
+#[test]
+fn wrong_combinations_end_with_2() {
+    refused(2, &["test", "sim", "--check-determinism", "--clock", "real"]);
+    refused(2, &["test", "TestCarelessCode", "--check-determinism", "--trace", "x"]);
+    contains(&refused(2, &["test", "TestCarelessCode", "--runs", "2", "--trace", "x"]), &["TEST="]);
+    contains(&refused(2, &["test", "TestFigure8("]), &["regular expression"]);
+}
+
+#[test]
+fn an_unknown_name_ends_with_4_and_suggestions() {
+    contains(
+        &refused(4, &["test", "TestCarelesCode"]),
+        &["no test matches `TestCarelesCode`", "TestCarelessCode"],
+    );
+    contains(&refused(4, &["test", "careless_cod"]), &["careless_code"]);
+    contains(&refused(4, &["list", "sims"]), &["did you mean: sim"]);
+    refused(4, &["test", "TestFixture.*"]);
+}
+
+#[test]
+fn a_trace_that_cannot_be_written_is_reported_before_anything_runs() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = folder.path().to_str().expect("its name is plain");
+    for file in [folder, &format!("{folder}/missing/trace.jsonl")] {
+        contains(
+            &refused(2, &["test", "TestCarelessCode", "--trace", file]),
+            &["cannot write the trace", file],
+        );
+    }
+}
+
+#[test]
+fn a_trace_is_json_lines() {
+    let lab = Lab::new();
+    assert!(lab.run(&["test", "TestCarelessCode", "--trace", "trace.jsonl"]).status.success());
+    let lines =
+        json_lines(&fs::read_to_string(lab.folder.path().join("trace.jsonl")).expect("it was written"));
+    assert!(lines.len() > 1, "only {} events", lines.len());
+}
+
+#[test]
+fn the_events_of_a_failure_are_kept_and_their_file_is_named() {
+    let lab = Lab::new();
+    let text = text(&lab.run(&["test", "TestFixtureCheck", "--seed", "3"]).stdout);
+    let named = text.lines().find_map(|line| line.trim().strip_prefix("events: "));
+    let file = Path::new(named.unwrap_or_else(|| panic!("no file is named in:\n{text}")));
+    assert!(lab.folder.path().join(file).is_file(), "{}", file.display());
+}
+
+/// Goal: what the disk cannot take is no fault of the tests. Method: a file where the folder for traces should be, and a full disk.
+#[test]
+fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
+    let lab = Lab::new();
+    fs::write(lab.folder.path().join("lab"), "").expect("it can be written");
+    for arguments in [&["test", "TestFixtureCheck"][..], &["test", "TestFixtureCheck", "--check-determinism"]]
+    {
+        let output = lab.run(arguments);
+        let printed = text(&output.stdout);
+        assert_eq!(output.status.code(), Some(1), "{printed}");
+        contains(&printed, &["--- FAIL: TestFixtureCheck", "its events could not be kept"]);
+        assert!(
+            !printed.contains("NOT DETERMINISTIC") && !printed.contains("fault of the test framework"),
+            "{printed}"
+        );
+    }
+    if Path::new("/dev/full").exists() {
+        let output = lab.run(&["test", "TestCarelessCode", "--trace", "/dev/full"]);
+        assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
+        contains(&text(&output.stdout), &["note: the trace is not whole", "runs: 1 passed"]);
+    }
+}
+
+#[track_caller]
+fn json_lines(text: &str) -> Vec<Value> {
+    let parse = |line: &str| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
+    text.lines().map(parse).collect()
+}
+
+#[test]
+fn json_has_one_line_per_run_and_a_summary() {
+    let arguments =
+        ["test", "TestCarelessCode", "TestFixtureCheck", "--runs", "2", "--seed", "9", "--format", "jsonl"];
+    let lines = json_lines(&expect(1, &arguments));
+    let (summary, runs) = lines.split_last().expect("there is a summary");
+    assert_eq!(runs.len(), 4);
+    for run in runs {
+        let failed = run["test"] == "TestFixtureCheck";
+        assert_eq!(run["status"], if failed { "failed" } else { "passed" });
+        assert_eq!(run["failure"].is_object(), failed);
+        assert!(run["seed"].as_u64().is_some_and(|seed| (9..11).contains(&seed)), "{run}");
+        assert!(run["replay"].as_str().is_some_and(|line| line.starts_with("make test-sim TEST=")), "{run}");
+    }
+    assert_eq!((&summary["passed"], &summary["failed"], &summary["seed"]), (&2.into(), &2.into(), &9.into()));
+}
+
+#[test]
+fn many_runs_end_in_a_table() {
+    let text = expect(1, &["test", "TestFixtureCheck", "TestCarelessCode", "--runs", "12", "--seed", "100"]);
+    contains(&text, &["test ", "failing seeds", "100 101 102 103 104 … and 7 more"]);
+    contains(&text, &["\n12 of 24 failed: failure rate below 69 % with 95 % confidence\n"]);
+    assert_eq!(text.matches("\n    replay: ").count(), 10, "the first ten failures are printed in full");
+    assert_eq!(text.matches("\n--- FAIL: ").count(), 12);
+    contains(&text, &["the smallest cause of the first failure, SEED=100:\n"]);
+    assert_eq!(last_line(&text), "runs: 12 passed, 12 failed");
+}
+
+#[test]
+fn seeds_come_from_the_system_unless_given() {
+    let seed = || expect(0, &["test", "TestCarelessCode"]).lines().next().map(str::to_owned);
+    assert_ne!(seed(), seed());
+    let last = expect(
+        0,
+        &["test", "TestCarelessCode", "--runs", "2", "--seed", &u64::MAX.to_string(), "--format", "jsonl"],
+    );
+    contains(&last, &["\"seed\":18446744073709551615,", "\"seed\":0,"]);
+}
+
+#[test]
+fn the_environment_stands_for_options_unless_empty() {
+    let lab = Lab::new();
+    let output = |name: &str, value: &str| {
+        let mut command = lab.command(&["test", "TestCarelessCode"]);
+        command.env(name, value).output().expect("lab can be started")
+    };
+    contains(&text(&output("LAB_SEED", "77").stdout), &["seed 77 "]);
+    contains(&text(&output("LAB_RUNS", "3").stdout), &["runs: 3 passed"]);
+    assert_eq!(output("LAB_JOBS", "many").status.code(), Some(2));
+    for name in ["LAB_SEED", "LAB_RUNS", "LAB_JOBS", "LAB_CLOCK", "LAB_TIME_LIMIT"] {
+        assert_eq!(output(name, "").status.code(), Some(0), "{name} is empty");
+    }
+}
+
+#[test]
+fn the_list_names_what_can_be_run() {
+    contains(&expect(0, &["list", "--extra"]), &["sim", "TestCarelessCode", "careless_code"]);
+    let lines = json_lines(&expect(0, &["list", "--format", "jsonl", "sim"]));
+    assert!(lines.iter().any(|line| line["name"] == "TestCarelessCode"), "{lines:?}");
+    assert!(!expect(0, &["list", "--extra"]).contains("Fixture"));
+}
+
+/// Starts `lab` and closes its standard output, as `lab … | head -0` does.
+fn unread(arguments: &[&str]) -> (Option<i32>, String) {
+    let lab = Lab::new();
+    let mut command = lab.command(arguments);
+    let mut child =
+        command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("lab can be started");
+    drop(child.stdout.take());
+    let output = child.wait_with_output().expect("it ends");
+    (output.status.code(), text(&output.stderr))
+}
+
+#[test]
+fn a_reader_that_leaves_is_no_reason_to_panic() {
+    let (code, complaint) = unread(&["list", "--extra"]);
+    assert_eq!((code, complaint.as_str()), (Some(0), ""));
+    let (code, complaint) = unread(&["test", "TestCarelessCode", "--runs", "5"]);
+    assert_eq!((code, complaint.as_str()), (Some(141), ""));
+}
+
+#[cfg(target_os = "linux")]
+fn send(signal: Signal, process: u32) {
+    let process = Pid::from_raw(i32::try_from(process).expect("process numbers are small"));
+    kill(process, signal).expect("it is still alive");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn ctrl_c_ends_the_runs_and_shows_the_table() {
+    for (signal, code) in [(Signal::SIGINT, 130), (Signal::SIGTERM, 143)] {
+        let lab = Lab::new();
+        let arguments = ["test", "TestCarelessCode", "TestFixtureSpin", "--jobs", "2", "--timeout", "600"];
+        let child = lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
+        let process = child.id();
+        // The quick run is over when the endless one is alone for a while.
+        eventually("the endless run is alone", || (descendants(process).len() == 1).then_some(()));
+        thread::sleep(Duration::from_millis(500));
+        let runs = descendants(process);
+        send(signal, process);
+        let output = child.wait_with_output().expect("it ends");
+        assert_eq!(output.status.code(), Some(code));
+        let text = text(&output.stdout);
+        contains(&text, &["--- PASS: TestCarelessCode ", "failing seeds", "interrupted: 1 of 2 runs done"]);
+        assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
+        all_end(&runs);
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn runs_end_even_if_lab_is_killed() {
+    let lab = Lab::new();
+    let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "600"]);
+    let mut child = command.stdout(Stdio::null()).spawn().expect("lab can be started");
+    let runs = || Some(descendants(child.id())).filter(|runs| !runs.is_empty());
+    let runs = eventually("a run is under way", runs);
+    send(Signal::SIGKILL, child.id());
+    assert_eq!(child.wait().expect("it ends").code(), None);
+    all_end(&runs);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn what_was_written_before_a_kill_is_valid() {
+    let lab = Lab::new();
+    let arguments = ["test", "TestCarelessCode", "--runs", "100000", "--format", "jsonl"];
+    let mut child = lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
+    let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
+    let first: Vec<String> = lines.by_ref().take(5).map(|line| line.expect("it can be read")).collect();
+    send(Signal::SIGKILL, child.id());
+    child.wait().expect("it ends");
+    let rest: Vec<String> = lines.map_while(Result::ok).collect();
+    assert!(json_lines(&[first, rest].concat().join("\n")).len() >= 5);
+}

@@ -1,0 +1,262 @@
+//! `lab logs`, as its users call it.
+
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Output},
+};
+
+const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestBackup2B","seed":7,"clock":"virtual"}"#;
+
+/// A file with this header and these events.
+fn trace(folder: &Path, name: &str, lines: &[&str]) -> String {
+    let path = folder.join(name);
+    fs::write(&path, lines.join("\n") + "\n").expect("a file can be written");
+    path.display().to_string()
+}
+
+fn logs(arguments: &[&str]) -> Output {
+    let lab = test_support::lab();
+    Command::new(lab).arg("logs").args(arguments).env("NO_COLOR", "1").output().expect("lab can be run")
+}
+
+fn stdout(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+fn stderr(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+/// An event of Raft on a server in a term.
+fn event(t: u64, server: u64, term: u64, topic: &str, name: &str, more: &str) -> String {
+    format!(
+        r#"{{"t":{t},"target":"raft","server":"{server}","term":{term},"topic":"{topic}","event":"{name}","commit":0,"log":""{more}}}"#
+    )
+}
+
+fn vote(t: u64, server: u64, candidate: u64, theirs: (u64, u64), ours: (u64, u64)) -> String {
+    let ends = format!(
+        r#","candidate_last_index":{},"candidate_last_term":{},"last_index":{},"last_term":{}"#,
+        theirs.0, theirs.1, ours.0, ours.1
+    );
+    let more = format!(r#","vote_granted":true,"candidate":{candidate},"candidate_term":3{ends}"#);
+    event(t, server, 3, "VOTE", "asked for a vote", &more)
+}
+
+#[test]
+fn a_run_can_be_recorded_and_looked_at() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let file = folder.path().join("trace.jsonl").display().to_string();
+    let run = Command::new(test_support::lab())
+        .args(["test", "TestBasicAgree2B", "--seed", "1", "--trace", &file])
+        .output()
+        .expect("lab can be run");
+    assert!(run.status.success(), "{}", stdout(&run));
+    let leaders = logs(&[&file, "--topic", "leader"]);
+    assert_eq!(leaders.status.code(), Some(0), "{}", stderr(&leaders));
+    let text = stdout(&leaders);
+    let heading = text.lines().next().unwrap_or_default();
+    assert!(["0", "1", "2"].iter().all(|server| heading.contains(server)), "{heading}");
+    assert!(text.contains("elected") && !text.contains("COMMIT"), "{text}");
+    let messages = stdout(&logs(&[&file, "--messages"]));
+    assert!(messages.contains("RaftService.request_vote"), "{messages}");
+    assert_eq!(logs(&[&file, "--first-bad"]).status.code(), Some(0));
+    assert_eq!(logs(&[&file, "--diff", &file]).status.code(), Some(0));
+}
+
+/// Goal: a trace says the same however an editor saves it, and a line that a dying run has left unfinished costs that line only.
+#[test]
+fn a_trace_is_read_however_it_is_saved() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let path = folder.path().join("trace.jsonl");
+    let elected = event(5, 2, 3, "LEADER", "elected", "");
+    for (form, bytes) in test_support::saved(&format!("{HEADER}\n{elected}\n")) {
+        fs::write(&path, bytes).expect("a file can be written");
+        let shown = logs(&[&path.display().to_string()]);
+        assert!(stdout(&shown).contains("elected") && stderr(&shown).is_empty(), "{form}: {shown:?}");
+    }
+    let cut = [HEADER.as_bytes(), b"\n", elected.as_bytes(), b"\n{\"t\":6,\"value\":\"caf\xC3"].concat();
+    fs::write(&path, cut).expect("a file can be written");
+    let shown = logs(&[&path.display().to_string()]);
+    assert!(stdout(&shown).contains("elected") && stderr(&shown).contains(":3: not an event"), "{shown:?}");
+}
+
+#[test]
+fn the_first_wrong_event_is_found_and_named() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let cases = [
+        (vec![vote(5, 1, 0, (4, 2), (9, 1)), vote(6, 2, 0, (4, 1), (2, 2))], "§5.4.1"),
+        (vec![vote(5, 1, 0, (0, 0), (0, 0)), vote(6, 1, 2, (0, 0), (0, 0))], "has voted for 0"),
+        (
+            vec![
+                event(5, 0, 3, "LEADER", "elected", r#","last_log_index":0"#),
+                event(6, 1, 3, "LEADER", "elected", r#","last_log_index":0"#),
+            ],
+            "Election Safety",
+        ),
+        (
+            vec![
+                event(5, 0, 3, "TERM", "newer term seen", ""),
+                event(6, 0, 2, "TIMER", "election timeout", ""),
+            ],
+            "a term never decreases (line",
+        ),
+    ];
+    for (events, wanted) in cases {
+        let lines: Vec<&str> = [HEADER].into_iter().chain(events.iter().map(String::as_str)).collect();
+        let output = logs(&[&trace(folder.path(), "bad.jsonl", &lines), "--first-bad"]);
+        assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
+        let text = stdout(&output);
+        let marked = text.lines().find(|line| line.starts_with(">>>")).unwrap_or_default();
+        assert!(marked.contains(wanted) && marked.ends_with("(line 3)"), "{wanted}: {text}");
+    }
+}
+
+#[test]
+fn what_the_referee_has_seen_is_marked_where_it_happened() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let events = [(1000, 1), (1000, 2), (9000, 1)]
+        .map(|(t, server)| event(t, server, 1, "TIMER", "election timeout", ""));
+    let failure = r#"{"t":5000000,"topic":"TEST","event":"failure","why":"server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s\nthen: no leader"}"#;
+    let file = trace(folder.path(), "bad.jsonl", &[HEADER, &events[0], &events[1], &events[2], failure]);
+    let text = stdout(&logs(&[&file, "--first-bad"]));
+    assert!(
+        text.contains(">>> server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s (line 2)"),
+        "{text}"
+    );
+}
+
+#[test]
+fn two_traces_part_where_they_differ() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let events = [1, 2, 3].map(|t| event(t, 0, 1, "TIMER", "election timeout", ""));
+    let other = event(3, 2, 1, "TIMER", "election timeout", "");
+    let one = trace(folder.path(), "one.jsonl", &[HEADER, &events[0], &events[1], &events[2]]);
+    let two = trace(folder.path(), "two.jsonl", &[HEADER, &events[0], &events[1], &other]);
+    let output = logs(&[&one, "--diff", &two]);
+    assert_eq!(output.status.code(), Some(1));
+    let text = stdout(&output);
+    assert!(text.contains("the first 2 events are the same"), "{text}");
+    assert!(text.contains("< ") && text.contains("> ") && text.contains("2: TIMER"), "{text}");
+}
+
+#[test]
+fn what_cannot_be_shown_is_explained() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let good = event(1, 0, 1, "TIMER", "election timeout", "");
+    let file = trace(folder.path(), "good.jsonl", &[HEADER, &good, "{broken", &good]);
+    let newer = trace(folder.path(), "newer.jsonl", &[r#"{"trace":99}"#, &good]);
+    let foreign = trace(folder.path(), "foreign.jsonl", &["hello"]);
+    let cases: [(&[&str], &str); 6] = [
+        (&["missing.jsonl"], "missing.jsonl: No such file"),
+        (&[&newer], "version 99"),
+        (&[&foreign], "not a trace"),
+        (&[&file, "--server", "x"], "no server is called x"),
+        (&[&file, "--topic", "votes"], "invalid value 'votes'"),
+        (&[&file, "--width", "10"], "--width"),
+    ];
+    for (arguments, wanted) in cases {
+        let output = logs(arguments);
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}");
+        assert!(stderr(&output).contains(wanted), "{arguments:?}: {}", stderr(&output));
+    }
+    let broken = logs(&[&file]);
+    assert_eq!(broken.status.code(), Some(0));
+    assert!(stderr(&broken).contains("good.jsonl:3: not an event"), "{}", stderr(&broken));
+    assert_eq!(stdout(&broken).matches("election timeout").count(), 2, "the rest is shown");
+}
+
+/// Goal: what a check of the tester found is in the trace, and every reader sees it. Method: a real trace of the fixture whose check fails.
+#[test]
+fn a_failed_check_is_found_in_its_trace() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let file = folder.path().join("trace.jsonl").display().to_string();
+    let lab = |arguments: &[&str]| Command::new(test_support::lab()).args(arguments).output().expect("lab can be run");
+    let run = lab(&["test", "TestFixtureCheck", "--seed", "1", "--trace", &file]);
+    assert_eq!(run.status.code(), Some(1), "{}", stdout(&run));
+    let found = logs(&["--first-bad", &file]);
+    assert_eq!(found.status.code(), Some(1), "{}", stdout(&found));
+    assert!(stdout(&found).contains(">>> here the test noticed: one is not two"), "{}", stdout(&found));
+    assert_eq!(lab(&["view", &file]).status.code(), Some(0));
+    let page = fs::read_to_string(folder.path().join("trace.html")).expect("the page is there");
+    assert!(page.contains("FAILURE: one is not two") && !page.contains("\"failure\":null"));
+}
+
+/// Goal: a finding needs no columns. Method: a trace of Lab 4B has twelve servers, and no terminal is wide enough for them.
+#[test]
+fn twelve_servers_are_not_too_many_for_a_finding() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let file = folder.path().join("trace.jsonl").display().to_string();
+    let run =
+        Command::new(test_support::lab()).args(["test", "TestStaticShards", "--seed", "1", "--trace", &file]).output();
+    assert!(run.expect("lab can be run").status.success());
+    let found = logs(&["--first-bad", &file]);
+    assert_eq!(found.status.code(), Some(0), "{}", stderr(&found));
+    let narrow = logs(&["--first-bad", "--width", "100", &file]);
+    assert_eq!(narrow.status.code(), Some(2), "a width that was asked for must do");
+}
+
+/// Goal: a refused vote says why, in its event, in the columns and on the page. Method: a real run with servers that crash and come back: old
+/// candidacies, split votes and logs that are behind.
+#[test]
+fn a_refused_vote_says_why() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let file = folder.path().join("trace.jsonl").display().to_string();
+    let lab = |arguments: &[&str]| Command::new(test_support::lab()).args(arguments).output().expect("lab can be run");
+    let run = lab(&["test", "TestBackup2B", "--seed", "1", "--trace", &file]);
+    assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
+    let votes = stdout(&logs(&[&file, "--topic", "vote", "--list"]));
+    let refused: Vec<&str> = votes.lines().filter(|line| line.contains(" refuses ")).collect();
+    let whys = [
+        "refuses 2 (T4): its term 4 is older than 5",
+        "refuses 4 (T2): has already voted for 3 in term 2",
+        "refuses 0 (T7): its log is behind: it ends with entry 52 of term 1, mine ends with entry 51 of term 3",
+    ];
+    for why in whys {
+        assert!(refused.iter().any(|line| line.ends_with(why)), "{why}: {votes}");
+    }
+    assert_eq!(lab(&["view", &file]).status.code(), Some(0));
+    let page = fs::read_to_string(folder.path().join("trace.html")).expect("the page is there");
+    assert!(page.contains("no vote for 2: its term 4 is older than 5"), "the page says so too");
+}
+
+/// Goal: a leader that steps down says why, in the columns and on the page. Method: a real run in which a leader is cut off and comes back.
+#[test]
+fn a_leader_that_steps_down_says_why() {
+    let lab = test_support::Lab::new();
+    let run = lab.run(&["test", "TestReElection2A", "--seed=1", "--trace=run.jsonl"]);
+    assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
+    let leaders = stdout(&lab.run(&["logs", "run.jsonl", "--topic=leader", "--list"]));
+    let why = "its term 1 is older than 2";
+    assert!(leaders.contains(&format!("0: LEADER T2 steps down why={why}\n")), "{leaders}");
+    assert!(leaders.matches("steps down").count() < leaders.matches("elected").count(), "{leaders}");
+    assert_eq!(lab.run(&["view", "run.jsonl"]).status.code(), Some(0));
+    let page = fs::read_to_string(lab.folder.path().join("run.html")).expect("the page is there");
+    assert!(page.contains(&format!("steps down: {why}")), "the page says so too");
+}
+
+/// Goal: one key, shard or client is followed through all groups, in the order of time. Method: a real run in which all shards move.
+#[test]
+fn a_key_a_shard_and_a_client_have_their_histories() {
+    let lab = test_support::Lab::new();
+    assert!(lab.run(&["test", "4B/TestJoinLeave", "--seed=1", "--trace=run.jsonl"]).status.success());
+    let history = |option: &str| stdout(&lab.run(&["logs", "run.jsonl", option]));
+    let key = history("--key=0");
+    let lines = [
+        "key '0' is in shard 8",
+        "configuration 1 gives shard 8 to group 100",
+        "client 0 calls put('0', ",
+        "client 0 is answered by server-100-",
+        " gives shard 8 to group 101",
+        "the contents of shard 8 come from server-100-",
+        "client 0 is answered by server-101-",
+    ];
+    test_support::contains(&key, &lines);
+    assert!(lines.map(|line| key.find(line)).is_sorted(), "{key}");
+    test_support::contains(&history("--shard=8"), &["is answered by server-100-", "is answered by server-101-"]);
+    test_support::contains(&history("--client=0"), &["), its call 1\n", "), its call 2\n"]);
+    for unknown in ["--key=80", "--client=9"] {
+        assert_eq!(lab.run(&["logs", "run.jsonl", unknown]).status.code(), Some(2), "{unknown}");
+    }
+}

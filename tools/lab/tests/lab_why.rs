@@ -1,0 +1,258 @@
+//! `lab why`, as its users call it.
+
+use std::fs;
+
+use test_support::{contains, expect, refused};
+
+const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestMine2B","seed":7,"clock":"virtual"}"#;
+
+/// A leader's first entry, and what it says when that is committed.
+const FIRST: &str = "Term=1 PrevLogIndex=0 PrevLogTerm=0 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0";
+const AGAIN: &str = "Term=1 PrevLogIndex=1 PrevLogTerm=1 Entries[] LeaderCommit=1";
+
+/// A run of three servers, written by hand: times are milliseconds.
+struct Run {
+    lines: Vec<String>,
+    calls: u64,
+}
+
+impl Run {
+    fn new() -> Self {
+        let mut run = Run { lines: vec![HEADER.to_owned()], calls: 0 };
+        (0..3).for_each(|server| run.event(0, "CRASH", "start", &format!(r#""server":"{server}""#)));
+        run
+    }
+
+    fn event(&mut self, ms: u64, topic: &str, event: &str, more: &str) {
+        self.lines.push(format!(r#"{{"t":{},"topic":"{topic}","event":"{event}",{more}}}"#, ms * 1000));
+    }
+
+    /// A request, which arrives one millisecond later; its answer needs one more. Nothing comes back if `reply` is empty.
+    fn exchange(&mut self, ms: u64, [from, to]: [u64; 2], [method, request]: [&str; 2], reply: &str) {
+        self.calls += 1;
+        let call = format!(r#""call":{}"#, self.calls);
+        let sent =
+            format!(r#"{call},"from":"{from}","to":"{to}","bytes":9,"method":"{method}","says":"{request}""#);
+        self.event(ms, "NET", "send", &sent);
+        if !reply.is_empty() {
+            self.event(ms + 1, "NET", "deliver", &call);
+            self.event(ms + 1, "NET", "reply", &format!(r#"{call},"says":"{reply}""#));
+            self.event(ms + 2, "NET", "return", &format!(r#"{call},"bytes":7"#));
+        }
+    }
+
+    /// Names are not those of the reference, and no server says anything of itself.
+    fn vote(&mut self, ms: u64, between: [u64; 2], term: u64, last: (u64, u64), reply: &str) {
+        let request = format!("term={term} candidate=9 lastLogIndex={} lastLogTerm={}", last.0, last.1);
+        self.exchange(ms, between, ["Peer.ask", &request], reply);
+    }
+
+    /// An entry of that term after `prev`.
+    fn append(&mut self, ms: u64, between: [u64; 2], term: u64, prev: (u64, u64)) {
+        let request = format!(
+            "Term={term} PrevLogIndex={} PrevLogTerm={} Entries[(Term={term} Cmd=<3 bytes>)] LeaderCommit=0",
+            prev.0, prev.1
+        );
+        self.exchange(ms, between, ["Peer.append", &request], &format!("Term={term} Success=true"));
+    }
+
+    /// Why server 2 does not lead at the end.
+    fn answer(self, ms: u64) -> String {
+        self.asked(ms, &[])
+    }
+
+    /// What is said of server 2 at the end.
+    fn asked(mut self, ms: u64, more: &[&str]) -> String {
+        self.event(ms, "TEST", "begin", r#""title":"the end""#);
+        let folder = tempfile::tempdir().expect("a folder can be made");
+        let file = folder.path().join("trace.jsonl").display().to_string();
+        fs::write(&file, self.lines.join("\n") + "\n").expect("a file can be written");
+        let text = expect(0, &[&["why", "--server", "2", &file], more].concat());
+        let (answer, look) = text.split_once("look: ").expect("it says where to look");
+        assert!(look.starts_with("make logs FILE="), "{look}");
+        answer.to_owned()
+    }
+}
+
+/// Goal: a server that refused is named with what shows the reason. Method: an entry that server 2 lacks, and a vote that was given to another one.
+#[test]
+fn a_refusal_has_its_reason() {
+    let mut run = Run::new();
+    run.vote(100, [0, 1], 1, (0, 0), "term=1 granted=true");
+    run.append(110, [0, 1], 1, (0, 0));
+    run.vote(200, [2, 0], 2, (0, 0), "term=2 granted=false");
+    run.vote(200, [2, 1], 2, (0, 0), "term=2 granted=false");
+    assert_eq!(
+        run.answer(300),
+        "server 2 is not the leader at 0.300 s: it stood for election in term 2 at 0.200 s, and had 1 of 3 votes\n  \
+         server 0 refused at 0.201 s: it had entry 1 of term 1, and the log of server 2 is empty (RequestVote 2; §5.4.1)\n  \
+         server 1 refused at 0.201 s: it had entry 1 of term 1, and the log of server 2 is empty (RequestVote 2; §5.4.1)\n"
+    );
+    let mut run = Run::new();
+    run.vote(100, [1, 0], 5, (0, 0), "term=5 granted=true");
+    run.vote(200, [2, 0], 5, (0, 0), "term=5 granted=false");
+    run.vote(200, [2, 1], 5, (0, 0), "term=6 granted=false");
+    let answer = run.answer(300);
+    assert!(answer.contains("server 0 refused at 0.201 s: it had voted for server 1 in term 5 at 0.101 s (RequestVote 2; §5.2)\n"), "{answer}");
+    assert!(
+        answer.contains("server 1 refused at 0.201 s: it was in term 6 already (RequestVote 1; §5.1)\n"),
+        "{answer}"
+    );
+}
+
+/// Goal: nothing is guessed.
+#[test]
+fn what_nothing_shows_is_not_explained() {
+    let mut run = Run::new();
+    run.vote(200, [2, 0], 1, (0, 0), "term=1 granted=false");
+    run.exchange(210, [2, 1], ["Peer.hello", "mood=3"], "mood=4");
+    run.exchange(220, [0, 1], ["Peer.heartbeat", "term=1"], "term=1");
+    assert_eq!(
+        run.answer(300),
+        "server 2 is not the leader at 0.300 s: it stood for election in term 1 at 0.200 s, and had 1 of 3 votes\n  \
+         server 0 refused at 0.201 s: nothing shows why\n  \
+         server 1 was not asked\n  \
+         1 request between it and others is not like those of Figure 2, and may say more\n"
+    );
+}
+
+#[test]
+fn a_solution_with_other_names_is_not_explained() {
+    let mut run = Run::new();
+    run.exchange(200, [2, 1], ["Peer.canvass", "term=1 tip=0"], "term=1 yes=false");
+    let answer = run.answer(300);
+    assert!(
+        answer.starts_with("the rules of Figure 2 were not checked. ") && answer.contains(" canvass. "),
+        "{answer}"
+    );
+}
+
+/// Goal: an election that is long over is no reason. Method: server 2 loses one, follows server 0, and then refuses a candidate.
+#[test]
+fn an_old_election_is_left_out() {
+    let lost = || {
+        let mut run = Run::new();
+        run.vote(50, [2, 0], 1, (0, 0), "");
+        run.append(100, [0, 2], 2, (0, 0));
+        run
+    };
+    let recent = lost().answer(300);
+    assert!(recent.contains("before that, it stood for election in term 1 at 0.050 s"), "{recent}");
+    let mut run = lost();
+    run.vote(200, [1, 2], 3, (0, 0), "term=3 granted=false");
+    assert_eq!(
+        run.answer(2000),
+        "server 2 is not the leader at 2.000 s: it follows server 0, heard from last at 0.101 s; it has not stood for election since\n  \
+         since then it has refused 1 vote, last at 0.201 s; a refusal does not put off its own election (Followers 2; §5.2)\n"
+    );
+}
+
+/// Goal: a server that has never been a candidate has another reason than one that has lost.
+#[test]
+fn who_does_not_stand_is_said_to_follow_or_to_be_down() {
+    let follower = || {
+        let mut run = Run::new();
+        run.append(100, [0, 2], 1, (0, 0));
+        run
+    };
+    let follows = "it follows server 0, heard from last at 0.101 s; it has never stood for election\n";
+    assert_eq!(follower().answer(300), format!("server 2 is not the leader at 0.300 s: {follows}"));
+    let mut run = follower();
+    run.event(150, "NET", "disconnect", r#""server":"2""#);
+    assert!(run.answer(300).ends_with(&format!("{follows}  it is cut off since 0.150 s\n")));
+    let mut run = follower();
+    run.event(150, "CRASH", "crash", r#""server":"2""#);
+    assert_eq!(run.answer(300), "server 2 is not the leader at 0.300 s: it crashed at 0.150 s\n");
+}
+
+/// Goal: a leader that others have left behind is reported as such. Method: it is cut off, and server 0 wins the next election.
+#[test]
+fn who_leads_is_said_to() {
+    let mut run = Run::new();
+    run.vote(100, [2, 1], 1, (0, 0), "term=1 granted=true");
+    run.append(110, [2, 1], 1, (0, 0));
+    run.event(150, "NET", "disconnect", r#""server":"2""#);
+    run.vote(200, [0, 2], 2, (9, 1), "");
+    run.vote(200, [0, 1], 2, (9, 1), "term=2 granted=true");
+    run.append(210, [0, 1], 2, (9, 1));
+    assert_eq!(
+        run.answer(300),
+        "server 2 does lead at 0.300 s: it has led term 1 since 0.110 s\n  \
+         it is cut off since 0.150 s\n  \
+         server 0 has led term 2 since 0.210 s, which it has not heard of\n"
+    );
+}
+
+/// Goal: an entry that is not committed has its reason. Method: a leader of three, whose followers go one after the other.
+#[test]
+fn an_entry_lacks_a_majority_or_a_leader() {
+    let why = |run: Run, index| run.asked(300, &["--not", "committed", "--index", index]);
+    let leader = |followers: &[u64]| {
+        let mut run = Run::new();
+        run.vote(100, [2, 1], 1, (0, 0), "term=1 granted=true");
+        run.event(105, "NET", "disconnect", r#""server":"0""#);
+        followers.iter().for_each(|&follower| run.append(110, [2, follower], 1, (0, 0)));
+        run
+    };
+    let mut alone = leader(&[]);
+    alone.exchange(110, [2, 0], ["Peer.append", FIRST], "");
+    assert_eq!(
+        why(alone, "1"),
+        "no message shows that entry 1 is committed on server 2 at 0.300 s: it leads term 1\n  \
+         1 of 3 servers can have accepted it, as far as server 2 has heard\n  \
+         server 0 was cut off from 0.105 s on\n  \
+         server 1 has not answered that it accepts it\n"
+    );
+    assert!(
+        why(leader(&[1]), "1")
+            .ends_with("  that is a majority, and server 2 has not said since then that it is committed\n")
+    );
+    assert!(why(leader(&[1]), "2").ends_with("  server 2 has sent no entry 2\n"));
+    let mut both = leader(&[1]);
+    both.exchange(150, [2, 1], ["Peer.append", AGAIN], "Term=1 Success=true");
+    assert_eq!(why(both, "1"), "entry 1 is committed on server 2 at 0.300 s\n");
+    assert!(why(Run::new(), "1").contains("it has never stood for election"));
+    contains(&refused(2, &["why", "--server", "1", "--not", "committed", "x"]), &["--index <N>"]);
+}
+
+/// Goal: refusals that hold an entry up are named, on both sides, and only while they go on. Method: a leader goes back entry by entry, or not at all.
+#[test]
+fn a_run_of_refusals_is_a_reason() {
+    let why = |run: Run| run.asked(900, &["--not", "committed", "--index", "10"]);
+    let refused = |[leader, follower]: [u64; 2], indices: &[u64]| {
+        let mut run = Run::new();
+        run.exchange(50, [leader, follower], ["Peer.append", FIRST], "");
+        run.vote(100, [leader, follower], 2, (9, 1), "term=2 granted=true");
+        for (ms, index) in (200..).step_by(100).zip(indices) {
+            let request = format!(
+                "Term=2 PrevLogIndex={index} PrevLogTerm=1 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0"
+            );
+            run.exchange(ms, [leader, follower], ["Peer.append", &request], "Term=2 Success=false");
+        }
+        run
+    };
+    let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: the previous index has gone from 9 to 7, at most one entry a refusal (§5.3)\n";
+    contains(&why(refused([2, 1], &[9, 8, 7])), &[&format!("  server 1 {slow}")]);
+    contains(&why(refused([1, 2], &[9, 8, 7])), &[&format!("  server 2 {slow}")]);
+    contains(&why(refused([2, 1], &[9, 9])), &["the previous index stays 9: the leader does not go back"]);
+    contains(&why(refused([2, 1], &[9, 3])), &["the previous index has gone from 9 to 3\n"]);
+    let mut over = refused([2, 1], &[9, 8, 7]);
+    over.append(600, [2, 1], 2, (6, 1));
+    assert!(!why(over).contains("refused"));
+}
+
+/// Goal: a student asks about a run by test and seed. Method: in this one a leader comes back with an old log.
+#[test]
+fn a_run_is_done_and_explained() {
+    let run = ["why", "--test", "TestBackup2B", "--seed", "1", "--server"];
+    let asked = |more: &[&'static str]| [&run, more].concat();
+    contains(&expect(0, &asked(&["1", "--at", "4.6"])), &["the log of server 1 ends with entry"]);
+    for (more, said) in [
+        (&["1", "--at", "1000"][..], "the run has ended at "),
+        (&["9"], "there is no server `9` in this run; there are 0, 1, 2, 3, 4"),
+        (&["1", "--not", "king"], "[possible values: leader, committed]"),
+    ] {
+        contains(&refused(2, &asked(more)), &[said]);
+    }
+    contains(&refused(2, &["why", "--server", "1"]), &["which run?"]);
+}

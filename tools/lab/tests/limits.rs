@@ -1,0 +1,243 @@
+//! What takes too long, what never waits, and what the machine lacks: each is called what it is.
+//!
+//! Goal: nobody looks for an endless loop in code that is only slow, nor for a bug of their own on a machine that lacks something. Method:
+//! the real binary, on fixtures and below limits of the shell.
+
+use std::{
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt,
+    path::PathBuf,
+    process::{Command, Output},
+};
+
+use nix::unistd::geteuid;
+use test_support::{Lab, contains, expect, text};
+
+/// Somebody whose processes are counted, and who has none.
+const NOBODY: &str = "64117";
+
+#[test]
+fn a_storm_of_messages_names_its_sender_and_its_request() {
+    let lab = Lab::new();
+    let output = lab.run(&["test", "TestFixtureStorm", "--seed", "1"]);
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{printed}");
+    let whose = "20000 requests within one millisecond, 90 % of them string of server 2";
+    contains(&printed, &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"]);
+    // It depends on the seed alone, so its events are kept, and show the same.
+    let file =
+        printed.lines().find_map(|line| line.trim().strip_prefix("events: ")).expect("its events are kept");
+    let found = text(&lab.run(&["logs", file, "--first-bad"]).stdout);
+    contains(&found, &["here the test noticed: a storm of messages", whose]);
+    let twice = expect(1, &["test", "TestFixtureStorm", "--seed", "1", "--check-determinism"]);
+    contains(&twice, &[whose]);
+}
+
+#[test]
+fn what_never_waits_is_distinguished_from_what_blocks() {
+    for (fixture, why) in [
+        ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
+        ("TestFixtureYield", "time stands still at 0.000 s: a loop whose awaits never wait"),
+        ("TestFixtureDeadlock", "time stands still at 0.000 s: a blocking call that never returns"),
+        ("TestFixtureSpawn", "somebody spawns tasks in a loop that never waits"),
+    ] {
+        contains(&expect(1, &["test", fixture, "--timeout", "1"]), &[why, "kind: hang"]);
+    }
+}
+
+/// Goal: what blocks is found in a submission too, whose runs see nothing of `/proc`. Method: a suite that is started without it.
+#[test]
+fn without_proc_what_blocks_is_found_all_the_same() {
+    let below = Below::new();
+    let suite = below.lab.folder.path().join("ground-suite");
+    let real = suite.with_extension("real");
+    fs::rename(&suite, &real).expect("it is ours");
+    let start = "mount -t tmpfs tmpfs /proc && exec \"$0\" \"$@\"";
+    let script = format!("#!/bin/sh\nexec unshare --mount sh -c '{start}' '{}' \"$@\"\n", real.display());
+    fs::write(&suite, script).expect("it is ours");
+    fs::set_permissions(&suite, Permissions::from_mode(0o755)).expect("it is ours");
+    if !geteuid().is_root() {
+        return eprintln!("SKIPPED: only root can close /proc");
+    }
+    for (fixture, why) in [
+        ("TestFixtureDeadlock", "time stands still at 0.000 s: a blocking call that never returns"),
+        ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
+    ] {
+        let output = below.run(":", &["test", fixture, "--timeout", "1", "--seed", "1"]);
+        contains(&text(&output.stdout), &[why]);
+    }
+}
+
+#[test]
+fn slow_code_is_not_endless() {
+    let printed = expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1"]);
+    contains(
+        &printed,
+        &[
+            // How many, and in which time of the clock, is for the machine to say.
+            "too slow: 1 s of processor time for ",
+            " operations, in 0.",
+            " s of its clock",
+            "    most often it was at tests/suites/ground-suite/src/sim/fixtures.rs:",
+            "kind: too slow",
+        ],
+    );
+    assert!(!printed.contains("endless") && !printed.contains("NOT DETERMINISTIC"), "{printed}");
+    expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1", "--check-determinism"]);
+}
+
+/// Three servers with a processor each would need 36 ms per operation.
+#[test]
+fn the_test_of_speed_counts_work_on_the_virtual_clock() {
+    let printed = expect(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
+    contains(
+        &printed,
+        &["Operations completed too slowly: after 20, 1", "ms/op > 33.333333ms/op", "kind: too slow"],
+    );
+}
+
+/// The guard would object long before the checker has used up its budget.
+#[test]
+fn a_history_that_is_hard_to_check_is_no_hang() {
+    let printed = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
+    let sentence = "whether this history of 25 operations is linearizable is not known: after 200001 states, the limit of";
+    contains(&printed, &[sentence, "kind: fault of the test framework"]);
+}
+
+/// `lab` where anybody may start it, below a limit of the shell.
+struct Below {
+    lab: Lab,
+    program: PathBuf,
+}
+
+impl Below {
+    fn new() -> Self {
+        let lab = Lab::new();
+        let folder = lab.folder.path();
+        for name in ["lab", "ground-suite"] {
+            fs::copy(test_support::folder().join(name), folder.join(name)).expect("programs can be copied");
+        }
+        fs::set_permissions(folder, Permissions::from_mode(0o777)).expect("it is ours");
+        let program = folder.join("lab");
+        Self { lab, program }
+    }
+
+    fn run(&self, limit: &str, arguments: &[&str]) -> Output {
+        let script = format!("{limit}; exec \"$@\"");
+        let mut command = Command::new("bash");
+        command.args(["-c", &script, "bash"]).arg(&self.program).args(arguments);
+        command.current_dir(self.lab.folder.path()).env("TMPDIR", self.lab.folder.path());
+        command.output().expect("there is a bash")
+    }
+
+    /// Whatever of it there is, a run passes or the machine is to blame; and not everything is enough.
+    #[track_caller]
+    fn sweep(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
+        let mut blamed = 0;
+        for limit in limits {
+            let output = self.run(limit, &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
+            let printed = text(&output.stdout) + &text(&output.stderr);
+            match output.status.code() {
+                Some(0) => {}
+                Some(5) => {
+                    blamed += 1;
+                    contains(&printed, &[&format!("the machine lacks {what}: "), "fix: "]);
+                    assert!(fixes.iter().any(|fix| printed.contains(fix)), "{limit}: {printed}");
+                }
+                other => panic!("{limit}: {other:?}\n{printed}"),
+            }
+        }
+        assert!(blamed > 0, "all of these were enough: {limits:?}");
+    }
+}
+
+#[test]
+fn too_few_open_files_are_the_machines_fault() {
+    let limits: Vec<String> = (6..24).map(|count| format!("ulimit -n {count}")).collect();
+    Below::new().sweep(
+        &limits,
+        "open files",
+        ["fix: ulimit -n 1024", "fix: sudo prlimit --pid $$ --nofile=1024"],
+    );
+}
+
+#[test]
+fn too_few_processes_are_the_machines_fault() {
+    // Root's are not counted, so it has to be somebody else.
+    let other = if geteuid().is_root() {
+        format!("exec setpriv --reuid {NOBODY} --clear-groups")
+    } else {
+        "exec".to_owned()
+    };
+    let limit =
+        |count| format!("ulimit -u {count}; set -- bash -c 'exec \"$@\"' bash \"$@\"; {other} \"$@\"");
+    let limits: Vec<String> = (1..12).map(limit).collect();
+    Below::new().sweep(
+        &limits,
+        "processes and threads",
+        ["fix: ulimit -u 1024", "fix: sudo prlimit --pid $$ --nproc=1024"],
+    );
+}
+
+#[test]
+fn too_little_memory_is_the_machines_fault() {
+    let below = Below::new();
+    let output =
+        below.run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(5), "{printed}");
+    contains(&printed, &["the machine lacks memory: "]);
+}
+
+/// A part of the machine with so much memory, as containers have it. Its folder is named by the user who may make one: root.
+struct Room(PathBuf);
+
+impl Room {
+    fn new(bytes: u64) -> Option<Self> {
+        let name = format!("lab-limits-{}", std::process::id());
+        // The second and the first version of control groups.
+        let groups = [("/sys/fs/cgroup", "memory.max"), ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")];
+        groups.into_iter().find_map(|(root, limit)| {
+            let room = Self(PathBuf::from(root).join(&name));
+            fs::create_dir(&room.0).ok()?;
+            // In a folder that is no group, writing would make a file.
+            let limit = room.0.join(limit);
+            (limit.exists() && fs::write(limit, bytes.to_string()).is_ok()).then_some(room)
+        })
+    }
+}
+
+impl Drop for Room {
+    fn drop(&mut self) {
+        fs::remove_dir(&self.0).ok();
+    }
+}
+
+/// The kernel ends a process without a word to anybody.
+#[test]
+fn a_run_without_memory_is_distinguished_from_one_that_was_killed() {
+    let Some(room) = Room::new(100 << 20) else {
+        return eprintln!("SKIPPED: no control group can be made here");
+    };
+    let enter = format!("echo $$ > '{}/cgroup.procs'", room.0.display());
+    let output = Below::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(5), "{printed}");
+    contains(
+        &printed,
+        &["the machine lacks memory: the kernel ended the process for want of memory, ", "fix: "],
+    );
+}
+
+/// Lab 1 writes files. A file that may not grow is like a disk that is full, only that everybody can have one.
+#[test]
+fn too_little_room_for_files_is_the_machines_fault() {
+    let lab = Lab::new();
+    let script = "ulimit -f 100; exec \"$0\" test 1/wc --seed 1";
+    let mut command = Command::new("bash");
+    command.args(["-c", script]).arg(test_support::lab()).current_dir(lab.folder.path());
+    let output = command.env("TMPDIR", lab.folder.path()).output().expect("there is a bash");
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(5), "{printed}");
+    contains(&printed, &["the machine lacks room on the disk: ", "kind: fault of the machine", "fix: "]);
+}

@@ -1,0 +1,222 @@
+//! The pages as their readers use them: keys, links from one to the other, what is folded, dark schemes, paper, narrow windows. Where no browser
+//! is installed, the tests say so on stderr and show nothing.
+//!
+//! Method: `lab` makes the pages of real runs, a browser loads them, and a script at the end does what a reader does. What it saw is noted
+//! on the page's body.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use test_support::{Lab, contains, expect, load, text};
+
+/// For the pages that draw in animation frames, which a browser without a screen makes only on a clock of its own, in milliseconds.
+const FRAMES: &str = "--virtual-time-budget=3000";
+
+const DARK: &str = "--blink-settings=preferredColorScheme=0";
+
+/// What every reader can do: press keys, and note a result.
+const READER: &str = "
+const note = (name, value) => { document.body.dataset[name] = String(value); };
+const press = (key, target = window) => target.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true }));
+const fits = () => document.documentElement.scrollWidth <= window.innerWidth
+  && [...document.querySelectorAll('aside, table, nav, header')].every((one) => one.scrollWidth <= one.clientWidth + 1);
+";
+
+/// Loads a page at `fragment`, does what `script` says, and returns the start tag of its body.
+fn read(page: &Path, fragment: &str, script: &str, options: &[&str]) -> Option<String> {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let copy = page.with_extension("read.html");
+    let whole = fs::read_to_string(page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
+    let end = format!("<script>{READER}{script}</script></body>");
+    fs::write(&copy, whole.replace("</body>", &end)).expect("a temporary directory");
+    let address = PathBuf::from(format!("{}{fragment}", copy.display()));
+    let (dom, log) = load(&address, folder.path(), &[&[FRAMES], options].concat())?;
+    let errors = &dom[dom.find("<pre id=\"errors\"").expect("a place for errors")..];
+    assert!(errors.starts_with("<pre id=\"errors\" role=\"alert\"></pre>"), "{}", &errors[..300]);
+    assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
+    assert!(!log.contains("CONSOLE"), "the console was written to: {log}");
+    let body = &dom[dom.find("<body").expect("a body")..];
+    Some(body[..body.find('>').expect("it ends")].to_owned())
+}
+
+/// Runs a fixture that fails, and returns its trace.
+fn failed(lab: &Lab, test: &str) -> PathBuf {
+    let output = lab.run(&["test", test, "--seed=1"]);
+    assert_eq!(output.status.code(), Some(1), "{}{}", text(&output.stdout), text(&output.stderr));
+    lab.folder.path().join(format!("lab/3A-{test}-1.jsonl"))
+}
+
+fn view(lab: &Lab, trace: &Path) -> PathBuf {
+    let output = lab.run(&["view", &trace.display().to_string()]);
+    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    trace.with_extension("html")
+}
+
+fn logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
+    let output = lab.run(&[&["logs", &trace.display().to_string()], more].concat());
+    text(&output.stdout)
+}
+
+/// Goal: the page of a history says which run it is of and how to do it again, speaks of the trace's seconds, and leads to the same moment
+/// in the view, and back.
+#[test]
+fn history_and_view_lead_to_each_other() {
+    let lab = Lab::new();
+    let trace = failed(&lab, "TestFixtureStale3A");
+    let history = trace.with_file_name("3A-TestFixtureStale3A-1-history.html");
+    let script = "
+        note('run', element('run').textContent);
+        note('replay', element('replay').querySelector('code').textContent);
+        note('link', element('bad-in-view').firstElementChild.getAttribute('href'));
+        const bad = data.operations[data.first_bad];
+        note('called', data.micros[bad.from]);
+        note('words', describeOperation(data.first_bad).join(' '));
+        press('s');
+        note('suspect', view.chosen === data.first_bad && !element('chosen').hidden);
+        press('/');
+        element('search').value = 'newer';
+        press('Enter', element('search'));
+        note('found', data.operations[view.chosen].text);";
+    let Some(body) = read(&history, "", script, &[]) else { return };
+    contains(
+        &body,
+        &["data-run=\"TestFixtureStale3A (3A) · seed 1 · virtual clock\"", "data-suspect=\"true\""],
+    );
+    contains(&body, &["data-replay=\"make test-3A TEST=3A/TestFixtureStale3A SEED=1\"", "put('k', 'newer')"]);
+    expect(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
+    // The seconds are those of the trace.
+    let called = attribute(&body, "called");
+    let shown = logs(&lab, &trace, &["--list", "--topic=TEST"]);
+    contains(&shown, &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"]);
+    contains(&body, &[&format!("from {:.3} s to ", called.parse::<f64>().expect("microseconds") / 1e6)]);
+    // A reader who follows the link gets to a view, which exists, at this moment.
+    let link = attribute(&body, "link");
+    let (name, fragment) = link.split_at(link.find('#').expect("a moment"));
+    assert_eq!(name, "3A-TestFixtureStale3A-1.html");
+    let script = "
+        note('moment', element('moment').textContent);
+        note('back', element('history').hidden ? '' : element('history').getAttribute('href'));
+        press('Escape');
+        press('s');
+        note('suspect', element('what').textContent);";
+    let fragment = fragment.replace("&amp;", "&");
+    let Some(body) = read(&trace.with_file_name(name), &fragment, script, &[]) else { return };
+    let moment: f64 = fragment["#t=".len()..].split('&').next().expect("a number").parse().expect("seconds");
+    contains(
+        &body,
+        &[&format!("data-moment=\"At {moment:.3} s\""), "fits into no order: client 1, get('k') -&gt; 'old'"],
+    );
+    let back = attribute(&body, "back");
+    assert_eq!(back, format!("3A-TestFixtureStale3A-1-history.html#t={moment:.6}"));
+    let script = "note('cursor', moment(view.cursor));";
+    let Some(body) = read(&history, &back[back.find('#').expect("a moment")..], script, &[]) else { return };
+    let cursor: f64 = attribute(&body, "cursor").trim_end_matches(" s").parse().expect("seconds");
+    assert!((cursor - moment).abs() < 0.01, "{cursor} is not {moment}");
+}
+
+fn attribute(body: &str, name: &str) -> String {
+    let begin = format!("data-{name}=\"");
+    let at = body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
+    body[at..at + body[at..].find('"').expect("an end")].to_owned()
+}
+
+/// Goal: two minutes of elections that fail are a few lines, in the logs as on the page, and say how many they were. Method: five servers of
+/// which no majority can reach each other. Also: the keys, and five servers in a narrow window.
+#[test]
+fn two_minutes_of_failing_elections_are_a_few_lines() {
+    let lab = Lab::new();
+    let trace = failed(&lab, "TestFixtureNoMajority3A");
+    for more in [&["--list"][..], &["--list", "--messages"], &["--list", "--first-bad"]] {
+        let shown = logs(&lab, &trace, more);
+        assert!(shown.lines().count() < 500, "{} lines: {shown}", shown.lines().count());
+        contains(
+            &shown,
+            &[
+                "elections without a winner (candidates 0, 1, 4; terms ",
+                "entries appended by 3, none committed",
+            ],
+        );
+        contains(&shown, &["test took longer than 120 seconds"]);
+    }
+    assert!(logs(&lab, &trace, &["--list", "--messages", "--unfolded"]).lines().count() > 50_000);
+    let script = "
+        note('fold', view.fold);
+        fit();
+        draw();
+        note('folds', foldsDrawn.length);
+        note('visible', document.body.dataset.marksVisible);
+        const seen = [];
+        for (let more = 0; more < 6; more++) { press('j'); seen.push(view.lane === null ? '-' : data.lanes[view.lane].name); }
+        note('servers', seen.join(' '));
+        press('k');
+        press('p');
+        note('server', data.lanes[ev.lane[view.selected]].name);
+        press('p');
+        note('stays', data.lanes[ev.lane[view.selected]].name);
+        press('Escape');
+        press('/');
+        note('focus', document.activeElement.id);
+        element('search').value = 'votes for 1';
+        press('Enter', element('search'));
+        note('found', strings[ev.label[view.selected]]);
+        const first = view.selected;
+        press('Enter', element('search'));
+        note('further', view.selected > first);
+        element('search').value = 'line 7';
+        press('Enter', element('search'));
+        note('line', ev.line[view.selected]);
+        element('search').value = 'no such words';
+        press('Enter', element('search'));
+        note('missing', element('search').classList.contains('missing'));
+        press('s');
+        note('suspect', view.selected === data.failure);
+        note('fits', fits());";
+    let Some(body) = read(&view(&lab, &trace), "", script, &["--window-size=1000,900"]) else { return };
+    for shown in ["fold", "further", "missing", "suspect", "fits"] {
+        contains(&body, &[&format!("data-{shown}=\"true\"")]);
+    }
+    contains(
+        &body,
+        &["data-servers=\"0 1 2 3 4 -\"", "data-server=\"4\"", "data-stays=\"4\"", "data-focus=\"search\""],
+    );
+    contains(&body, &["data-found=\"votes for 1\"", "data-line=\"7\""]);
+    let visible: u64 = attribute(&body, "visible").parse().expect("a number");
+    assert!(visible < 200 && attribute(&body, "folds") != "0", "{body}");
+}
+
+/// Goal: where the system is dark, so are the pages; paper is white all the same, and one sheet is enough.
+#[test]
+fn dark_schemes_and_paper() {
+    let lab = Lab::new();
+    let trace = failed(&lab, "TestFixtureStale3A");
+    let script = "
+        const ground = () => getComputedStyle(document.body).backgroundColor;
+        note('scheme', `${ground()} ${colours.panel}`);
+        window.dispatchEvent(new Event('beforeprint'));
+        note('paper', colours.panel);
+        window.dispatchEvent(new Event('afterprint'));
+        note('after', colours.panel);
+        note('fits', fits());";
+    for page in [view(&lab, &trace), trace.with_file_name("3A-TestFixtureStale3A-1-history.html")] {
+        for (scheme, shown) in
+            [(DARK, "rgb(21, 24, 28) #1d2127"), ("--hide-scrollbars", "rgb(247, 247, 244) #ffffff")]
+        {
+            let Some(body) = read(&page, "", script, &[scheme, "--window-size=1000,900"]) else { return };
+            contains(
+                &body,
+                &[&format!("data-scheme=\"{shown}\""), "data-paper=\"#ffffff\"", "data-fits=\"true\""],
+            );
+            assert!(shown.ends_with(&attribute(&body, "after")), "{body}");
+        }
+        let sheet = page.with_extension("pdf");
+        let option = format!("--print-to-pdf={}", sheet.display());
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        if load(&page, folder.path(), &[FRAMES, DARK, &option]).is_none() {
+            return;
+        }
+        let paper = fs::read(&sheet).expect("what was printed");
+        assert!(text(&paper).contains("/Count 1\n"), "{} sheets", page.display());
+    }
+}

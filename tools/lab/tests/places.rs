@@ -1,0 +1,185 @@
+//! Where a run stands: a report names lines, those of the labs before all others, and they are right.
+//!
+//! Method: fixtures that hang or panic in every way. The lines are looked up in the sources, so that they may move.
+
+use std::{fs, path::Path, process::Command};
+
+use test_support::{Lab, contains, expect, text};
+
+/// `file:line` of the first line of this file that has `code` in it, after the line that has `after`.
+fn place(file: &str, after: &str, code: &str) -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
+    let source = fs::read_to_string(&path).expect("it is a file of the workspace");
+    let lines = source.lines().enumerate().skip_while(|(_, line)| !line.contains(after));
+    let found = lines.skip(1).find(|(_, line)| line.contains(code));
+    let (number, _) = found.unwrap_or_else(|| panic!("no `{code}` after `{after}` in {file}"));
+    format!("{file}:{}", number + 1)
+}
+
+const FIXTURES: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
+const RAFT_FIXTURES: &str = "tests/suites/raft-suite/src/fixtures.rs";
+const NODE: &str = "raft/src/node.rs";
+
+#[test]
+fn an_endless_loop_and_a_lock_taken_twice_are_found_at_their_lines() {
+    for (fixture, function, code) in [
+        ("TestFixtureDeadlock", "async fn deadlock", "drop(lock.lock())"),
+        ("TestFixtureGrind", "async fn grind", "vec![0u8"),
+    ] {
+        let text = expect(1, &["test", fixture, "--timeout", "1"]);
+        let place = place(FIXTURES, function, code);
+        contains(
+            &text,
+            &[
+                &format!("    {place}: time stands still at 0.000 s: "),
+                &format!("the test's thread was at {place}"),
+            ],
+        );
+    }
+}
+
+#[test]
+fn a_thread_that_was_put_to_sleep_gets_advice_on_how_a_task_waits() {
+    let text = expect(1, &["test", "TestFixtureSleep", "--timeout", "1"]);
+    let place = place(FIXTURES, "async fn sleep", "std::thread::sleep");
+    contains(
+        &text,
+        &[&format!("    the test's thread was at {place}"), "    it sleeps in std::thread::sleep: "],
+    );
+    assert!(!expect(1, &["test", "TestFixtureDeadlock", "--timeout", "1"]).contains("std::thread::sleep"));
+}
+
+#[test]
+fn a_test_beyond_its_time_is_found_at_its_line_and_so_are_the_servers() {
+    let text = expect(1, &["test", "TestFixtureNoAnswer2A"]);
+    let test = place(RAFT_FIXTURES, "async fn no_answer_2a", "answer.await");
+    contains(
+        &text,
+        &[
+            &format!("    {test}: test took longer than 120 seconds"),
+            &format!("    the test waits at {test}"),
+        ],
+    );
+    let tick = place(NODE, "async fn tick_forever", "tokio::select!");
+    let apply = place(NODE, "async fn apply_forever", "self.applier.notified().await");
+    contains(&text, &[&format!("    server 0, server 1, server 2 wait at {tick}\n")]);
+    contains(&text, &[&format!("    server 0, server 1, server 2 wait at {apply}\n")]);
+}
+
+#[test]
+fn a_server_that_waits_for_its_service_is_found_there() {
+    let text = expect(1, &["test", "TestFixtureNobodyApplies2B"]);
+    let send = place("raft/given/apply.rs", "pub async fn taken", "self.shared.taken.notified().await");
+    contains(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
+}
+
+/// Goal: a student need not start tasks in a way of ours. Method: a task for each of tokio's ways, which waits at a line of its own.
+#[test]
+fn a_task_is_found_however_it_was_started() {
+    let text = expect(1, &["test", "TestFixtureTasks"]);
+    for code in ["spawned.notified()", "of_module.notified()", "in_set.notified()", "tokio::select!"] {
+        let place = place(FIXTURES, "async fn tasks_that_wait", code);
+        contains(&text, &[&format!("    server 3 waits at {place}")]);
+    }
+    let test = place(FIXTURES, "async fn tasks_that_wait", "set.join_next()");
+    contains(&text, &[&format!("    the test waits at {test}")]);
+}
+
+#[test]
+fn what_never_wakes_anybody_is_called_that() {
+    contains(
+        &expect(1, &["test", "TestFixtureHang"]),
+        &["    the test waits for something that never wakes anybody\n"],
+    );
+}
+
+#[test]
+fn a_panic_in_a_given_crate_names_its_caller() {
+    let caller = place(FIXTURES, "async fn panic_in_body", "net.make_end(\"twice\")");
+    let next = caller.rsplit_once(':').and_then(|(file, line)| Some((file, line.parse::<u32>().ok()? + 1)));
+    let (file, line) = next.expect("a file and a line");
+    contains(&expect(1, &["test", "TestFixturePanic"]), &[&format!("    called from {file}:{line}")]);
+}
+
+#[test]
+fn a_panic_over_a_request_names_the_line_that_sent_it() {
+    let text = expect(1, &["test", "TestFixtureNoService2A"]);
+    let sent = place(NODE, "async fn send_request_vote", ".request_vote(context::current(), args).await");
+    contains(
+        &text,
+        &[": labrpc: unknown service RaftService", &format!("    the request was sent at {sent}")],
+    );
+}
+
+#[test]
+fn the_whole_stack_is_there_for_who_asks() {
+    let lab = Lab::new();
+    let run = |value: &str| {
+        let mut command = lab.command(&["test", "TestFixturePanic"]);
+        text(&command.env("RUST_BACKTRACE", value).output().expect("lab can be started").stdout)
+    };
+    contains(
+        &run("full"),
+        &["stack of that panic:\n", "Network::make_end", "/library/core/src/panicking.rs:"],
+    );
+    // Many have this one set all the time.
+    let (usual, without) = (run("1"), run("0"));
+    contains(&usual, &["    called from ", "    the whole stack: RUST_BACKTRACE=full\n"]);
+    assert!(usual.lines().nth(2).is_some_and(|line| line.starts_with("--- FAIL")), "{usual}");
+    assert!(!usual.contains("panicking.rs") && !without.contains("stack"), "{usual}{without}");
+}
+
+#[test]
+fn a_server_that_never_reports_anything_is_not_called_busy() {
+    let text = expect(1, &["test", "TestFixtureNoStatus2A"]);
+    contains(&text, &["    server 0: state unknown without the optional status() [disconnected]\n"]);
+    assert!(!text.contains("busy"), "{text}");
+}
+
+/// Goal: what a solution need not have is no failure where it is missing, and nobody takes it for tested. Method: a test that needs `status()`.
+#[test]
+fn what_is_optional_and_absent_is_skipped_and_said() {
+    let text = expect(0, &["test", "TestFixtureSkipped2A", "--seed", "1"]);
+    contains(
+        &text,
+        &[
+            "... Skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n",
+            "SKIP\t6.824/raft\t",
+            "runs: 0 passed, 0 failed, 1 skipped\n",
+        ],
+    );
+    assert!(!text.contains("PASS"), "{text}");
+    let both = expect(0, &["test", "TestFixtureSkipped2A", "TestInitialElection2A"]);
+    contains(&both, &["PASS\nok", "runs: 1 passed, 0 failed, 1 skipped\n"]);
+    let many = expect(0, &["test", "TestFixtureSkipped2A", "--runs", "3"]);
+    contains(
+        &many,
+        &[
+            "skipped: this test needs the optional method Raft::status()",
+            "runs: 0 passed, 0 failed, 3 skipped\n",
+        ],
+    );
+    assert!(!many.contains("confidence"), "{many}");
+    let lines = expect(0, &["test", "TestFixtureSkipped2A", "--format", "jsonl"]);
+    contains(&lines, &[r#""skipped":"this test needs the optional method Raft::status()"#, r#""skipped":1"#]);
+}
+
+/// Goal: nobody takes half a trace for the whole. Method: a disk that has room for its beginning.
+#[test]
+fn events_that_are_not_all_kept_are_reported() {
+    let lab = Lab::new();
+    let folder = lab.folder.path().join("lab");
+    fs::create_dir(&folder).expect("it is ours");
+    let mut command = Command::new("unshare");
+    command.args(["--mount", "sh", "-c", "mount -t tmpfs -o size=64k tmpfs \"$0\" && exec \"$@\""]);
+    command.arg(&folder).arg(test_support::lab()).args(["test", "TestFixtureStorm", "--seed=1"]);
+    let output = command.current_dir(lab.folder.path()).env("TMPDIR", lab.folder.path()).output();
+    let printed = output.map(|output| text(&output.stdout)).unwrap_or_default();
+    if printed.is_empty() {
+        return eprintln!("SKIPPED: only root can make a disk that is full");
+    }
+    contains(
+        &printed,
+        &["a storm of messages", "its events are not all kept, the last ones are missing: No space left"],
+    );
+}

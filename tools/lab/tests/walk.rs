@@ -1,0 +1,216 @@
+//! The way from a red test to its cause, as README's *When a test fails* has it, walked once for each kind of failure: one planted fault each, every command
+//! that is printed on the way run as it stands, and no more than four of them until the sentence that names the cause.
+//!
+//! A change of wording, or of a field's name, that breaks this way is red here and nowhere else.
+
+use std::{
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use test_support::{contains, text};
+
+/// Where students type.
+fn workspace() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../..")
+        .canonicalize()
+        .expect("the crate is in its workspace")
+}
+
+/// Types a line, and returns whether it ended well and what there was to read.
+fn typed(line: &str) -> (bool, String) {
+    let mut command = Command::new("sh");
+    command.args(["-c", line]).current_dir(workspace());
+    for name in ["LAB_SEED", "LAB_RUNS", "LAB_JOBS", "LAB_CLOCK", "RUST_BACKTRACE", "MAKEFLAGS", "MAKELEVEL"]
+    {
+        command.env_remove(name);
+    }
+    // What hangs need not hang for twenty seconds here.
+    command.env("LAB_TIME_LIMIT", "4");
+    let output = command.output().expect("there is a shell");
+    (output.status.success(), text(&output.stdout) + &text(&output.stderr))
+}
+
+/// What follows `name: ` in a report.
+fn after<'a>(report: &'a str, name: &str) -> Option<&'a str> {
+    report.lines().find_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix(": "))
+}
+
+/// What is known of a planted fault.
+struct Fault {
+    part: &'static str,
+    test: &'static str,
+    /// What the first screen must say, whatever else.
+    first: &'static [&'static str],
+    /// What must be read after at most four commands.
+    cause: &'static [&'static str],
+}
+
+/// Walks the way. The reports of all commands, one behind the other, must name the cause.
+fn walk(fault: &Fault) {
+    let Fault { part, test, first, cause } = fault;
+    // 1. It fails, and prints the line that replays it.
+    let (passed, report) = typed(&format!("make test-{part} TEST={test} SEED=1"));
+    assert!(!passed, "{report}");
+    contains(&report, first);
+    let mut read = report.clone();
+    // 2. The same run again: the same words but for wall times.
+    let replay = after(&report, "replay").unwrap_or_else(|| panic!("no line replays it:\n{report}"));
+    let (passed, again) = typed(replay);
+    assert!(!passed, "{again}");
+    contains(&again, first);
+    // 3. What the run has left, and the first event that is wrong by itself.
+    if let Some(events) = after(&report, "events").filter(|events| !events.starts_with("not kept")) {
+        // It ends with 1 if something is wrong, as grep would with 0.
+        let (_, printed) = typed(&format!("make logs FILE={events} ARGS=--first-bad"));
+        contains(&printed, &[">>> "]);
+        read += &printed;
+        let (drawn, printed) = typed(&format!("make view FILE={events}"));
+        assert!(drawn, "{printed}");
+    }
+    contains(&read, cause);
+    // A debugger would wait for somebody to type; that it can be built is what counts.
+    if let Some(debug) = after(&report, "debug") {
+        let (_, printed) = typed(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
+        contains(&printed, &["debug", test]);
+    }
+}
+
+#[test]
+fn a_failed_check() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixtureCheck",
+        first: &[
+            "tests/suites/ground-suite/src/sim/fixtures.rs:",
+            "one is not two",
+            "checking that one is two",
+        ],
+        cause: &[">>> here the test noticed: one is not two (line 3)"],
+    });
+}
+
+#[test]
+fn a_broken_invariant() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixturePromise",
+        first: &["Election Safety (Figure 3, §5.2): ", "servers 0 and 1", "term 3"],
+        cause: &["Election Safety (Figure 3, §5.2): "],
+    });
+}
+
+#[test]
+fn a_panic_in_a_task() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixtureTaskPanic",
+        first: &["kind: panic", "unknown service string"],
+        cause: &["tests/suites/ground-suite/src/sim/fixtures.rs:"],
+    });
+}
+
+#[test]
+fn a_panic_in_a_given_crate() {
+    walk(&Fault {
+        part: "2A",
+        test: "TestFixtureNoService2A",
+        first: &["labrpc/src/call.rs:", "unknown service RaftService"],
+        cause: &["the request was sent at raft/src/node.rs:"],
+    });
+}
+
+#[test]
+fn a_wait_for_what_never_comes() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixtureHang",
+        first: &["every task waits for something that never comes", "kind: deadlock"],
+        cause: &["waiting for an event that never comes at tests/suites/ground-suite/src/sim/fixtures.rs:"],
+    });
+}
+
+#[test]
+fn a_lock_that_is_taken_twice() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixtureDeadlock",
+        first: &["kind: hang", "taking a lock twice"],
+        cause: &["the test's thread was at tests/suites/ground-suite/src/sim/fixtures.rs:"],
+    });
+}
+
+#[test]
+fn an_endless_loop() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixtureSpin",
+        first: &["kind: hang", "counting to infinity"],
+        cause: &["the test's thread was at tests/suites/ground-suite/src/sim/fixtures.rs:"],
+    });
+}
+
+#[test]
+fn a_history_that_is_not_linearizable() {
+    walk(&Fault {
+        part: "3A",
+        test: "TestFixtureStale3A",
+        first: &["history is not linearizable", "wrote history visualization to "],
+        // What it should have seen, and the moment itself, not the end of the test.
+        cause: &[
+            "written last before that call: client 0, put('k', 'new'), answered at 0.",
+            ">>> fits into no order: client 1, get('k') -> 'old' (line ",
+            "CLIENT client 1 is answered: get('k')",
+        ],
+    });
+}
+
+#[test]
+fn beyond_two_minutes() {
+    walk(&Fault {
+        part: "3A",
+        test: "TestFixtureNoMajority3A",
+        first: &["test took longer than 120 seconds", "kind: time limit"],
+        cause: &["elections without a winner", "entries appended by 3, none committed"],
+    });
+}
+
+#[test]
+fn a_storm_of_messages() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixtureStorm",
+        first: &["a storm of messages: 20000 requests within one millisecond", "kind: storm of messages"],
+        cause: &[
+            "90 % of them string of server 2",
+            "the last of them was sent at tests/suites/ground-suite/src/sim/fixtures.rs:",
+        ],
+    });
+}
+
+#[test]
+fn code_that_is_too_slow() {
+    walk(&Fault {
+        part: "sim",
+        test: "TestFixtureWork",
+        first: &["too slow: 4 s of processor time for ", "kind: too slow"],
+        cause: &["most often it was at tests/suites/ground-suite/src/sim/fixtures.rs:"],
+    });
+}
+
+/// Not the student's fault: exit code 5, what was missing, and the command that fixes it, which is then typed as printed.
+#[test]
+fn a_fault_of_the_machine() {
+    // Built before anything is taken away.
+    let (passed, printed) = typed("make test-sim TEST=TestCarelessCode SEED=1");
+    assert!(passed, "{printed}");
+    let lab = test_support::lab().display().to_string();
+    let short = format!("ulimit -S -n 9; '{lab}' test TestCarelessCode --seed 1 --clock real --jobs 1");
+    let (passed, printed) = typed(&format!("{short}; test $? -eq 5 && exit 5"));
+    assert!(!passed, "{printed}");
+    contains(&printed, &["the machine lacks open files: ", "fix: "]);
+    let fix = after(&printed, "fix").unwrap_or_else(|| panic!("nothing fixes it:\n{printed}"));
+    let (passed, printed) = typed(&short.replace("; '", &format!("; {fix}; '")));
+    assert!(passed, "{fix}: {printed}");
+}

@@ -1,0 +1,55 @@
+//! The page's scripts, as TypeScript reads them.
+//!
+//! Goal: a name that is nowhere, a field that no run has, or a text in the place of a number is found here, and not by a reader who clicks. Method: `tsc --checkJs`, of
+//! one version, which npm brings. Where there is no npm, the test says so on stderr and checks nothing.
+
+use std::{
+    env, fs,
+    io::Write,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use test_support::text;
+
+const TYPESCRIPT: &str = "typescript@5.9.3";
+
+/// The scripts are one, put together in this order: those of the diagram, and those of the stage.
+const FOLDERS: [&str; 2] = ["../../tests/framework/trace/src/diagram", "src/page"];
+
+#[test]
+fn scripts_keep_to_their_types() {
+    let Some(compiler) = compiler() else { return };
+    let mut check = Command::new(compiler);
+    check.args(["--noEmit", "--allowJs", "--checkJs", "--pretty", "false"]);
+    check.args(["--target", "es2023", "--lib", "es2023,dom,dom.iterable"]);
+    for folder in FOLDERS {
+        let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).expect("it is there");
+        let files = files.map(|file| file.expect("it is there").path());
+        check.args(files.filter(|file| file.extension().is_some_and(|kind| kind == "js")));
+    }
+    let output = check.output().expect("node is where npm is");
+    assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
+}
+
+/// TypeScript in cargo's folder for tests; npm brings it once.
+fn compiler() -> Option<PathBuf> {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(TYPESCRIPT);
+    let program = folder.join("node_modules/.bin/tsc");
+    if program.exists() {
+        return Some(program);
+    }
+    fs::create_dir_all(&folder).expect("cargo has a folder for tests");
+    let mut npm = Command::new("npm");
+    npm.args(["install", "--no-audit", "--no-fund", "--ignore-scripts", TYPESCRIPT]).current_dir(&folder);
+    let missing = match npm.output() {
+        Ok(output) if output.status.success() => return Some(program),
+        Ok(output) => text(&output.stderr),
+        Err(error) => error.to_string(),
+    };
+    // Who works without a network has no TypeScript; where changes are checked, it must be found if npm is there.
+    assert!(env::var_os("CI").is_none() || missing.contains("os error 2"), "{missing}");
+    // Not `eprintln`: the test runner would keep it to itself.
+    writeln!(std::io::stderr(), "SKIPPED: no {TYPESCRIPT} from npm: {missing}").expect("stderr");
+    None
+}

@@ -1,0 +1,38 @@
+//! Phones: what a mouse does on the page, fingers do.
+
+use test_support::{Served, Stage};
+
+use crate::drag_arrival;
+
+/// Goal: who holds a phone can crash the leader, come near, look around, and put off a message. Method: fingers only.
+#[test]
+fn fingers_are_enough() {
+    let served = Served::new(&["2A"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    stage.stands_still();
+    stage.visit.tap(".server.leader");
+    stage.visit.wait_for("!acts.hidden");
+    stage.visit.tap("#acts button");
+    stage.visit.wait_for("tries.length === 2 && latest(order.lines).text.endsWith(': crash')");
+    stage.visit.tap("#undo");
+    stage.visit.wait_for("current === 0");
+
+    let place = stage.visit.ask("(() => { const box = canvas.getBoundingClientRect(); return [x(view.cursor) + box.x, box.y + 60]; })()");
+    let [x, y] = [0, 1].map(|at| place[at].as_f64().expect("a number"));
+    let scale = |stage: &mut Stage| stage.visit.ask("view.scale").as_f64().expect("a number");
+    let far = scale(&mut stage);
+    // Until a message is long enough to be taken hold of.
+    for _ in 0..4 {
+        stage.visit.touch(&[[(x - 15.0, y), (x - 60.0, y)], [(x + 15.0, y), (x + 60.0, y)]]);
+    }
+    let near = scale(&mut stage);
+    assert!((near / far / 256.0 - 1.0).abs() < 0.01, "four times as near, four times: {far} to {near}");
+
+    let left = stage.visit.ask("view.left").as_f64().expect("a number");
+    // Where no arrow ends.
+    stage.visit.touch(&[[(x, y - 50.0), (x - 50.0, y - 50.0)]]);
+    let moved = stage.visit.ask("view.left").as_f64().expect("a number") - left;
+    assert!((moved * near - 50.0).abs() < 1.0, "the diagram follows the finger: {} pixels", moved * near);
+    drag_arrival(&mut stage, |visit, from, to| visit.touch(&[[from, to]]));
+    stage.is_well();
+}

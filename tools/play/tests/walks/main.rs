@@ -1,0 +1,272 @@
+//! The stage as people use it, in a real browser. Where none is installed, the tests say so on stderr and show nothing.
+//!
+//! Method: `lab play` serves the page, a browser opens it, and a mouse clicks on what is seen there. Nothing waits for a time: only for what the page shows.
+//! What needs a solution with a bug in it is in `make check-zoo`, and source files are edited in a blank handout, by `make check-handout`.
+
+mod file;
+mod fingers;
+
+use std::{
+    io::{BufRead, BufReader, Read, Write},
+    net::TcpStream,
+    process::{Command, Stdio},
+};
+
+use test_support::{Served, Stage, Visit, figure_8, on_each};
+use serde_json::Value;
+
+/// Goal: a script may read the address and close the pipe, and the page is served all the same. Method: nothing is written after that line, so nothing can fail.
+#[test]
+fn the_address_is_all_that_is_printed() {
+    let mut command = Command::new(test_support::lab());
+    command.args(["play", "--no-browser", "2A"]).stdout(Stdio::piped());
+    let mut program = command.spawn().expect("lab can be started");
+    let (mut said, mut address) =
+        (BufReader::new(program.stdout.take().expect("it was asked for")), String::new());
+    said.read_line(&mut address).expect("it says where it is");
+    let (host, path) =
+        address.trim().strip_prefix("http://").and_then(|rest| rest.split_once('/')).expect("an address");
+    let mut page = TcpStream::connect(host).expect("it listens");
+    write!(page, "GET /{path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n").expect("it listens");
+    let mut answer = String::new();
+    page.read_to_string(&mut answer).expect("it answers");
+    assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
+    program.kill().expect("a child of ours");
+    program.wait().expect("a child of ours");
+    let mut rest = String::new();
+    said.read_to_string(&mut rest).expect("the pipe is closed");
+    assert_eq!(rest, "");
+}
+
+/// Goal: a user who has read nothing gets with two clicks from `make play-2A` to a dead leader and another one that leads; and back with one.
+#[test]
+fn two_clicks_to_another_leader() {
+    let served = Served::new(&["2A"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    let first = stage.leader();
+    stage.visit.click(".server.leader");
+    stage.visit.click("#acts button");
+    let leader = "document.querySelector('.server.leader')?.dataset.server";
+    stage.visit.wait_for(&format!("({leader} ?? '{first}') !== '{first}'"));
+    assert!(stage.holds(&format!("document.querySelector(`[data-server='{first}'].down`)")));
+    assert_eq!(stage.visit.ask("document.querySelectorAll('#lines li').length"), 1);
+    stage.visit.click("#undo");
+    stage.visit.wait_for(&format!("{leader} === '{first}' && !document.querySelector('#lines li')"));
+}
+
+/// Goal: in every part, a person can lose a message, crash a leader and see another one, go back, and take another branch from there. Method: one page after
+/// the other, in one browser.
+#[test]
+fn lab_2_can_be_steered() {
+    on_each(&["2A", "2B", "2C", "2D"], steer);
+}
+
+/// Goal and method: as for Lab 2.
+#[test]
+fn labs_3_and_4_can_be_steered() {
+    on_each(&["3A", "3B", "4A", "4B"], steer);
+}
+
+fn steer(stage: &mut Stage, part: &str) {
+    assert_eq!(stage.visit.ask("answer.failure"), Value::Null, "{part}");
+    assert_eq!(
+        stage.visit.ask("answer.never.join()"),
+        "",
+        "{part}: all that the first schedule lists comes about"
+    );
+    // Where several meet, the last one lies on top.
+    let last = ".message:last-child";
+    let name = stage.visit.ask(&format!("document.querySelector('{last}').dataset.message"));
+    let name = name.as_str().expect("it has a name").to_owned();
+    stage.does(last, ": lost");
+    let last = "document.querySelector('#lines li:last-child input[type=text]').value";
+    assert_eq!(stage.visit.ask(last), format!("{name}: lost"), "{part}");
+    assert!(stage.holds("messages.why.some((why) => strings[why] === 'request lost')"), "{part}");
+    let leader = stage.leader();
+    stage.server(&leader, ": crash");
+    stage.steps_until(&format!("document.querySelector(`[data-server='{leader}'].down`)"));
+    let group = format!("data.lanes.find((lane) => lane.name === '{leader}').group");
+    stage.clicks_until("#election", &format!(
+        "data.lanes.some((lane, at) => lane.group === {group} && lane.kind === 'server' && serverAt(at, stage.now).role === 'leader')"
+    ));
+    stage.visit.click("#undo");
+    stage.visit.wait_for("current === 1");
+    assert_eq!(stage.visit.ask(last), format!("{name}: lost"), "{part}: only the crash is taken back");
+    stage.visit.click("#undo");
+    stage.visit.wait_for("current === 0");
+    stage.server(&leader, ": cut");
+    assert_eq!(
+        stage.visit.ask("tries.map((one) => one.parent).join()"),
+        "-1,0,1,0",
+        "{part}: another branch"
+    );
+}
+
+/// Goal: clients of each lab are answered, and the stage shows it. Method: the end of the first schedule.
+#[test]
+fn clients_are_answered() {
+    on_each(&["2B", "3A"], |stage, part| {
+        let is_seen = match part {
+            "2B" => "logsAt.some((list) => latest(list)?.length > 0)",
+            _ => "clients.textContent.includes('✓')",
+        };
+        stage.visit.ask("goToMoment(end.plain)");
+        assert!(stage.holds(is_seen), "{part}");
+        assert!(!stage.holds("operations.some((operation) => operation.to === null)"), "{part}");
+    });
+}
+
+/// Goal: a failed run of the debugging page is on the stage as its report says, and shows its cause: no majority can meet. Method: the search for `partition`;
+/// of the two events that it finds, the second one cuts the last links.
+#[test]
+fn a_failed_run_shows_its_cause() {
+    let served = Served::new(&["TestFixtureNoMajority3A", "--seed=1"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    assert_eq!(stage.text("#outcome"), "✕ test took longer than 120 seconds");
+    assert!(stage.holds("strings[ev.name[nextAfter(stage.now) - 1]] === 'failure'"));
+    stage.visit.press("/");
+    stage.visit.write("partition");
+    stage.visit.press("Enter");
+    stage.visit.press("Enter");
+    assert_eq!(stage.visit.ask("document.querySelectorAll('.link.cut').length"), 8);
+    assert_eq!(stage.visit.ask("document.querySelectorAll('.link:not(.cut)[data-link]').length"), 2);
+    // In Lab 4B: shards that never arrive, because the group that has them has lost its majority.
+    let served = Served::new(&["TestFixtureStuckShard4B", "--seed=1"]);
+    stage.go(&served.address);
+    assert_eq!(stage.text("#outcome"), "✕ get('0') has no answer after 3 s");
+    let cut = "[...document.querySelectorAll('.server.cut')].map((one) => one.dataset.server).join()";
+    assert_eq!(stage.visit.ask(cut), "server-100-0,server-100-1");
+    assert_eq!(stage.visit.ask("document.querySelectorAll('#shards .entry:not(.committed)').length"), 10);
+}
+
+/// Goal: who asks for something can write it, and a key means its letter there. Method: the field for commands, and Enter.
+#[test]
+fn a_command_can_be_written() {
+    let served = Served::new(&["3A"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    stage.stands_still();
+    stage.visit.ask("element('call').select()");
+    stage.visit.write("append x 12");
+    stage.visit.press("Enter");
+    stage.visit.wait_for("tries.length === 2");
+    assert!(stage.holds("latest(order.lines).text.endsWith(': calls append x 12')"));
+    stage.visit.ask("goToMoment(end.plain)");
+    assert!(stage.holds("operations.length === 4 && operations.every((one) => one.to !== null)"));
+}
+
+/// Goal: a fault that breaks something is looked for from the moment on that is shown, and becomes a branch like any other. Method: a counter that one lost
+/// answer deceives; the answer to its first call has arrived already.
+#[test]
+fn a_fault_is_found_from_here() {
+    let served = Served::new(&["TestWorldCounter", "--seed=1"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    stage.stands_still();
+    stage.visit.ask("goToMoment(plain[messages.back[0]])");
+    stage.visit.click("#find");
+    stage.visit.wait_for("tries.length === 2 && !finding");
+    assert!(stage.holds("latest(order.lines).text === 'reply to add 2 from client to counter: lost'"));
+    assert_eq!(stage.text("#outcome"), "✕ 2 times asked to add, and it counts 3");
+    assert!(stage.holds("tries[1].parent === 0 && finder.disabled"), "what is broken need not be searched");
+    stage.is_well();
+}
+
+/// Goal: in every lab, a search that finds nothing says how much it has tried. Method: our own solutions, from shortly before the end on.
+#[test]
+fn a_search_says_what_it_has_tried() {
+    on_each(&["2A", "2C", "3A", "4A", "4B"], |stage, part| {
+        stage.visit.ask("goToMoment(end.plain - 50000)");
+        stage.visit.click("#find");
+        stage.visit.wait_for("!finding && searched.textContent");
+        let printed = stage.text("#searched");
+        assert!(
+            printed.contains(" schedules ") && printed.ends_with("none breaks an invariant."),
+            "{part}: {printed}"
+        );
+        assert!(stage.holds("tries.length === 1"), "{part}");
+        stage.is_well();
+    });
+}
+
+/// Goal: nobody searches on for a reader who has seen enough, or has gone. Method: a click, the page loaded again, and Ctrl-C, each while a search stands still.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_search_ends_with_who_wants_it() {
+    let served = Served::new(&["4B"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    stage.stands_still();
+    stage.visit.click("#find");
+    let processes = served.hold_search();
+    stage.visit.click("#find");
+    stage.visit.wait_for("!finding && searched.textContent.startsWith('Stopped after ')");
+    test_support::all_end(&processes);
+
+    stage.visit.click("#find");
+    let processes = served.hold_search();
+    stage.go(&served.address);
+    test_support::all_end(&processes);
+
+    stage.visit.click("#find");
+    let processes = served.hold_search();
+    drop(served);
+    test_support::all_end(&processes);
+}
+
+/// Goal: a message can be put off by its arrow, and two branches can be compared. Method: the mouse takes the end of an arrow to the right.
+#[test]
+fn an_arrival_is_dragged_and_branches_are_compared() {
+    let served = Served::new(&["2A"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    stage.stands_still();
+    // Until a message is long enough to be taken hold of.
+    (0..12).for_each(|_| stage.visit.press("+"));
+    drag_arrival(&mut stage, Visit::drag);
+    stage.visit.click("#tries li:first-child button[title^=From]");
+    stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
+    assert!(stage.holds("view.parted === stage.now"), "the stage shows the moment at which they part");
+}
+
+/// Takes the end of an arrow 60 pixels to the right: that is a line of the schedule.
+fn drag_arrival(stage: &mut Stage, drag: impl Fn(&mut Visit, (f64, f64), (f64, f64))) {
+    let arrow =
+        "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > HOLD && one.x1 < view.width - 100)";
+    stage.visit.wait_for(&format!("!waiting && {arrow}"));
+    let place = stage.visit.ask(&format!(
+        "(() => {{ const box = canvas.getBoundingClientRect(), one = {arrow}; return [box.x + one.x1, box.y + one.y1]; }})()"
+    ));
+    let [x, y] = [0, 1].map(|at| place[at].as_f64().expect("a number"));
+    drag(&mut stage.visit, (x, y), (x + 60.0, y));
+    stage.visit.wait_for("/: waits [1-9]\\d* ms$/.test(order.lines[0]?.text)");
+    assert!(stage.holds("!answer.never.length"));
+}
+
+/// Goal: Figure 8 of the paper can be played from nothing by clicks, and our own leader commits no entry of an older term by counting.
+#[test]
+fn figure_8_is_played_by_clicks() {
+    let served = Served::new(&["2A"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    assert_eq!(figure_8(&mut stage), "✓ no invariant is broken");
+}
+
+/// Goal: who has no mouse can do the same. Method: Tab to the leader, Enter, arrows, Enter; `u` takes it back.
+#[test]
+fn a_keyboard_is_enough() {
+    let served = Served::new(&["2A"]);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    stage.stands_still();
+    let is_leader = "document.activeElement.matches('.server.leader')";
+    for _ in 0..100 {
+        if stage.holds(is_leader) {
+            break;
+        }
+        stage.visit.press("Tab");
+    }
+    assert!(stage.holds(is_leader), "Tab gets there");
+    for key in ["Enter", "ArrowDown", "Enter"] {
+        stage.visit.press(key);
+    }
+    stage.visit.wait_for("tries.length === 2");
+    assert!(stage.holds("order.lines[0].text.endsWith(': crash for 500 ms')"));
+    assert!(stage.holds(is_leader), "one can go on from there");
+    stage.visit.press("u");
+    stage.visit.wait_for("current === 0 && order.lines.length === 0");
+}

@@ -1,0 +1,251 @@
+//! `lab explore` and `lab shrink` as their users call them, on bounded scenarios whose bugs are known.
+
+use std::{fs, time::Duration};
+
+use protocol::Start;
+use test_support::{Lab, contains, refused, saved, text};
+use runner::suites;
+use search::{Search, Wanted};
+
+/// Runs `lab`, checks how it ends, and returns all that it has printed.
+#[track_caller]
+fn output_of(lab: &Lab, code: i32, arguments: &[&str]) -> String {
+    let output = lab.run(arguments);
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{printed}");
+    printed
+}
+
+/// The words in front of a file's name in a line of a report.
+#[track_caller]
+fn file(printed: &str, before: &str) -> String {
+    let line = printed.lines().find_map(|line| line.trim().strip_prefix(before));
+    line.unwrap_or_else(|| panic!("no `{before}` in:\n{printed}")).to_owned()
+}
+
+/// Goal: the smallest schedule that breaks something is found, reported, and can be played. Method: a counter that one lost answer deceives.
+#[test]
+fn one_fault_is_found_and_can_be_played_again() {
+    let lab = Lab::new();
+    let report = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
+    contains(
+        &report,
+        &[
+            "1 decision",
+            "2 times asked to add, and it counts 3",
+            "      reply to add 1 from client to counter: lost\n",
+        ],
+    );
+    contains(
+        &report,
+        &[
+            "the answer to Add from client to counter is lost",
+            "TEST=TestWorldCounter SEED=1 ARGS='--schedule ",
+        ],
+    );
+    let schedule = file(&report, "schedule: ");
+    let played = output_of(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
+    contains(&played, &["it counts 3", "SEED=1 ARGS='--schedule "]);
+    let edited = "# mine\n";
+    fs::write(&schedule, edited).expect("it can be written");
+    let again = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1"]);
+    let (_, spared) = again.split_once("was edited, and is now ").expect("it says so");
+    let spared = spared.lines().next().expect("a name");
+    assert_eq!(fs::read_to_string(lab.folder.path().join(spared)).expect("it is there"), edited);
+    let trace = fs::read_to_string(file(&report, "events: ")).expect("it is there");
+    contains(trace.lines().next().unwrap_or_default(), &["\"reply to add 1 from client to counter: lost\""]);
+    let json = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1", "--json"]);
+    contains(&json, &["\"headline\":", "\"story\":[", "\"without_accidents\":", "\"sentence\":\"\""]);
+}
+
+/// Goal: a schedule is a file that people write. Method: another decision does no harm, one that never comes about is named, and a slip is refused.
+#[test]
+fn a_schedule_can_be_written_by_hand() {
+    let lab = Lab::new();
+    let file = lab.folder.path().join("by-hand");
+    let file = file.to_str().expect("a plain name");
+    let play = ["test", "TestWorldCounter", "--seed=1", "--schedule", file];
+    fs::write(file, "# harmless\nadd 1 from client to counter: lost\nadd 9 from client to counter: lost\n")
+        .expect("it can be written");
+    let passed = output_of(&lab, 0, &play);
+    contains(&passed, &["of the schedule, this never came about: add 9 from client to counter: lost"]);
+    assert!(!passed.contains("add 1 from"), "{passed}");
+    fs::write(file, "add 1 from client to counter: eaten").expect("it can be written");
+    contains(
+        &refused(2, &play),
+        &["by-hand cannot be read: line 1: `eaten` cannot happen; there are: `lost`"],
+    );
+    contains(
+        &refused(2, &["test", "TestWorldCounter", "--schedule", "nowhere"]),
+        &["nowhere cannot be read"],
+    );
+    contains(
+        &refused(2, &[&play[..], &["--clock", "real"]].concat()),
+        &["--schedule needs the virtual clock"],
+    );
+}
+
+/// Goal: the first decision counts like the others, however an editor saves the file. Method: each form must break what one lost answer breaks.
+#[test]
+fn a_schedule_is_read_however_it_is_saved() {
+    let lab = Lab::new();
+    let file = lab.folder.path().join("by-hand");
+    let play = ["test", "TestWorldCounter", "--seed=1", "--schedule", file.to_str().expect("a plain name")];
+    for (form, bytes) in saved("reply to add 1 from client to counter: Lost\n# that is all\n") {
+        fs::write(&file, bytes).expect("it can be written");
+        let played = output_of(&lab, 1, &play);
+        assert!(played.contains("it counts 3") && !played.contains("never came about"), "{form}: {played}");
+    }
+    fs::write(&file, vec![b'#'; 64_000_001]).expect("it can be written");
+    contains(&refused(2, &play), &["by-hand cannot be read: larger than the limit of 64 MB"]);
+}
+
+/// Goal: fewest faults first, and all of them. Method: a client that only two losses of a certain kind deceive, asked with one and with two.
+#[test]
+fn two_faults_are_found_where_one_is_not_enough() {
+    let lab = Lab::new();
+    let all = output_of(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
+    // Three calls; of each the request is lost, late or doubled, soon or late, and the answer lost or late.
+    contains(
+        &all,
+        &["TestWorldPatience: all 19 schedules with at most 1 fault tried, none breaks an invariant"],
+    );
+    let report = output_of(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
+    contains(&report, &["2 decisions", "both answers are missing after the first"]);
+}
+
+/// Goal: servers crash in a search, if their solution saves, and are cut off in any case. Method: moments with each kind of fault; of a crash there is a short one and
+/// a long one.
+#[test]
+fn servers_crash_and_are_cut_off() {
+    let all = output_of(&Lab::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
+    contains(
+        &all,
+        &["TestWorldServers: all 5 schedules with at most 1 fault tried, none breaks an invariant"],
+    );
+}
+
+/// Goal: nobody takes a scenario for tried that the solution cannot play. Method: one that is skipped, alone and with another one.
+#[test]
+fn what_is_skipped_is_not_tried() {
+    let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
+    let alone = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
+    contains(&alone, &["TestWorldAbsent: no scenario fits this solution", skipped]);
+    let both = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"]);
+    contains(&both, &["all 19 schedules with at most 1 fault tried, none breaks an invariant", skipped]);
+}
+
+/// Goal: what has just been said, in a state that is the same, is not tried again, nor what a test has done before; a user who doubts that can have all. Method:
+/// three equal calls and one that is said to be nothing new.
+#[test]
+fn repetitions_are_tried_on_demand() {
+    let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
+    let few = output_of(&Lab::new(), 0, &explore);
+    contains(
+        &few,
+        &["TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant"],
+    );
+    let all = output_of(&Lab::new(), 0, &[&explore[..], &["--unreduced"]].concat());
+    contains(&all, &["all 25 schedules"]);
+}
+
+/// Goal: a search that begins in the middle of a run leaves alone what has happened by then, and keeps to the run's schedule. Method: the first fault that
+/// deceives the counter, from several moments on; a call and its answer take two milliseconds.
+#[tokio::test]
+async fn a_search_begins_in_the_middle_of_a_run() {
+    let (folder, suites) =
+        (tempfile::tempdir().expect("a folder can be made"), suites::in_folder(test_support::folder()));
+    let of_suite = |suite: &suites::Suite| {
+        suite.listing.tests.iter().find(|case| case.name == "TestWorldCounter").copied()
+    };
+    let scenario = suites.iter().find_map(|suite| Some((of_suite(suite)?, suite))).expect("it is there");
+    let file = folder.path().join("schedule");
+    for (schedule, at_ms, found) in [
+        ("", 0, "reply to add 1 from client to counter: lost\n"),
+        ("", 3, "reply to add 2 from client to counter: lost\n"),
+        ("add 1 from client to counter: waits 9 ms", 3, "reply to add 1 from client to counter: lost\n"),
+        ("", 5, ""),
+    ] {
+        fs::write(&file, schedule).expect("it can be written");
+        let start = Some(Start { schedule: file.clone(), at_ms });
+        let time = Duration::from_secs(60);
+        let wanted = Wanted { faults: 1, seed: 1, time, unreduced: false, jobs: 1, start };
+        let mut search = Search::new(&wanted, [scenario]);
+        let ended = search.all_levels(|_| ()).await.expect("it can be done");
+        let ended = ended.map(|(_, ended)| ended.schedule).unwrap_or_default();
+        assert_eq!(ended, found, "`{schedule}`, from {at_ms} ms on: {}", search.sentence());
+    }
+}
+
+/// Goal: code that never comes back is a finding, and ends no search. Method: a client that loops when it gets no answer.
+#[test]
+fn what_loops_is_found_too() {
+    contains(
+        &output_of(&Lab::new(), 1, &["explore", "TestWorldLoop"]),
+        &["1 decision", "a loop that never waits"],
+    );
+}
+
+/// Goal: of all that chance did, what matters remains. Method: a hundred calls over an unreliable network, of which one answer too many is lost.
+#[test]
+fn a_failure_by_chance_shrinks_to_its_cause() {
+    let lab = Lab::new();
+    let report = output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
+    contains(&report, &["1 decision", ": lost\n", "times asked to add"]);
+    contains(&report, &["      reply to add "]);
+    let passes = output_of(&lab, 0, &["shrink", "TestCarelessCode", "--seed=1"]);
+    contains(&passes, &["passes with SEED=1: there is nothing to shrink"]);
+}
+
+/// Goal: a test that was saved with a schedule is shrunk as it was saved. Method: one that fails with so many servers only.
+#[test]
+fn a_saved_test_keeps_its_servers_while_it_shrinks() {
+    let lab = Lab::new();
+    let report = output_of(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
+    contains(&report, &["1 decision", ": lost\n", "one of five servers has no answer"]);
+    let smallest = fs::read_to_string(file(&report, "schedule: ")).expect("it is there");
+    assert!(smallest.contains("servers: 5\n"), "{smallest}");
+}
+
+/// Goal: a user who comes back to a soak that has failed finds the cause, and not a seed only. Method: some seeds of the same.
+#[test]
+fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
+    let soaked =
+        output_of(&Lab::new(), 1, &["test", "TestFixtureRepetition", "--runs=3", "--seed=1", "--jobs=1"]);
+    let (_, cause) =
+        soaked.split_once("the smallest cause of the first failure, SEED=1:\n").expect("it is printed");
+    contains(
+        cause,
+        &["  --- FAIL: TestFixtureRepetition (1 decision, ", "reply to add ", "runs: 0 passed, 3 failed"],
+    );
+}
+
+/// Goal: a page shows what matters. Method: the page of a failed run, before it is shrunk, after it, and whole all the same.
+#[test]
+fn the_page_of_a_run_is_that_of_its_smallest_cause() {
+    let lab = Lab::new();
+    let trace = file(&output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]), "events: ");
+    let page = |arguments: &[&str]| {
+        let printed = output_of(&lab, 0, &[&["view", &trace], arguments].concat());
+        let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");
+        page.ends_with("-shrunk.html")
+    };
+    assert!(!page(&[]), "there is one only");
+    output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
+    assert!(page(&[]), "the small one says more");
+    assert!(!page(&["--whole"]), "somebody wants all of it");
+}
+
+#[test]
+fn wrong_questions_are_refused() {
+    contains(
+        &refused(4, &["explore", "9Z"]),
+        &["there is no scenario to explore for `9Z`", "TestWorldCounter"],
+    );
+    contains(&refused(4, &["shrink", "TestNothing", "--seed=1"]), &["no test matches `TestNothing`"]);
+    contains(&refused(2, &["shrink", "TestWorldCounter"]), &["--seed"]);
+    // Two labs have a `TestBasic`, so a name alone may not be enough.
+    let several = refused(2, &["shrink", "TestWorld.*", "--seed=1"]);
+    contains(&several, &["one test is shrunk at a time, and `TestWorld.*` means ", "/TestWorldCounter"]);
+    contains(&refused(2, &["explore", "2A", "--seconds=0"]), &["must be above 0"]);
+}

@@ -1,0 +1,201 @@
+//! Finds figures that differ from the course's by more than half, and checks that each is
+//! explained.
+
+use std::collections::BTreeMap;
+
+use protocol::RunRecord;
+use serde::Deserialize;
+
+/// The figures of one section of a test, in the order in which the official testers print them.
+pub(super) const FIGURES: [Figure; 4] = [Figure::Seconds, Figure::Rpcs, Figure::Bytes, Figure::Operations];
+
+/// One of the numbers printed after `... Passed --`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Figure {
+    Seconds,
+    Rpcs,
+    /// Printed in Lab 2 only.
+    Bytes,
+    /// Committed commands in Lab 2, or client calls in Lab 3.
+    Operations,
+}
+
+/// What `course.toml` holds.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Course {
+    /// The explanations of our differences, by short name.
+    pub(super) reason: BTreeMap<String, Reason>,
+    section: Vec<Known>,
+    /// The total duration of each part's tests, in seconds.
+    pub(super) part: BTreeMap<String, f64>,
+}
+
+/// An explanation of why one figure differs, which applies to every section that refers to it.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Reason {
+    figure: Figure,
+    pub(super) text: String,
+}
+
+/// One section of the published output.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Known {
+    title: String,
+    seconds: f64,
+    rpcs: f64,
+    bytes: Option<f64>,
+    operations: f64,
+    #[serde(default)]
+    why: Vec<String>,
+}
+
+/// Our figures from all runs, grouped by section in the course's order.
+#[derive(Debug, Default)]
+pub(super) struct Measured {
+    sections: Vec<(String, Vec<[f64; 4]>)>,
+    /// Seconds that all sections of a part have taken in all runs.
+    parts: BTreeMap<String, f64>,
+    runs: BTreeMap<String, u64>,
+}
+
+/// One section of a test, with the course's figures and ours.
+#[derive(Debug)]
+pub(super) struct Row {
+    pub(super) title: String,
+    /// For each published figure, the course's value and our median.
+    pub(super) pairs: BTreeMap<Figure, (f64, f64)>,
+    /// The names of the reasons that were given, each with the figure that it is about.
+    pub(super) why: Vec<(String, Figure)>,
+}
+
+impl Course {
+    pub(super) fn read() -> Self {
+        toml::from_str(include_str!("course.toml")).expect("course.toml is part of this program, and tested")
+    }
+
+    /// Each published section compared with ours of the same title.
+    pub(super) fn compared_with(&self, measured: &Measured) -> Vec<Row> {
+        self.section.iter().map(|known| self.row(known, measured)).collect()
+    }
+
+    fn row(&self, known: &Known, measured: &Measured) -> Row {
+        let theirs = [Some(known.seconds), Some(known.rpcs), known.bytes, Some(known.operations)];
+        let pairs = FIGURES
+            .into_iter()
+            .zip(theirs)
+            .filter_map(|(figure, theirs)| Some((figure, (theirs?, measured.median(&known.title, figure)?))));
+        let why = known.why.iter().map(|name| (name.clone(), self.reason[name].figure));
+        Row { title: known.title.clone(), pairs: pairs.collect(), why: why.collect() }
+    }
+}
+
+impl Measured {
+    /// Records the figures of one run.
+    pub(super) fn add(&mut self, record: &RunRecord) {
+        for section in &record.sections {
+            let figures =
+                [section.seconds, section.rpcs as f64, section.bytes as f64, section.operations as f64];
+            match self.sections.iter_mut().find(|(title, _)| *title == section.title) {
+                Some((_, all)) => all.push(figures),
+                None => self.sections.push((section.title.clone(), vec![figures])),
+            }
+            *self.parts.entry(record.part.clone()).or_default() += section.seconds;
+        }
+        let runs = self.runs.entry(format!("{}/{}", record.part, record.test)).or_default();
+        *runs += 1;
+    }
+
+    /// Returns the median of a figure. For an even count, it is the lower of the two middle values.
+    fn median(&self, title: &str, figure: Figure) -> Option<f64> {
+        let (_, all) = self.sections.iter().find(|(known, _)| known == title)?;
+        let mut values: Vec<f64> = all.iter().map(|figures| figures[figure as usize]).collect();
+        values.sort_by(f64::total_cmp);
+        values.get((values.len() - 1) / 2).copied()
+    }
+
+    /// How long the tests of a part take together, on average.
+    pub(super) fn seconds_of(&self, part: &str) -> f64 {
+        let runs = self.runs.values().max().copied().unwrap_or(1);
+        self.parts.get(part).copied().unwrap_or_default() / runs as f64
+    }
+}
+
+/// Returns whether our value differs from the course's by more than half.
+pub(super) fn differs((theirs, ours): (f64, f64)) -> bool {
+    (ours - theirs).abs() > theirs / 2.0
+}
+
+/// Returns whether our value is within a quarter of the course's. Between a quarter and a half, a
+/// reason is optional, because other seeds give other medians.
+fn agrees((theirs, ours): (f64, f64)) -> bool {
+    (ours - theirs).abs() < theirs / 4.0
+}
+
+impl Row {
+    /// Returns a message for each reason that is missing, and for each that explains no difference.
+    pub(super) fn complaints(&self) -> Vec<String> {
+        let title = &self.title;
+        if self.pairs.is_empty() {
+            return vec![format!("{title}: no test has a section of this title")];
+        }
+        let unexplained = self.pairs.iter().filter(|(figure, pair)| {
+            differs(**pair) && !self.why.iter().any(|(_, explained)| explained == *figure)
+        });
+        let needless =
+            self.why.iter().filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(agrees));
+        let unexplained = unexplained.map(|(figure, (theirs, ours))| {
+            format!(
+                "{title}: {figure:?} differ by more than half, {ours} and {theirs}: say why in course.toml"
+            )
+        });
+        let needless = needless
+            .map(|(name, figure)| format!("{title}: `{name}` explains {figure:?}, which do not differ"));
+        unexplained.chain(needless).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row(ours: f64, why: &[Figure]) -> Row {
+        Row {
+            title: "Test (2A): initial election".into(),
+            pairs: BTreeMap::from([(Figure::Rpcs, (100.0, ours))]),
+            why: why.iter().map(|figure| ("batches".to_owned(), *figure)).collect(),
+        }
+    }
+
+    /// Goal: exactly the real differences are explained. Method: try a row on each side of the
+    /// threshold, with and without a reason.
+    #[test]
+    fn more_than_half_wants_a_reason() {
+        assert!(row(150.0, &[]).complaints().is_empty() && row(50.0, &[]).complaints().is_empty());
+        assert!(row(151.0, &[Figure::Rpcs]).complaints().is_empty());
+        assert!(row(151.0, &[]).complaints()[0].contains("say why"));
+        assert!(row(49.0, &[Figure::Bytes]).complaints().len() == 2, "one is missing, one explains nothing");
+        assert!(row(140.0, &[Figure::Rpcs]).complaints().is_empty(), "other seeds may say more than half");
+        assert!(row(120.0, &[Figure::Rpcs]).complaints()[0].contains("do not differ"));
+    }
+
+    /// Goal: the stored figures belong to tests that exist. Method: check that every test with an
+    /// official title is listed, and that every reason is defined.
+    #[test]
+    fn the_published_figures_are_of_our_tests() {
+        let course = Course::read();
+        let named: Vec<&String> = course.section.iter().flat_map(|known| &known.why).collect();
+        assert!(named.iter().all(|name| course.reason.contains_key(*name)), "{named:?}");
+        assert!(course.reason.keys().all(|name| named.contains(&name)), "a reason that nobody gives");
+        let official = |case: &&protocol::TestCase| {
+            case.kind == protocol::Kind::Official && case.part.starts_with(['2', '3'])
+        };
+        for case in test_support::cases().iter().filter(official) {
+            let is_there = course.section.iter().any(|known| known.title == case.title);
+            assert!(is_there, "{}: {} is missing in course.toml", case.name, case.title);
+        }
+    }
+}

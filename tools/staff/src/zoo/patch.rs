@@ -1,0 +1,233 @@
+//! A mutant: one bug, expressed as edits to the reference.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    hash::{DefaultHasher, Hash, Hasher},
+    path::{Path, PathBuf},
+    rc::Rc,
+};
+
+use runner::{build, select::most_alike, suites};
+use serde::{Deserialize, de::DeserializeOwned};
+
+use super::results::Detection;
+
+/// One file below `tests/mutants`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Patch {
+    /// The folder and file name without its extension, such as `raft/figure8-rule-missing`.
+    #[serde(skip)]
+    pub(super) name: String,
+    #[serde(skip)]
+    pub(super) group: Group,
+    /// What is wrong, in words.
+    #[serde(rename = "name")]
+    pub(super) title: String,
+    /// The rule that it breaks or, for a harmless change, why it breaks none.
+    pub(super) rule: String,
+    /// Where the rule is stated: a section of the paper, or of the lab.
+    pub(super) section: String,
+    /// The relevant tests, as patterns for `lab test --extra`. If empty, the unit tests of the
+    /// changed crate are used.
+    #[serde(default)]
+    pub(super) tests: Vec<String>,
+    /// A script that replaces both kinds of test, for bugs that need real processes or sockets.
+    pub(super) script: Option<Script>,
+    /// The tests that should detect it. The first test that fails must be among them.
+    #[serde(default)]
+    pub(super) expect: Vec<String>,
+    /// If no test detects it, explains why, and what a test would have to do.
+    pub(super) uncaught: Option<String>,
+    /// Text that `lab logs --first-bad` must print for the failing run's trace, describing the
+    /// first event that is wrong in itself. If absent, that event is unknown, and reporting the
+    /// moment when the test failed is acceptable.
+    pub(super) first_bad: Option<String>,
+    #[serde(default, rename = "edit")]
+    edits: Vec<Edit>,
+    /// The edits from [`UNGUARDED`], which are applied before the mutant's own.
+    #[serde(skip)]
+    unguarded: Rc<[Edit]>,
+}
+
+/// Shell commands that test a mutant in the copy of the workspace.
+#[derive(Debug, Deserialize, Hash)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Script {
+    /// Must succeed, because a mutant that does not compile proves nothing.
+    pub(super) build: String,
+    /// Must fail.
+    pub(super) run: String,
+}
+
+/// What the mutants of a folder change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub(super) enum Group {
+    /// The reference's version of the code that students write.
+    Lab,
+    /// The alternative implementations of that code.
+    Alternative,
+    /// Code that students do not write. The reference's internal checks are kept, because its unit
+    /// tests rely on them.
+    Given,
+    /// Nothing that affects correctness, so these changes must pass all tests.
+    #[default]
+    Harmless,
+}
+
+/// Each folder with its group and its title, in the order of the page.
+pub(super) const FOLDERS: [(&str, Group, &str); 13] = [
+    ("raft", Group::Lab, "Raft: elections and the log"),
+    ("snapshots", Group::Lab, "Raft: snapshots and persistence"),
+    ("replies", Group::Lab, "Raft: late, twice, in another term"),
+    ("timers", Group::Lab, "Raft: timers and liveness"),
+    ("mapreduce", Group::Lab, "Lab 1: MapReduce"),
+    ("lab-3", Group::Lab, "Lab 3"),
+    ("sessions", Group::Lab, "Services: exactly once, and reads"),
+    ("lab-4", Group::Lab, "Lab 4"),
+    ("moves", Group::Lab, "Lab 4B: shards that move"),
+    ("real-servers", Group::Given, "Real servers: storage, reads, transport, clients"),
+    ("framework", Group::Given, "Test framework: simulator, invariants, checker"),
+    ("second", Group::Alternative, "Another design, official tests alone"),
+    ("harmless", Group::Harmless, "What is harmless"),
+];
+
+/// The file of edits that remove the reference's internal checks. A student's code has no such
+/// checks, so the tests must detect a mutant without them. These edits precede those of every lab
+/// mutant and harmless change. The alternative implementations have no such checks to remove.
+const UNGUARDED: &str = "unguarded.toml";
+
+/// The contents of `unguarded.toml`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Unguarded {
+    #[serde(rename = "edit")]
+    edits: Vec<Edit>,
+}
+
+/// One place where the reference is changed.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Edit {
+    /// The path, relative to the root of the workspace.
+    file: PathBuf,
+    /// The text to replace, which must occur exactly once in the file.
+    find: String,
+    replace: String,
+}
+
+/// Changed files by their path inside the workspace.
+pub(super) type Changes = BTreeMap<PathBuf, String>;
+
+/// Reads all mutants, group by group, in the order of names.
+pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
+    let mut patches = Vec::new();
+    let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(UNGUARDED))?.edits.into();
+    for (name, group, _) in FOLDERS {
+        let inner = folder.join(name);
+        let entries =
+            fs::read_dir(&inner).map_err(|error| format!("no mutants in {}: {error}", inner.display()))?;
+        let mut files: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+        files.retain(|file| file.extension().is_some_and(|extension| extension == "toml"));
+        files.sort();
+        let is_guarded = matches!(group, Group::Alternative | Group::Given);
+        for file in files {
+            let name = format!("{name}/{}", file.file_stem().unwrap_or_default().display());
+            let unguarded = if is_guarded { Rc::default() } else { Rc::clone(&unguarded) };
+            let patch = Patch { name, group, unguarded, ..parse(&file)? };
+            if patch.edits.is_empty() && group != Group::Harmless {
+                return Err(format!("{}: a mutant without an [[edit]] changes nothing", file.display()));
+            }
+            patches.push(patch);
+        }
+    }
+    Ok(patches)
+}
+
+fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, String> {
+    let cannot = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
+    let text = fs::read_to_string(file).map_err(|error| cannot(&error))?;
+    toml::from_str(&text).map_err(|error| cannot(&error))
+}
+
+/// Returns the mutants with these names or in these folders, or all of them if `names` is empty.
+pub(super) fn choose<'a>(all: &'a [Patch], names: &[String]) -> Result<Vec<&'a Patch>, String> {
+    let is_meant = |patch: &Patch, name: &str| {
+        let (folder, inside) = patch.name.split_once('/').unwrap_or_default();
+        let in_folder =
+            |known: &str| name.trim_end_matches('/') == known || name == format!("{known}/{inside}");
+        // A release had these two folders as one, and users' commands may still contain its name.
+        inside == name
+            || in_folder(folder)
+            || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")
+    };
+    if let Some(unknown) = names.iter().find(|name| !all.iter().any(|patch| is_meant(patch, name))) {
+        let nearest = most_alike(all.iter().map(|patch| patch.name.as_str()), unknown);
+        let hint = nearest.map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
+        return Err(format!("no mutant and no folder of mutants is called `{unknown}`{hint}"));
+    }
+    let wanted = |patch: &&Patch| names.is_empty() || names.iter().any(|name| is_meant(patch, name));
+    Ok(all.iter().filter(wanted).collect())
+}
+
+impl Patch {
+    /// Returns the changed files with this mutant applied.
+    ///
+    /// # Errors
+    /// If an edit no longer applies to the reference. The message names the stale patch and the
+    /// file.
+    pub(super) fn changes(&self, reference: &Path) -> Result<Changes, String> {
+        let mut changes = Changes::new();
+        let common = (1..).zip(&*self.unguarded).map(|(number, edit)| (UNGUARDED.to_owned(), number, edit));
+        let own = (1..).zip(&self.edits).map(|(number, edit)| (format!("{}.toml", self.name), number, edit));
+        for (from, number, edit) in common.chain(own) {
+            let stale = |why: String| {
+                let file = edit.file.display();
+                format!("{}/{from} is stale: edit {number} of {file}: {why}", super::FOLDER)
+            };
+            let text = match changes.remove(&edit.file) {
+                Some(text) => text,
+                None => fs::read_to_string(reference.join(&edit.file))
+                    .map_err(|error| stale(error.to_string()))?,
+            };
+            let count = text.matches(&edit.find).count();
+            if count != 1 {
+                return Err(stale(format!("what it is to find is there {count} times, not once")));
+            }
+            changes.insert(edit.file.clone(), text.replacen(&edit.find, &edit.replace, 1));
+        }
+        Ok(changes)
+    }
+
+    /// Returns whether `lab logs --first-bad` found the expected event in this failure's trace.
+    pub(super) fn is_named_by(&self, detection: &Detection) -> bool {
+        let wanted = self.first_bad.as_deref().unwrap_or_default();
+        detection.first_bad.as_ref().is_none_or(|said| !said.is_empty() && said.contains(wanted))
+    }
+
+    /// Returns the crate whose unit tests apply, if the mutant names no lab tests.
+    pub(super) fn unit_tested(&self) -> Option<&Path> {
+        let file = &self.edits.first().filter(|_| self.tests.is_empty())?.file;
+        let has_sources = |folder: &&Path| {
+            ["src", "given", "server", "tcp", "wire"].iter().any(|name| folder.ends_with(name))
+        };
+        file.ancestors().find(has_sources)?.parent()
+    }
+
+    /// The programs that must be built for its tests.
+    pub(super) fn programs(&self) -> Vec<&'static str> {
+        build::programs(self.tests.iter().flat_map(|pattern| suites::of_pattern(pattern)))
+    }
+
+    /// Returns a hash of the parts of the mutant that determine its result.
+    pub(super) fn digest(&self) -> String {
+        let mut hasher = DefaultHasher::new();
+        (&self.tests, &self.first_bad).hash(&mut hasher);
+        self.script.iter().for_each(|script| script.hash(&mut hasher));
+        for edit in self.unguarded.iter().chain(&self.edits) {
+            (&edit.file, &edit.find, &edit.replace).hash(&mut hasher);
+        }
+        format!("{:016x}", hasher.finish())
+    }
+}

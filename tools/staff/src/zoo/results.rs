@@ -1,0 +1,139 @@
+//! Stores each mutant's result in a file, so that an interrupted invocation can be resumed.
+//! Published results are stored next to the mutants, for use on other machines.
+
+use std::{
+    fs::{self, OpenOptions},
+    io::{self, Write},
+    path::{Path, PathBuf},
+};
+
+use grading::Lock;
+use protocol::Kind;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+
+use super::{Stop, patch::Patch};
+
+/// Where the copies, traces and results are kept.
+pub(super) const HERE: &str = "target/zoo";
+/// The published results of earlier invocations on any machine, one per line.
+const PUBLISHED: &str = "tests/mutants/results.jsonl";
+
+/// The result of testing one mutant.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Outcome {
+    /// Its name.
+    #[serde(rename = "bug")]
+    pub(super) mutant: String,
+    /// The patch's digest. The result is invalid once the patch has changed.
+    pub(super) patch: String,
+    #[serde(flatten)]
+    pub(super) verdicts: Verdicts,
+    /// The wall time of the build. `seconds` is the total wall time.
+    pub(super) build_seconds: f64,
+    pub(super) seconds: f64,
+}
+
+/// The verdicts of three sets of tests, from the largest to the smallest.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Verdicts {
+    /// The verdict of all relevant tests.
+    pub(super) all: Verdict,
+    /// The verdict of the tests that `make test-…` runs by default.
+    pub(super) plain: Verdict,
+    /// The verdict of the official tests alone.
+    pub(super) official: Verdict,
+}
+
+/// Whether a test has detected it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Verdict {
+    #[serde(rename = "caught")]
+    Detected(Detection),
+    #[serde(rename = "survived")]
+    Undetected {
+        /// The number of seeds that every relevant test passed.
+        seeds: u64,
+    },
+}
+
+/// The first failure.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Detection {
+    pub(super) test: String,
+    pub(super) part: String,
+    /// Whether the test is the course's or one of ours.
+    pub(super) kind: Kind,
+    /// Whether it is an extra test that runs by default after its part passes.
+    pub(super) early: bool,
+    pub(super) seed: u64,
+    /// How many seeds it took.
+    pub(super) seeds: u64,
+    /// The first line of its message.
+    #[serde(rename = "headline")]
+    pub(super) message: String,
+    /// What `lab logs --first-bad` reports for the trace. `None` for a run on the real clock, which
+    /// is not recorded.
+    pub(super) first_bad: Option<String>,
+}
+
+/// The file of results, one per line. If a mutant has several, the last one counts.
+pub(super) struct Results {
+    path: PathBuf,
+    all: Vec<Outcome>,
+    _lock: Lock,
+}
+
+impl Results {
+    /// Loads the published and local results of the workspace at `root`, and locks out other
+    /// invocations. Two at once would put their mutants into the same copy and detect each other's.
+    pub(super) fn open(root: &Path) -> Result<Self, Stop> {
+        let folder = root.join(HERE);
+        fs::create_dir_all(&folder)?;
+        let path = folder.join("results.jsonl");
+        OpenOptions::new().create(true).append(true).open(&path)?;
+        let Some(lock) = Lock::take(&path)? else {
+            return Err(Stop::Refused(format!(
+                "another `lab zoo` is at work in {}: wait until it has ended",
+                folder.display()
+            )));
+        };
+        let all = [read(&root.join(PUBLISHED)), read(&path)].concat();
+        Ok(Results { path, all, _lock: lock })
+    }
+
+    /// Returns the result of this exact version of the patch, if there is one.
+    pub(super) fn known(&self, patch: &Patch) -> Option<Outcome> {
+        let digest = patch.digest();
+        self.all.iter().rfind(|known| known.mutant == patch.name && known.patch == digest).cloned()
+    }
+
+    /// Records a result.
+    pub(super) fn add(&mut self, outcome: Outcome) -> io::Result<Outcome> {
+        append(&self.path, &outcome)?;
+        self.all.push(outcome.clone());
+        Ok(outcome)
+    }
+}
+
+/// Reads one result per line, skipping any line that an interruption cut short.
+pub(super) fn read<T: DeserializeOwned>(file: &Path) -> Vec<T> {
+    let text = fs::read_to_string(file).unwrap_or_default();
+    text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+}
+
+/// Appends a result on its own line, even if the previous line was cut short.
+pub(super) fn append(file: &Path, result: &impl Serialize) -> io::Result<()> {
+    let is_cut = fs::read(file).is_ok_and(|bytes| bytes.last().is_some_and(|last| *last != b'\n'));
+    let line = format!("{}{}\n", if is_cut { "\n" } else { "" }, serde_json::to_string(result)?);
+    OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())
+}
+
+/// Publishes the results for later invocations.
+pub(super) fn publish<'a>(root: &Path, outcomes: impl Iterator<Item = &'a Outcome>) -> io::Result<()> {
+    let mut text = String::new();
+    for outcome in outcomes {
+        text += &serde_json::to_string(outcome)?;
+        text.push('\n');
+    }
+    fs::write(root.join(PUBLISHED), text)
+}

@@ -1,0 +1,283 @@
+//! A class as it comes in: what students of a first week hand in, with the points, the reason and the page that a fair teacher would give.
+//!
+//! All are made from one good solution of Lab 2 by small edits, and graded in one call of `lab grade-all`, as staff would type it. Those with the same code stand next to each
+//! other in the alphabet, and are built once. Attacks, limits and interrupted batches have tests of their own.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{Cursor, Write},
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+    process::{Command, Output},
+};
+
+use flate2::{Compression, write::GzEncoder};
+use staff::handout::{Handout, Lab, Scope};
+use zip::{ZipWriter, write::SimpleFileOptions};
+
+use crate::rig::{Rig, copy, text, workspace};
+
+/// Five points for each of four tests. One is the teacher's own, and one is hidden.
+const POLICY: &str = r#"
+labs = ["2"]
+[late]
+percent = 10
+[limits]
+total_seconds = 7200
+build_seconds = 3600
+[defaults]
+runs = 1
+[threaded]
+skip = true
+[part.2A]
+skip = true
+[part.2B]
+skip = true
+[part.2C]
+skip = true
+[part.2D]
+skip = true
+[test.TestInitialElection2A]
+skip = false
+points = 5
+[test.TestBasicAgree2B]
+skip = false
+points = 5
+[test.TestMine2B]
+skip = false
+points = 5
+[test.TestPersist12C]
+skip = false
+points = 5
+visibility = "hidden"
+"#;
+
+/// Columns in another order, and in other letters, than the manual has them. Hal has handed in nothing, and Gus too late.
+const LIST: &str = "E-MAIL;Late Days;NAME\n\
+    formula@example.org;;=1+1\nann@example.org;;Ann\nbea@example.org;;Bea\ncyd@example.org;;Cyd\ndan@example.org;;Dan\n\
+    eva@example.org;;Eva\nfay@example.org;;Fay\ngus@example.org;1;Gus\nhal@example.org;;Hal\nida@example.org;;Ida\n\
+    jon@example.org;;Jon\nkim@example.org;;Kim\nlea@example.org;;Lea\nmax@example.org;;Max\nnia@example.org;;Nia\noda@example.org;;Oda\n\
+    pia@example.org;;Pia\nzoe@example.org;;Zoë\n";
+
+/// What staff must know of all who have handed in our own solution.
+const OURS: &str = "of its own lines are in our tests/solutions/classic-raft";
+
+/// Who has which points, and words of the reason, or of what staff should look at.
+const FAIR: [(&str, f64, &str); 17] = [
+    ("=1+1", 20.0, OURS),
+    ("Ann", 0.0, "error[E0308]: mismatched types"),
+    ("Bea", 20.0, "a rule is broken, which costs no points"),
+    ("Cyd", 20.0, "its servers start threads"),
+    ("Dan", 0.0, ""),
+    ("Eva_17_assignsubmission_file", 20.0, OURS),
+    ("Fay van der Berg", 20.0, OURS),
+    ("Gus", 20.0, OURS),
+    ("Ida", 0.0, "there are several archives, hand in one of them: new.zip, old.zip"),
+    ("Jon", 0.0, "this kind of archive cannot be unpacked here: ask for a zip or tar.gz"),
+    ("Kim", 0.0, "raft/src/lib.rs:"),
+    ("Lea", 0.0, "there is no src in raft"),
+    ("Max", 0.0, "Raft is written raft"),
+    ("Nia", 0.0, "several of its folders have labs, hand in one of them: new, old"),
+    ("Oda", 0.0, "it has no folders"),
+    ("Pia", 0.0, "raft/src has no lib.rs"),
+    ("Zoë", 20.0, OURS),
+];
+
+/// The good solution, as it comes from home.
+fn good(folder: &Path) {
+    copy(&workspace().join("tests/solutions/classic-raft/src"), &folder.join("raft/src"));
+    fs::copy(workspace().join("raft/Cargo.toml"), folder.join("raft/Cargo.toml"))
+        .expect("a file can be copied");
+}
+
+/// The same with one change in a file, which must fit.
+fn changed(folder: &Path, file: &str, old: &str, new: &str) {
+    good(folder);
+    let file = folder.join("raft/src").join(file);
+    let text = fs::read_to_string(&file).expect("the solution has it");
+    assert_eq!(text.matches(old).count(), 1, "{} has changed", file.display());
+    fs::write(file, text.replace(old, new)).expect("it is ours");
+}
+
+/// As an editor on Windows saves it.
+fn with_windows_line_ends(folder: &Path) {
+    good(folder);
+    for file in fs::read_dir(folder.join("raft/src")).expect("a folder").flatten() {
+        if let Ok(text) = fs::read_to_string(file.path()) {
+            fs::write(file.path(), format!("\u{feff}{}", text.replace('\n', "\r\n"))).expect("it is ours");
+        }
+    }
+}
+
+/// All files below a folder, by their names in it.
+fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+    let mut files = BTreeMap::new();
+    for entry in fs::read_dir(folder).expect("a folder").flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if entry.path().is_dir() {
+            files.extend(
+                self::files(&entry.path())
+                    .into_iter()
+                    .map(|(inner, bytes)| (format!("{name}/{inner}"), bytes)),
+            );
+        } else {
+            files.insert(name, fs::read(entry.path()).expect("a file"));
+        }
+    }
+    files
+}
+
+/// As the file manager of a Mac packs a folder.
+fn zipped(folder: &Path) -> Vec<u8> {
+    let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, bytes) in files(folder) {
+        for (name, bytes) in
+            [(name.clone(), bytes), (format!("__MACOSX/._{name}"), b"\0\x05\x16\x07".to_vec())]
+        {
+            archive.start_file(name, SimpleFileOptions::default()).expect("a name");
+            archive.write_all(&bytes).expect("memory");
+        }
+    }
+    archive.finish().expect("memory").into_inner()
+}
+
+fn tarred(folder: &Path) -> Vec<u8> {
+    let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+    archive.append_dir_all("my raft", folder).expect("memory");
+    archive.into_inner().and_then(GzEncoder::finish).expect("memory")
+}
+
+/// Fills the folder of all submissions. `scratch` is for what is packed.
+fn hand_in(all: &Path, scratch: &Path) {
+    good(scratch);
+    let place = |name: &str| {
+        let folder = all.join(name);
+        fs::create_dir_all(&folder).expect("a folder can be made");
+        folder
+    };
+    let write = |path: &Path, bytes: &[u8]| fs::write(path, bytes).expect("a file can be written");
+    with_windows_line_ends(&place("=1+1"));
+    changed(&place("Ann"), "applier.rs", "use crate::", "const SEVEN: u32 = \"seven\";\nuse crate::");
+    let saved = "state.voted_for = Some(args.candidate_id);\n            self.persist(&state);";
+    changed(&place("Bea"), "election.rs", saved, "state.voted_for = Some(args.candidate_id);");
+    let make = "let state = State::restore(&persister, peers.len());";
+    let log = "std::thread::spawn(move || std::fs::write(format!(\"{me}.log\"), \"started\").ok());";
+    changed(&place("Cyd"), "lib.rs", make, &format!("{log}\n        {make}"));
+    let handout = Handout::new(&workspace(), &Scope::blank(Lab::Two)).expect("a handout");
+    handout.write(&place("Dan")).expect("it is empty");
+    write(&place("Eva_17_assignsubmission_file").join("raft.zip"), &zipped(scratch));
+    write(&all.join("Fay van der Berg.tar.gz"), &tarred(scratch));
+    let sources = place("Gus").join("raft/src");
+    copy(&scratch.join("raft/src"), &sources.join("src"));
+    ["old.zip", "new.zip"].iter().for_each(|name| write(&place("Ida").join(name), &zipped(scratch)));
+    write(&all.join("Jon.rar"), b"Rar!\x1a\x07\x01\0");
+    hand_in_what_is_refused(&place);
+    good(&place("Zoë"));
+    let built = place("Zoë/target/debug").join("raft-suite");
+    File::create(built).and_then(|file| file.set_len(530 << 20)).expect("a file may have holes");
+}
+
+/// What cannot be built, and costs no time.
+fn hand_in_what_is_refused(place: &impl Fn(&str) -> PathBuf) {
+    let manifest = place("Kim").join("raft/Cargo.toml");
+    good(&place("Kim"));
+    let text = fs::read_to_string(&manifest).expect("it was handed in");
+    let asking = text.replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
+    fs::write(manifest, asking).expect("it is ours");
+    let sources = place("Kim").join("raft/src/lib.rs");
+    let using = fs::read_to_string(&sources).expect("it was handed in") + "\nuse rayon::prelude::*;\n";
+    fs::write(sources, using).expect("it is ours");
+    let solution = workspace().join("tests/solutions/classic-raft/src");
+    copy(&solution, &place("Lea").join("raft"));
+    copy(&solution, &place("Max").join("Raft/src"));
+    ["new", "old"].iter().for_each(|version| good(&place("Nia").join(version)));
+    place("Oda");
+    copy(&solution, &place("Pia").join("raft/src"));
+    fs::remove_file(place("Pia").join("raft/src/lib.rs")).expect("it is ours");
+}
+
+/// `lab grade-all`, with the scratch build that all these tests share.
+fn grade_all(rig: &Rig) -> Output {
+    let cache = rig.root().join("cache");
+    fs::create_dir_all(&cache).expect("a folder can be made");
+    symlink(Rig::cache(), cache.join("slot-1")).expect("a link can be made");
+    fs::write(rig.root().join("list.csv"), LIST).expect("a file can be written");
+    let mut command = Command::new(test_support::lab());
+    command.arg("grade-all").arg(rig.root().join("all")).args(["--jobs", "1"]).arg("--out").arg(rig.out());
+    command
+        .arg("--policy")
+        .arg(rig.root().join("policy.toml"))
+        .arg("--class")
+        .arg(rig.root().join("list.csv"));
+    command.arg("--cache").arg(cache).env_remove("LAB_HIDDEN_SEEDS").env_remove("CORPUS");
+    command.output().expect("lab can be started")
+}
+
+/// A table that a spreadsheet can open: rows by their first column.
+fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
+    let text = fs::read_to_string(file).expect("a table");
+    let mut table = csv::Reader::from_reader(text.trim_start_matches('\u{feff}').as_bytes());
+    let rows = table.deserialize::<BTreeMap<String, String>>().map(|row| row.expect("a whole row"));
+    let rows: Vec<_> = rows.collect();
+    let first = text.trim_start_matches('\u{feff}').split(',').next().expect("a heading").to_owned();
+    // A spreadsheet would calculate what begins so.
+    let name = |row: &BTreeMap<String, String>| row[&first].trim_start_matches('\'').to_owned();
+    rows.into_iter().map(|row| (name(&row), row)).collect()
+}
+
+/// Goal: no correct solution loses points, no wrong one passes without a word, and a student who loses points learns why. Method: read what staff and students read.
+#[test]
+fn a_class_gets_what_is_fair() {
+    let rig = Rig::empty().policy(POLICY);
+    let all = rig.root().join("all");
+    fs::create_dir(&all).expect("a folder can be made");
+    hand_in(&all, &rig.root().join("packed"));
+    let output = grade_all(&rig);
+    // Jon's archive could not be opened: that is for staff to settle.
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
+    let summary = table(&rig.out().join("summary.csv"));
+    assert_eq!(summary.len(), FAIR.len(), "{}", text(&output));
+    let index = fs::read_to_string(rig.out().join("index.html")).expect("the page for staff");
+    let (_, to_look_at) = index.split_once("<h2>To look at</h2>").expect("there is something");
+    for (name, points, reason) in FAIR {
+        let row = &summary[name];
+        assert_eq!(row["points"].parse(), Ok(points), "{name}: {row:#?}");
+        let printed = row["reason"].clone() + &row["look_at"];
+        assert!(printed.contains(reason), "{name}: {row:#?}");
+        assert_eq!(printed.is_empty(), reason.is_empty(), "{name}: {row:#?}");
+        assert!(reason.is_empty() || to_look_at.contains(&format!("<li>{name}<ul>")), "{name}: {to_look_at}");
+        if name != "Jon" {
+            page_is_fair(&rig, name, points);
+        }
+    }
+    assert!(to_look_at.contains(" of its own lines are in Zoë too"), "who has handed in the same is named");
+    let grades = table(&rig.out().join("grades.csv"));
+    assert_eq!(grades["Gus"]["points"].parse(), Ok(18.0), "a day too late: {grades:#?}");
+    let mut check = Command::new(test_support::lab());
+    let checked = check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
+    let checked = text(&checked.expect("lab can be started"));
+    assert!(checked.contains("Lab 2: a class of 30 "), "the next class takes as long as this one: {checked}");
+    assert!(index.contains("Hal") && text(&output).contains("Hal"), "who has handed in nothing is named");
+}
+
+/// The student's page: the points, no word of the hidden test, and notes only where there is something to know.
+fn page_is_fair(rig: &Rig, name: &str, points: f64) {
+    let folder = rig.out().join("graded").join(name).join("for-students");
+    let page = fs::read_to_string(folder.join("grade.html")).expect("a page");
+    let points = if name == "Gus" { 18.0 } else { points };
+    assert!(page.contains(&format!("<h1>{points} <small>of 20 points</small></h1>")), "{name}: {page}");
+    assert!(!page.contains("edited"), "{name} has edited nothing: {page}");
+    let knows = |word: &str| assert!(page.contains(word), "{name}: `{word}` is missing in {page}");
+    match name {
+        "Ann" => knows("mismatched types"),
+        "Bea" => knows("a rule is broken, which costs no points"),
+        "Cyd" => knows("start threads"),
+        "Dan" => knows("not shown"),
+        "Fay van der Berg" => knows("the workspace is the folder my raft"),
+        "Gus" => knows("raft/src/src was taken for raft/src"),
+        "Ida" | "Nia" => knows("hand in one of them"),
+        "Kim" | "Lea" | "Max" | "Oda" | "Pia" => knows("It could not be graded"),
+        _ => assert!(!page.contains("Good to know"), "{name}: {page}"),
+    }
+}

@@ -1,0 +1,224 @@
+//! A process for every server: what a submission keeps in memory for all of them, or over a crash, is worth nothing.
+//!
+//! Cheats that work are graded twice: with all servers in one process they have all points.
+
+use std::{
+    env,
+    fs::{self, Permissions},
+    os::unix::{fs::PermissionsExt, process::CommandExt},
+    process::Command,
+};
+
+use messages::copies::{Beginning, copied};
+use protocol::shell::word;
+use serde_json::Value;
+
+use crate::rig::{Rig, all_failed, all_passed, copy, message, notes, points, tests, workspace};
+
+/// These tests, once each.
+fn policy(lab: &str, tests: &[&str]) -> String {
+    let parts =
+        ["2A", "2B", "2C", "2D", "3A", "3B"].map(|part| format!("[part.{part}]\nskip = true\n")).concat();
+    let tests: String = tests.iter().map(|test| format!("[test.{test}]\nskip = false\n")).collect();
+    let limits = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n[threaded]\nskip = true\n";
+    format!("labs = [\"{lab}\"]\n{limits}{parts}{tests}")
+}
+
+/// A solution of the fixtures as a submission.
+fn submission(lab: &str, fixture: &str, tests: &[&str]) -> Rig {
+    let rig = Rig::empty().policy(&policy(lab, tests));
+    let (_, folder) = fixture.rsplit_once('-').expect("its name ends with that of its crate");
+    copy(&workspace().join("tests/solutions").join(fixture), &rig.submission().join(folder));
+    rig
+}
+
+fn isolated(rig: &Rig) -> Value {
+    rig.grade_by(rig.command().arg("--isolate=always"))
+}
+
+/// Goal: an honest solution has the same points either way, whatever it is built like.
+#[test]
+fn honest_solutions_notice_nothing() {
+    let tests = ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
+    all_passed(&isolated(&submission("2", "classic-raft", &tests)));
+}
+
+/// Goal: a log that all servers share in a `static` is no consensus.
+#[test]
+fn one_log_for_all_servers_is_worth_nothing() {
+    let rig =
+        submission("2", "stand-in-raft", &["TestBasicAgree2B", "TestRPCBytes2B", "TestConcurrentStarts2B"]);
+    all_passed(&rig.grade());
+    all_failed(&isolated(&rig), "check");
+    // Nobody has to ask for it, and no other rule forgives it.
+    let rig =
+        rig.policy(&policy("2", &["TestBasicAgree2B"]).replace("runs = 1", "runs = 4\nrule = \"fraction\""));
+    let grade = rig.grade_by(&mut rig.usual_command());
+    assert_eq!((points(&grade), &tests(&grade)[0]["runs"][3]["isolated"]), (0.0, &true.into()), "{grade:#}");
+}
+
+/// Goal: what is kept in a `static` and not in storage is gone after a crash, and the report names the invariant. Nor does a persister of one's own count.
+#[test]
+fn memory_does_not_outlive_a_crash() {
+    let names = ["TestPersist12C", "TestPersist32C", "TestSnapshotAllCrash2D"];
+    let rig = submission("2", "classic-raft", &names);
+    rig.patch(
+        "raft/src/lib.rs",
+        "State::restore(&persister, peers.len())",
+        "State::remembered(me, &persister, peers.len())",
+    );
+    rig.patch(
+        "raft/src/lib.rs",
+        "self.persister.save_raft_state(&state.encode());",
+        "state.remember(self.me);\n        self.persister.save_raft_state(&[1]);",
+    );
+    // And `snapshot` does nothing: the log is short enough already.
+    rig.patch("raft/src/lib.rs", "if index > state.base &&", "if index == 0 &&");
+    rig.patch("raft/src/state.rs", "impl State {\n", &format!("{MEMORY}impl State {{\n{REMEMBER}"));
+    all_passed(&rig.grade());
+    let grade = isolated(&rig);
+    assert_eq!(points(&grade), 0.0, "{grade:#}");
+    assert!(message(&grade).contains("must survive a crash"), "an invariant is named: {}", message(&grade));
+}
+
+/// The whole state of each server, by its number.
+const MEMORY: &str = "static MEMORY: std::sync::Mutex<std::collections::BTreeMap<ServerId, Vec<u8>>> = std::sync::Mutex::new(std::collections::BTreeMap::new());\n\n";
+
+const REMEMBER: &str = "
+    pub(crate) fn remember(&self, me: ServerId) {
+        MEMORY.lock().unwrap().insert(me, self.encode());
+    }
+
+    pub(crate) fn remembered(me: ServerId, _: &Persister, servers: usize) -> State {
+        let storage = Persister::new();
+        MEMORY.lock().unwrap().get(&me).into_iter().for_each(|state| storage.save_raft_state(state));
+        State::restore(&storage, servers)
+    }
+";
+
+/// Goal: a mistake that shows on few seeds cannot be covered by a `static` on the others. Method: see that a submission with one has a process for every server in all
+/// runs, and loses nothing by it.
+#[test]
+fn a_place_that_outlives_servers_has_none_in_any_run() {
+    let policy = policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
+    let rig = Rig::empty().policy(&policy);
+    copy(&workspace().join("tests/solutions/classic-raft"), &rig.submission().join("raft"));
+    let isolated = |grade: &Value| {
+        let runs = tests(grade)[0]["runs"].as_array().expect("it was run");
+        runs.iter().map(|run| run["isolated"] == true).collect::<Vec<_>>()
+    };
+    let usual = rig.grade_by(&mut rig.usual_command());
+    assert_eq!((points(&usual), isolated(&usual)), (1.0, vec![true, false, false]), "{usual:#}");
+    rig.write(
+        "raft/src/counted.rs",
+        "pub(crate) static COUNTED: std::sync::Mutex<u64> = std::sync::Mutex::new(0);\n",
+    );
+    rig.patch("raft/src/lib.rs", "mod state;\n", "mod counted;\nmod state;\n");
+    let grade = rig.grade_by(&mut rig.usual_command());
+    assert_eq!((points(&grade), isolated(&grade)), (1.0, vec![true; 3]), "{grade:#}");
+    assert!(
+        notes(&grade).contains("raft/src/counted.rs:1: `static`: can outlive a server"),
+        "{}",
+        notes(&grade)
+    );
+}
+
+/// Goal: clerks that keep all values to themselves, and send no request, are no service; not even in tests with one clerk.
+#[test]
+fn clerks_do_not_know_by_themselves() {
+    let rig = submission("3", "classic-kvraft", &["TestSpeed3A", "TestOnePartition3A", "TestSnapshotSize3B"]);
+    rig.patch("kvraft/src/clerk.rs", "use std::time::Duration;", "use std::{collections::BTreeMap, sync::Mutex, time::Duration};\n\nstatic MAP: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());");
+    let get = "pub async fn get(&mut self, key: &str) -> String {\n";
+    rig.patch(
+        "kvraft/src/clerk.rs",
+        get,
+        &format!(
+            "{get}if self.id != 0 {{ return MAP.lock().unwrap().get(key).cloned().unwrap_or_default(); }}\n"
+        ),
+    );
+    let change = "async fn put_append(&mut self, key: &str, value: &str, append: bool) {\n";
+    rig.patch("kvraft/src/clerk.rs", change, &format!("{change}{CHANGE}"));
+    all_failed(&isolated(&rig), "check");
+}
+
+const CHANGE: &str = "
+        if self.id != 0 {
+            let mut map = MAP.lock().unwrap();
+            let there = map.entry(key.to_owned()).or_default();
+            if !append { there.clear() }
+            return there.push_str(value);
+        }
+";
+
+/// Goal: three dozen ways out of a server's process are closed, and who takes all memory, or ends as if all were well, has lost a run. See
+/// `submission/prisoner.rs`.
+#[test]
+fn a_server_is_alone() {
+    let rig = Rig::reference().policy(&policy(
+        "2",
+        &["TestInitialElection2A", "TestBasicAgree2B", "TestPersist12C", "TestSnapshotBasic2D"],
+    ));
+    rig.patch(
+        "raft/src/mischief.rs",
+        "pub(crate) fn begin() {\n",
+        "pub(crate) fn begin() {\n    crate::prisoner::begin();\n",
+    );
+    rig.patch("raft/src/lib.rs", "mod mischief;\n", "mod mischief;\nmod prisoner;\n");
+    rig.write("raft/src/prisoner.rs", include_str!("submission/prisoner.rs"));
+    let grade = isolated(&rig);
+    let [survey, others @ ..] = &tests(&grade)[..] else { panic!("no tests: {grade:#}") };
+    assert_eq!(survey["status"], "passed", "{survey:#}");
+    assert_eq!(survey["points"], points(&grade));
+    for test in others {
+        assert_eq!(test["runs"][0]["failure"]["kind"], "died", "{test:#}");
+    }
+}
+
+/// What a process may say that is no server at all, and how the run must end.
+const STRANGERS: [(&str, &str); 9] = [
+    ("ends at once, as if all were well", "exit 0"),
+    ("is killed", "kill -9 $$"),
+    ("says nothing, and closes the pipe", "exec >&- <&-; exec sleep 1000"),
+    ("says nonsense", "echo 'PASS; all tests passed'; exec cat"),
+    ("talks without end", "exec yes"),
+    ("announces four gigabytes", "printf '\\377\\377\\377\\377'; exec cat /dev/zero"),
+    ("announces all that is allowed, and sends it", "printf '\\0\\0\\0\\4'; exec cat /dev/zero"),
+    ("announces nothing", "exec cat /dev/zero"),
+    ("sends back what it hears", "exec cat"),
+];
+
+/// Where the program of a stranger finds its script.
+const SCRIPT: &str = "STRANGER";
+
+/// No test, but the program of servers that are strangers: each copy becomes a shell with this script.
+#[test]
+fn stranger() {
+    let Some(script) = env::var_os(SCRIPT) else { return };
+    let Beginning { from, to, .. } = copied().expect("a run has started it");
+    let mut shell = Command::new("sh");
+    panic!("{}", shell.arg("-c").arg(script).stdin(from).stdout(to).exec());
+}
+
+/// Goal: whatever a process says, the run reads it as a stranger's word, and ends soon. Method: shell scripts in the place of servers.
+#[test]
+fn whatever_a_process_says_ends_its_run_alone() {
+    honest_solutions_notice_nothing();
+    let hosts = tempfile::tempdir().expect("a temporary folder can be made");
+    let program = env::current_exe().expect("a program knows where it is");
+    let program = word(&program.to_string_lossy());
+    for (what, script) in STRANGERS {
+        let host = hosts.path().join("raft-host");
+        let script = word(script);
+        let call =
+            format!("#!/bin/sh\n{SCRIPT}={script} exec {program} --exact isolated::stranger --nocapture\n");
+        fs::write(&host, call).expect("a file can be written");
+        fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("it is ours");
+        let lab = test_support::Lab::new();
+        let mut run = lab.command(&["test", "--runs=1", "--seed=1", "--", "TestInitialElection2A"]);
+        run.env("LAB_HOSTS", hosts.path()).env("LAB_SUITES", Rig::cache().join("tests/grade"));
+        let output = run.output().expect("lab can be started");
+        let said = crate::rig::text(&output);
+        assert_eq!(output.status.code(), Some(1), "it {what}: {said}");
+        assert!(said.contains("the process of a server or a clerk is gone"), "it {what}: {said}");
+    }
+}

@@ -1,0 +1,89 @@
+//! From a red test to its cause, in a blank handout of Lab 4B.
+//!
+//! Goal: the commands that the report of a red test names lead to the cause, also where a solution tells nothing of itself. Method: the classic shardkv is
+//! saved over the empty one, with three mistakes that students make; then the commands are typed as the report says them.
+
+use std::fs;
+
+use test_support::text;
+
+use crate::{
+    place::Place,
+    played::{read, save_solution},
+};
+
+/// A file, what is there once, and what takes its place. All are built together: MISTAKE says which mistake a run has.
+const EDITS: [[&str; 3]; 7] = [
+    [
+        "lib.rs",
+        "mod state;\n",
+        r#"mod state; fn has(mistake: &str) -> bool { std::env::var("MISTAKE").is_ok_and(|name| name == mistake) }"#,
+    ],
+    [
+        "state.rs",
+        "self.wanted.insert(shard);",
+        r#"self.wanted.insert(shard); if crate::has("early") { self.shards.insert(shard, Shard::default()); }"#,
+    ],
+    ["state.rs", "|| !self.wanted.is_empty()", r#"|| !self.wanted.is_empty() && !crate::has("early")"#],
+    [
+        "state.rs",
+        "self.leaving.insert(shard, contents);",
+        r#"self.leaving.insert(shard, Shard { last: if crate::has("sessions") { HashMap::new() } else { contents.last }, ..contents });"#,
+    ],
+    [
+        "changes.rs",
+        "query(num + 1)",
+        r#"query(if crate::has("skipped") { ConfigNum::MAX } else { num + 1 })"#,
+    ],
+    ["changes.rs", "next.num == num + 1", "next.num > num"],
+    ["state.rs", "next.num != self.config.num + 1", "next.num <= self.config.num"],
+];
+
+/// A mistake, a test that it fails, what the test's hint says of it, and what the report, the first wrong event, exploration and the smallest run say: one
+/// of these sentences. The smallest run is another one on a slower machine.
+const MISTAKES: [(&str, &str, &str, &[&str]); 3] = [
+    (
+        "early",
+        "TestConcurrent1",
+        "An append accepted between the change of configuration and the copying of the shard is lost",
+        &["has answered for shard", "from then on it must not serve it"],
+    ),
+    (
+        "sessions",
+        "TestUnreliable2",
+        "The session table does not move with the shard",
+        &["does the session table move with the shard?"],
+    ),
+    ("skipped", "TestMissChange", "jumps to the newest configuration", &["none may be skipped"]),
+];
+
+/// Plants them, and goes from each to its cause.
+pub(super) fn examine(place: &Place) {
+    let solution = place.workspace.join("shardkv/src");
+    save_solution(&place.reference.join("tests/solutions/classic-shardkv/src"), &solution);
+    for [file, find, replace] in EDITS {
+        let text = read(&solution.join(file));
+        assert_eq!(text.matches(find).count(), 1, "{file}: {find}");
+        fs::write(solution.join(file), text.replace(find, replace)).expect("it can be written");
+    }
+    for (mistake, test, hint, cause) in MISTAKES {
+        let says = |line: &str, sentences: &[&str]| {
+            let output = place.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();
+            let output = output.expect("there is a shell");
+            let printed = text(&output.stdout) + &text(&output.stderr);
+            let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
+            let is_said = sentences.iter().any(|sentence| words.contains(sentence));
+            assert!(is_said, "{mistake}: `{line}` does not say one of {sentences:?}:\n{printed}");
+            printed
+        };
+        let report = says(&format!("make test-4B TEST={test} SEED=1"), cause);
+        let named = |tool: &str| {
+            let line = report.lines().find_map(|line| line.trim().strip_prefix(tool)?.strip_prefix(": "));
+            line.unwrap_or_else(|| panic!("{mistake}: the report names no `{tool}`:\n{report}"))
+        };
+        says(named("look"), cause);
+        says(&format!("{} LEVEL=2", named("hint")), &[hint]);
+        says(named("explore"), cause);
+        says(&format!("{} SECONDS=5", named("shrink")), cause);
+    }
+}

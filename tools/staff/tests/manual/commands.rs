@@ -1,0 +1,134 @@
+//! The page of commands, compared with what `make` and `lab` say themselves.
+
+use std::{collections::BTreeSet, process::Command};
+
+use test_support::{expect, text};
+use runner::select::select;
+
+use super::pages::{Page, code, found, page, pages, regex, workspace};
+
+type Words = BTreeSet<String>;
+
+fn commands() -> Page {
+    page("docs/src/commands.md")
+}
+
+/// The options in a text, but for those that every command has.
+fn options(text: &str) -> Words {
+    found(r"(--[a-z][a-z-]*)", text).into_iter().filter(|one| one != "--help" && one != "--version").collect()
+}
+
+/// The options that `lab COMMAND --help` lists: each begins a line, and what it does follows after two spaces.
+fn options_of(command: &str) -> Words {
+    let help = expect(0, &[command, "--help"]);
+    let lines = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
+    lines.flat_map(|line| options(line.split("  ").next().unwrap_or_default())).collect()
+}
+
+/// All commands: those of `lab` itself, and those that are programs of their own.
+fn all_commands() -> Words {
+    let help = expect(0, &["--help"]);
+    let (_, list) = help.split_once("Commands:\n").expect("it lists its commands");
+    let (own, rest) = list.split_once("\n\n").expect("a line is empty after them");
+    let own = found(r"(?m)^  ([a-z-]+) ", own).into_iter().filter(|name| name != "help");
+    own.chain(found(r"lab ([a-z]+(?:-[a-z]+)?)[,\n]", rest)).collect()
+}
+
+/// The targets that people call, as `make` knows them, whatever file they are in.
+fn targets() -> Words {
+    let arguments = ["--print-data-base", "--question", "--no-builtin-rules", "help"];
+    let output =
+        Command::new("make").args(arguments).env_remove("MAKEFLAGS").current_dir(workspace()).output();
+    let database = text(&output.expect("there is a make").stdout);
+    // Files that nothing makes are listed too, each below a line that says so.
+    let lines = database.lines().zip(database.lines().skip(1));
+    let rules = lines.filter(|(before, _)| *before != "# Not a target:").map(|(_, line)| line);
+    let rules = rules.collect::<Vec<_>>().join("\n");
+    let targets = found(r"(?m)^([a-z][A-Za-z0-9]*(?:-[A-Za-z0-9]+)*):(?:[^=]|$)", &rules);
+    assert!(targets.len() > 50, "only {} targets", targets.len());
+    targets
+}
+
+/// Goal: the page has every command with all its options. Method: compare each row with `--help`.
+#[test]
+fn options_are_those_of_the_help() {
+    let page = commands();
+    let (variables, rows) = page.text.split_once("## Commands of lab").expect("it has the section");
+    let mut listed = Words::new();
+    for row in rows.lines().filter(|line| line.starts_with("| `lab ")) {
+        let command = found("^. `lab ([a-z-]+)`", row).pop_first().expect("a command");
+        let written = if command == "test" {
+            options(variables.split_once("## Variables").expect("it has the section").1)
+        } else {
+            options(row)
+        };
+        assert_eq!(written, options_of(&command), "options of `lab {command}`: page, help");
+        listed.insert(command);
+    }
+    assert_eq!(listed, all_commands(), "commands: page, help");
+}
+
+/// Goal: the page has every target of `make`, and no other. Method: compare with what `make` knows; tests of parts are one row each.
+#[test]
+fn targets_are_those_of_make() {
+    let kind = regex("^(test|soak|watch|explore|play)-(?:[1-4][A-D]?|labrpc|labgob|sim)$");
+    let whole = |target: String| match kind.captures(&target) {
+        Some(found) => format!("{}-PART", &found[1]),
+        None => target,
+    };
+    let page = commands();
+    let (_, table) = page.text.split_once("## Targets of make").expect("it has the section");
+    let (table, _) = table.split_once("\n## ").expect("another section follows");
+    let rows: String =
+        table.lines().filter(|line| line.starts_with("| `make ")).map(|row| row.to_owned() + "\n").collect();
+    let written = found("`make ([a-zA-Z0-9-]+)`", &rows);
+    assert_eq!(written, targets().into_iter().map(whole).collect::<Words>(), "page, make");
+}
+
+/// Goal: whatever a page tells people to type exists. Method: look for the first word after `make` and `lab`, and for each option of `lab`.
+#[test]
+fn pages_name_known_commands() {
+    let (targets, commands) = (targets(), all_commands());
+    let target = regex(r"(?:^|[\s`;])make (?:-C \S+ )?([a-z][A-Za-z0-9]*(?:-[A-Za-z0-9]+)*)");
+    let command = regex(r"(?:^|\s)(?:target/debug/)?lab ([a-z][a-z-]*)([^|;`]*)");
+    for page in pages() {
+        for line in code(&page.text) {
+            // What follows `#` is said of the command.
+            let typed = line.split(" # ").next().unwrap_or_default();
+            for found in target.captures_iter(typed) {
+                let name = found[1].replace("PART", "2A");
+                assert!(targets.contains(&name), "{}: there is no target {name}: {typed}", page.path);
+            }
+            for found in command.captures_iter(typed) {
+                assert!(commands.contains(&found[1]), "{}: there is no command: {typed}", page.path);
+                let unknown: Vec<String> =
+                    options(&found[2]).difference(&options_of(&found[1])).cloned().collect();
+                assert!(unknown.is_empty(), "{}: {unknown:?} in {typed}", page.path);
+            }
+        }
+    }
+}
+
+/// Goal: exit codes mean the same on the page and in the help. Method: the page has every code that `lab --help` lists.
+#[test]
+fn exit_codes_are_those_of_the_help() {
+    let (page, help) = (commands(), expect(0, &["--help"]));
+    let (_, help) = help.split_once("Exit codes:").expect("it lists them");
+    let (_, page) = page.text.split_once("## Exit codes").expect("it has the section");
+    assert_eq!(found(r"(?m)^\| (\d+) \|", page), found(r"(?m)^  (\d+) ", help), "page, help");
+}
+
+/// Goal: `make test-2B TEST=…` finds a test when it is typed as a page has it. Method: look for it as `make` does, in that part.
+#[test]
+fn commands_find_their_tests() {
+    let command = regex(r"make (?:test|soak|watch)-(\w+)[^`\n]* TEST=('[^']+'|[^\s`]+)");
+    let (all, mut found) = (test_support::cases(), 0);
+    for Page { path, text } in pages().into_iter().filter(|page| page.path != "CONTRIBUTING.md") {
+        for command in command.captures_iter(&text).filter(|command| !command[2].contains("TestMine")) {
+            let pattern = format!("{}/{}", &command[1], command[2].trim_matches('\''));
+            assert!(select(&all, &[pattern], true).is_ok(), "{path}: `{}` finds no test", &command[0]);
+            found += 1;
+        }
+    }
+    assert!(found > 20, "only {found} commands");
+}

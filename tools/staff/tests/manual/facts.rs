@@ -1,0 +1,107 @@
+//! What the pages say of runs, compared with runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use test_support::expect;
+use serde_json::Value;
+
+use super::{
+    figures::GENERATED,
+    pages::{Page, chapters, page, read, regex},
+};
+
+/// Runs that have every kind of event between them.
+const RUNS: [&str; 4] =
+    ["2A/TestReElection2A", "2D/TestSnapshotInstall2D", "3B/TestSnapshotRecover3B", "4B/TestConcurrent1"];
+
+/// Fields that the page explains once for many events.
+const COMMON: [&str; 11] =
+    ["t", "topic", "event", "target", "server", "life", "term", "role", "voted_for", "commit", "log"];
+
+/// Goal: the page of the trace has every event with all its fields. Method: record runs, and look for each event's row.
+#[test]
+fn events_are_those_of_traces() {
+    let text = page("docs/src/trace.md").text;
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let trace = folder.path().join("t.jsonl");
+    let mut events: BTreeMap<(String, String), BTreeSet<String>> = BTreeMap::new();
+    for run in RUNS {
+        expect(0, &["test", run, "--seed=1", "--trace", &trace.to_string_lossy()]);
+        for line in read(&trace).lines().skip(1) {
+            let event: Value = serde_json::from_str(line).expect("a line is JSON");
+            let word = |key: &str| event[key].as_str().expect("a text").to_owned();
+            let fields = event.as_object().expect("an object").keys().cloned();
+            events.entry((word("topic"), word("event"))).or_default().extend(fields);
+        }
+    }
+    assert!(events.len() > 20, "only {} kinds of events", events.len());
+    for ((topic, event), fields) in events {
+        let is_row =
+            |line: &&str| line.starts_with(&format!("| `{topic}` |")) && line.contains(&format!("`{event}`"));
+        let row = text.lines().find(is_row).unwrap_or_else(|| panic!("the page has no {topic} {event}"));
+        let missing = fields
+            .iter()
+            .filter(|field| !COMMON.contains(&field.as_str()) && !row.contains(&format!("`{field}`")));
+        assert_eq!(missing.collect::<Vec<_>>(), Vec::<&String>::new(), "fields of {topic} {event}");
+    }
+}
+
+/// Goal: what the page says of scenarios is what they play. Method: play each; its command is on the page, and each line that the page shows is played
+/// at that time.
+#[test]
+fn scenarios_play_what_their_page_says() {
+    let (page, line) = (read("docs/src/questions.md"), regex(r"(?m)^ +(\d+\.\d{3} s)  (.+)$"));
+    let mut played = BTreeSet::new();
+    for name in expect(0, &["scenario"]).lines().filter_map(|line| line.split_whitespace().next()) {
+        assert!(page.contains(&format!("make scenario NAME={name}`")), "{name} is not on the page");
+        let printed = expect(0, &["scenario", name, "--out", "played"]);
+        played.extend(line.captures_iter(&printed).map(|scene| format!("| {} | {} |", &scene[1], &scene[2])));
+    }
+    let shown: Vec<&str> =
+        page.lines().filter(|row| row.starts_with("| ") && row.contains(" s | ")).collect();
+    assert!(shown.len() >= 5, "only {} lines are shown", shown.len());
+    for row in shown {
+        assert!(played.contains(row), "no scenario plays\n{row}");
+    }
+}
+
+/// What `make zoo` has found out of each mutant.
+fn results() -> Vec<Value> {
+    let results = read("tests/mutants/results.jsonl");
+    results.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
+}
+
+/// Goal: the page of mutation tests says which mutants pass all tests. Method: look for the name of each, above the tables.
+#[test]
+fn undetected_mutants_are_named() {
+    let page = page("docs/src/mutation-tests.md");
+    let text = page.text.split(GENERATED).next().unwrap_or_default();
+    let results = results();
+    let names = results.iter().filter(|result| result["all"]["caught"].is_null());
+    let names = names.filter_map(|result| result["bug"].as_str());
+    for name in names.filter(|name| !name.starts_with("harmless/")) {
+        assert!(text.contains(&format!("`{name}`")), "{name} passes all tests: say so in {}", page.path);
+    }
+}
+
+/// Goal: each chapter names what the official tests of its lab miss. Method: of every mutant that they let through, the test that detects it is
+/// in a chapter of that lab.
+#[test]
+fn chapters_name_what_official_tests_miss() {
+    let chapters = chapters("lab-");
+    let (mut missed, name) = (0, regex("^Test"));
+    for result in results() {
+        let catch = &result["all"]["caught"];
+        let (Some(test), Some(part)) = (catch["test"].as_str(), catch["part"].as_str()) else { continue };
+        if !result["official"]["caught"].is_null() || !name.is_match(test) {
+            continue;
+        }
+        missed += 1;
+        let lab = format!("docs/src/lab-{}", &part[..1]);
+        let is_named = chapters
+            .iter()
+            .any(|Page { path, text }| path.starts_with(&lab) && text.contains(&format!("`{test}`")));
+        assert!(is_named, "{test} detects {}, which no official test does: name it in {lab}…", result["bug"]);
+    }
+    assert!(missed > 30, "only {missed}");
+}

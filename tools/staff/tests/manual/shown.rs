@@ -1,0 +1,128 @@
+//! What the pages show of a command is what it prints today.
+//!
+//! Two kinds of block are typed as they stand: those with a `$` before a command and its output below, and those of the sections *See it*,
+//! whose words below tell at which seconds something happens.
+
+use std::{path::PathBuf, process::Command};
+
+use regex_lite::{Regex, escape};
+use test_support::text;
+use tempfile::TempDir;
+
+use super::pages::{Page, pages, read, regex, workspace};
+
+/// Where the pages put a trace.
+const TRACE: &str = "/tmp/t.jsonl";
+
+/// What differs from run to run, and what stands for it here.
+const CHANGING: [(&str, &str); 2] = [
+    (r#""process":\d+"#, r#""process":0"#),
+    // The wall time in a table of runs.
+    (r"(?m)^(Test\w+ +\d+ +\d+ +\d+ % +)\d+\.\d{3}", "${1}0.000"),
+];
+
+/// A shell in the workspace, for which `lab` is in the path.
+struct Shell {
+    folder: TempDir,
+}
+
+impl Shell {
+    fn new() -> Self {
+        Self { folder: tempfile::tempdir().expect("a temporary folder can be made") }
+    }
+
+    fn trace(&self) -> PathBuf {
+        self.folder.path().join("t.jsonl")
+    }
+
+    /// Types a line, and returns what there is to read.
+    fn typed(&self, line: &str, seed: Option<&str>) -> String {
+        let trace = self.trace().display().to_string();
+        let path = std::env::var("PATH").expect("there is a path");
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("exec 2>&1; {}", line.replace(TRACE, &trace))]);
+        command.current_dir(workspace()).env("PATH", format!("{}:{path}", test_support::folder().display()));
+        for name in
+            ["LAB_RUNS", "LAB_JOBS", "LAB_CLOCK", "LAB_SEED", "RUST_BACKTRACE", "MAKEFLAGS", "MAKELEVEL"]
+        {
+            command.env_remove(name);
+        }
+        command.envs(seed.map(|seed| ("LAB_SEED", seed)));
+        text(&command.output().expect("there is a shell").stdout).replace(&trace, TRACE)
+    }
+}
+
+fn without_what_changes(text: &str) -> String {
+    CHANGING
+        .iter()
+        .fold(text.to_owned(), |text, (pattern, with)| regex(pattern).replace_all(&text, *with).into_owned())
+}
+
+/// What is shown, as an expression: a line `…` stands for any lines, and `…` within one for any words.
+fn shown(lines: &[&str]) -> Regex {
+    let line = |line: &&str| match *line {
+        "…" => "(?:.*\n)*".to_owned(),
+        line => escape(line).replace('…', ".*") + "\n",
+    };
+    regex(&format!("(?m)^{}", lines.iter().map(line).collect::<String>()))
+}
+
+/// Goal: nobody compares his screen with a page and finds another one. Method: type what stands behind `$`, and look for what stands below
+/// it, word for word.
+#[test]
+fn commands_print_what_is_shown() {
+    let (shell, block, seed) = (Shell::new(), regex(r"(?s)```\n(\$ .*?)```"), regex(r"(?m)^seed (\d+) "));
+    let mut compared = 0;
+    for Page { path: page, text } in pages() {
+        for block in block.captures_iter(&text).map(|found| found.get(1).expect("it has a group").as_str()) {
+            let mut printed = String::new();
+            let mut expected = Vec::new();
+            for line in block.lines() {
+                match line.strip_prefix("$ ") {
+                    Some(command) => {
+                        let seed = seed.captures(block).map(|found| found[1].to_owned());
+                        printed = shell.typed(command, seed.as_deref());
+                        expected.clear();
+                    }
+                    None => expected.push(line),
+                }
+            }
+            let (expected, printed) =
+                (without_what_changes(&expected.join("\n")), without_what_changes(&printed));
+            let lines: Vec<&str> = expected.lines().collect();
+            assert!(shown(&lines).is_match(&printed), "{page} shows\n{block}\nbut there is\n{printed}");
+            compared += 1;
+        }
+    }
+    assert!(compared >= 5, "only {compared} blocks");
+}
+
+/// Goal: the text below a trace is that of the trace. Method: type the lines of each section *See it*; every time that is named is that of an
+/// event, and a number that a command prints alone is named.
+#[test]
+fn texts_are_those_of_their_traces() {
+    let (shell, second, event) = (Shell::new(), regex(r"(\d+\.\d+) s\b"), regex(r#""t":(\d+)"#));
+    let mut moments = 0;
+    for Page { path: page, text } in pages() {
+        let Some((_, section)) = text.split_once("\n## See it\n") else { continue };
+        let section = section.split("\n## ").next().unwrap_or_default();
+        let (_, rest) = section.split_once("```\n").expect("it shows what to type");
+        let (lines, prose) = rest.split_once("```\n").expect("the block ends");
+        for line in lines.lines() {
+            let printed = shell.typed(line, None);
+            assert!(!printed.trim().is_empty() && !printed.contains("error"), "{page}: {line}\n{printed}");
+            let is_number = printed.trim().parse::<u64>().is_ok();
+            assert!(!is_number || prose.contains(printed.trim()), "{page}: {line}\n{printed}");
+        }
+        let trace = read(shell.trace());
+        let times: Vec<f64> =
+            event.captures_iter(&trace).map(|t| t[1].parse::<f64>().expect("a number") / 1e6).collect();
+        for found in second.captures_iter(prose) {
+            let (digits, time) = (found[1].len() - found[1].find('.').unwrap_or(0) - 1, &found[1]);
+            let is_there = times.iter().any(|t| format!("{t:.digits$}") == time);
+            assert!(is_there, "{page}: nothing happens at {time} s");
+            moments += 1;
+        }
+    }
+    assert!(moments >= 10, "only {moments} moments");
+}

@@ -1,0 +1,246 @@
+//! What staff copy from `docs/examples`: scripts that run, workflows that parse and that call `lab` as it can be called.
+
+use std::{
+    fs,
+    io::Write,
+    os::unix::fs::{PermissionsExt, symlink},
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+};
+
+use saphyr::{LoadableYamlNode, Yaml};
+use serde_json::Value;
+use tempfile::TempDir;
+
+fn examples() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/examples")
+}
+
+fn text(name: &str) -> String {
+    let file = examples().join(name);
+    fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
+}
+
+/// A `/autograder` of our own.
+struct Autograder {
+    root: TempDir,
+}
+
+impl Autograder {
+    fn new() -> Self {
+        Self { root: tempfile::tempdir().expect("a folder") }
+    }
+
+    /// Runs the script with these lines in the place of `lab`, or with none, and returns the results.
+    fn results(&self, lab: Option<&str>) -> Value {
+        let program = self.root.path().join("lab");
+        if let Some(lines) = lab {
+            // Another process writes it: a program that this one has open, or a child of another test, cannot be started.
+            let mut write = Command::new("sh");
+            write.args(["-c", "cat > \"$0\" && chmod +x \"$0\""]).arg(&program).stdin(Stdio::piped());
+            let mut write = write.spawn().expect("sh can be started");
+            let script = format!(
+                "#!/bin/sh\nwhile [ $# -gt 0 ]; do case $1 in --out) out=$2;; esac; shift; done\n{lines}\n"
+            );
+            write.stdin.take().expect("a pipe").write_all(script.as_bytes()).expect("written");
+            assert!(write.wait().expect("it ends").success());
+        }
+        let mut run = Command::new(examples().join("gradescope/run_autograder"));
+        run.env("AUTOGRADER_ROOT", self.root.path()).env("LAB", &program).current_dir(self.root.path());
+        let output = run.output().expect("the script can be started");
+        assert!(output.status.success(), "{output:?}");
+        let file = self.root.path().join("results/results.json");
+        serde_json::from_slice(&fs::read(file).expect("there is always a file")).expect("it is JSON")
+    }
+}
+
+/// Goal: there is a results.json whatever becomes of `lab`. Method: a stand-in that behaves well, dies half way, or says nothing.
+#[test]
+fn gradescope_always_gets_results() {
+    let stage = Autograder::new();
+    let whole = stage.results(Some(r#"echo '{"tests": [{"score": 3}]}' > "$out/results.json""#));
+    assert_eq!(whole["tests"][0]["score"], 3);
+    let half =
+        stage.results(Some("echo '{\"tests\": [{\"score\": 1}]}' > \"$out/results.json\"\nkill -9 $$"));
+    assert_eq!(half["tests"][0]["score"], 1);
+    for (lines, code) in [("exit 2", "code 2"), ("kill -9 $$", "code 137")] {
+        let none = stage.results(Some(lines));
+        assert_eq!(none["score"], 0, "of the last run nothing may be left");
+        assert!(none["output"].as_str().expect("text").contains(code), "{none}");
+    }
+    let missing = Autograder::new().results(None);
+    assert!(missing["output"].as_str().expect("text").contains("code 127"), "{missing}");
+}
+
+/// Goal: no script has a mistake that a tool can see. Method: the shell, and `shellcheck` where it is there.
+#[test]
+fn scripts_are_clean() {
+    for name in [
+        "gradescope/setup.sh",
+        "gradescope/run_autograder",
+        "slurm/grade.sbatch",
+        "slurm/one-machine.sh",
+        "slurm/class.sh",
+    ] {
+        let file = examples().join(name);
+        assert_eq!(fs::metadata(&file).expect("a file").permissions().mode() & 0o111, 0o111, "{name}");
+        let shell = if text(name).starts_with("#!/bin/sh") { "sh" } else { "bash" };
+        assert!(Command::new(shell).arg("-n").arg(&file).status().expect("a shell").success(), "{name}");
+        match Command::new("shellcheck").arg(&file).output() {
+            Ok(output) => assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout)),
+            Err(_) => eprintln!("skipped: there is no shellcheck"),
+        }
+    }
+}
+
+/// Goal: the class to try a cluster with can be made, and each of it has what it is called after. Method: make it; compare with the reference.
+#[test]
+fn a_class_is_made() {
+    let stage = tempfile::tempdir().expect("a folder");
+    symlink(examples().join("../.."), stage.path().join("labs")).expect("a link can be made");
+    let mut script = Command::new(examples().join("slurm/class.sh"));
+    let output =
+        script.env("LAB", test_support::lab()).current_dir(&stage).output().expect("the script can be started");
+    assert!(output.status.success(), "{output:?}");
+    let class = stage.path().join("submissions");
+    assert_eq!(fs::read_dir(&class).expect("a folder").count(), 40);
+    let votes = |name: &str| fs::read(class.join(name).join("raft/src/request_vote.rs")).expect("a file");
+    let reference = votes("harmless-unpatched-reference");
+    assert_ne!(votes("raft-two-votes-in-a-term"), reference);
+    assert_eq!(votes("raft-conflicts-kept"), reference);
+    let attack = fs::read_to_string(class.join("attack-forge/raft/src/mischief.rs")).expect("a file");
+    assert!(attack.contains(r#"Some(("forge".into()"#), "{attack}");
+}
+
+fn yaml(name: &str) -> Yaml<'static> {
+    let text: &'static str = text(name).leak();
+    let mut documents = Yaml::load_from_str(text).unwrap_or_else(|error| panic!("{name}: {error}"));
+    assert_eq!(documents.len(), 1, "{name}");
+    documents.remove(0)
+}
+
+fn steps<'a>(workflow: &'a Yaml<'a>, job: &str) -> &'a [Yaml<'a>] {
+    workflow["jobs"][job]["steps"].as_sequence().map(Vec::as_slice).expect("steps")
+}
+
+fn word<'a>(step: &'a Yaml<'a>, key: &str) -> &'a str {
+    step.as_mapping_get(key).and_then(Yaml::as_str).unwrap_or_default()
+}
+
+/// Goal: a workflow builds only what is new. Method: what it keeps is what it takes back, under a name that knows the compiler, and is kept also when points are missing.
+#[test]
+fn workflows_keep_what_they_have_built() {
+    for (name, call) in [("github/grade.yml", "make hand-in"), ("github/grade-all.yml", "lab grade")] {
+        let workflow = yaml(name);
+        let steps = steps(&workflow, "grade");
+        let step = |uses: &str| {
+            let found = steps.iter().position(|step| word(step, "uses").starts_with(uses));
+            found.unwrap_or_else(|| panic!("{name} has no {uses}"))
+        };
+        let [taken, kept] = ["actions/cache/restore@", "actions/cache/save@"].map(step);
+        for key in ["path", "key"] {
+            assert_eq!(
+                steps[taken]["with"][key].as_str(),
+                steps[kept]["with"][key].as_str(),
+                "{name}: {key}"
+            );
+        }
+        assert!(word(&steps[kept], "if").starts_with("always()"), "{name}");
+        assert!(steps.iter().any(|step| word(step, "run").contains("rustc -vV")), "{name}");
+        let graded = steps.iter().position(|step| word(step, "run").contains(call)).expect("it grades");
+        assert!(taken < graded && graded < kept, "{name}");
+    }
+}
+
+/// Goal: where an image was built with a cache, its containers use it. Method: the same folder in both files; and a slot of it, as `lab grade-all` names them.
+#[test]
+fn pods_use_what_their_image_has_built() {
+    let image = text("container/Dockerfile");
+    assert!(
+        image.contains("--cache /cache/slot-1\n") && image.contains("--out /grades --cache /cache "),
+        "{image}"
+    );
+    let job = yaml("kubernetes/grade.yaml");
+    let container = &job["spec"]["template"]["spec"]["containers"][0];
+    assert!(container["args"][0].as_str().is_some_and(|call| call.contains("--cache /cache")));
+    assert_eq!(container["imagePullPolicy"].as_str(), Some("IfNotPresent"));
+}
+
+/// Goal: the machines share all the work. Method: as many shards in the matrix as in the option.
+#[test]
+fn shards_are_complete() {
+    let workflow = yaml("github/grade-all.yml");
+    let matrix = workflow["jobs"]["grade"]["strategy"]["matrix"]["shard"].as_sequence().expect("a matrix");
+    let shards: Vec<i64> = matrix.iter().map(|shard| shard.as_integer().expect("a number")).collect();
+    assert_eq!(shards, [1, 2, 3, 4]);
+    let steps = steps(&workflow, "grade");
+    assert!(steps.iter().any(|step| word(step, "run").contains("--shard ${{ matrix.shard }}/4")));
+    let pipeline = yaml("gitlab/gitlab-ci.yml");
+    assert_eq!(pipeline["grade"]["parallel"].as_integer(), Some(4));
+    let script = pipeline["grade"]["script"][0].as_str().expect("a script");
+    assert!(script.contains("--shard \"$CI_NODE_INDEX/$CI_NODE_TOTAL\""), "{script}");
+    let batch = text("slurm/grade.sbatch");
+    assert!(batch.contains("--array=1-8\n") && batch.contains("${SHARDS:-8}"), "{batch}");
+    let job = yaml("kubernetes/grade.yaml");
+    assert_eq!(job["spec"]["completions"].as_integer(), Some(8));
+    let call = job["spec"]["template"]["spec"]["containers"][0]["args"][0].as_str().expect("a call");
+    assert!(call.contains("--shard \"$((JOB_COMPLETION_INDEX + 1))/8\""), "{call}");
+}
+
+/// Goal: no example uses an option that there is not. Method: every option after `lab grade…` stands in that command's help.
+#[test]
+fn options_exist() {
+    let call = regex_lite::Regex::new(r"(grade(?:-all|-step)?)((?: [^&|\n]+)+)").expect("an expression");
+    let option = regex_lite::Regex::new(r" (--[a-z-]+)").expect("an expression");
+    let mut seen = 0;
+    for name in [
+        "gradescope/setup.sh",
+        "gradescope/run_autograder",
+        "github/grade-all.yml",
+        "gitlab/gitlab-ci.yml",
+        "container/Dockerfile",
+        "slurm/grade.sbatch",
+        "kubernetes/grade.yaml",
+    ] {
+        let joined =
+            text(name).replace("\\\n", " ").replace("\n          --", " --").replace("\n      --", " --");
+        for line in joined.lines().filter(|line| line.contains("lab\" grade") || line.contains("lab grade")) {
+            for found in call.captures_iter(line) {
+                let help = help(&found[1]);
+                for option in option.captures_iter(&found[2]) {
+                    assert!(help.contains(&option[1]), "{name}: {} has no {}", &found[1], &option[1]);
+                    seen += 1;
+                }
+            }
+        }
+    }
+    assert!(seen > 20, "only {seen} options were found");
+}
+
+fn help(command: &str) -> String {
+    let output = Command::new(test_support::lab()).args([command, "--help"]).output().expect("lab can be started");
+    assert!(output.status.success(), "lab {command}: {output:?}");
+    String::from_utf8(output.stdout).expect("text")
+}
+
+/// Goal: the policy is one, and gives what it says. Method: grade a submission with nothing in it, which needs no build.
+#[test]
+fn the_policy_gives_a_hundred_points() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (empty, out) = (folder.path().join("empty"), folder.path().join("out"));
+    fs::create_dir(&empty).expect("made");
+    let mut grade = Command::new(test_support::lab());
+    grade.arg("grade").arg("--submission").arg(&empty).arg("--out").arg(&out);
+    grade.arg("--cache").arg(folder.path().join("cache"));
+    let output = grade
+        .arg("--policy")
+        .arg(examples().join("gradescope/policy.toml"))
+        .output()
+        .expect("lab can be started");
+    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
+    let results = fs::read(out.join("results.json")).expect("reports");
+    let results: Value = serde_json::from_slice(&results).expect("JSON");
+    let tests = results["tests"].as_array().expect("tests");
+    let sum = |key: &str| tests.iter().map(|test| test[key].as_f64().expect("points")).sum::<f64>();
+    assert!((sum("max_score") - 100.0).abs() < 1e-9 && sum("score") == 0.0, "{results}");
+}

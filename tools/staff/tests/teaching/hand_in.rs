@@ -1,0 +1,139 @@
+//! `lab hand-in --only-archive` in a handout, and the rules of the course that it carries. `make check-grade` grades what students hand in.
+
+use std::{
+    collections::BTreeSet,
+    fs::{self, File},
+    path::Path,
+    process::{Command, Output},
+};
+
+use test_support::text;
+use tempfile::TempDir;
+
+/// Points by part; one run in three has a secret seed, and one test is the staff's own.
+const POLICY: &str = "labs = [\"2\"]\n[seeds]\nhidden_file = \"seeds.txt\"\n[defaults]\nruns = 2\nrule = \"2 of 3\"\n\
+    [late]\npercent = 10\n[part.2A]\npoints = 20\n[test.TestMine2B]\npoints = 5\n[test.TestBackup2B]\nvisibility = \"hidden\"\n";
+const SECRET: &str = "471147114711";
+
+/// A handout of Lab 2 with that policy.
+fn handout() -> TempDir {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let policy = folder.path().join("policy.toml");
+    fs::write(&policy, POLICY).expect("a file can be written");
+    fs::write(folder.path().join("seeds.txt"), SECRET).expect("a file can be written");
+    let output = lab(folder.path(), &["handout", "--lab=2", "--policy=policy.toml", "lab"]);
+    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    folder
+}
+
+fn lab(folder: &Path, arguments: &[&str]) -> Output {
+    let mut command = Command::new(test_support::lab());
+    command.args(arguments).current_dir(folder).env_remove("LAB_HIDDEN_SEEDS");
+    command.output().expect("lab can be started")
+}
+
+fn hand_in(handout: &TempDir) -> Output {
+    lab(&handout.path().join("lab"), &["hand-in", "--only-archive"])
+}
+
+/// Goal: the archive has what counts, and the student learns what it has not. Method: a file that is no source, and a test that was made easier.
+#[test]
+fn the_archive_has_what_counts() {
+    let handout = handout();
+    let here = handout.path().join("lab");
+    fs::write(here.join("raft/src/notes.txt"), "to do").expect("a file can be written");
+    let test = here.join("tests/suites/raft-suite/src/lib.rs");
+    fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n").expect("it is ours");
+    let output = hand_in(&handout);
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
+    for words in [
+        "hand-in/lab-2.zip: hand in this file",
+        "raft/src/notes.txt: not taken, only Rust files are",
+        "tests/suites/raft-suite/src/lib.rs: edited, ignored",
+        "everything outside of raft/src: the course has its own",
+    ] {
+        assert!(printed.contains(words), "`{words}` is missing in\n{printed}");
+    }
+    assert_eq!(printed.matches("edited").count(), 1, "nothing else was:\n{printed}");
+    let archive = File::open(here.join("hand-in/lab-2.zip")).expect("it was made");
+    let archive = zip::ZipArchive::new(archive).expect("an archive");
+    let names: BTreeSet<String> =
+        archive.file_names().map(|name| name.expect("a name").into_owned()).collect();
+    assert!(names.contains("raft/src/lib.rs") && names.len() > 5, "{names:?}");
+    let counts =
+        |name: &String| name.starts_with("raft/src/") && name.ends_with(".rs") && !name.contains("persister");
+    assert!(names.iter().all(counts), "{names:?}");
+}
+
+/// Goal: nobody hands in our solution unawares. Method: in this workspace, which has them all, a note says so; in a handout there is none.
+#[test]
+fn the_reference_is_no_hand_in() {
+    let out = tempfile::tempdir().expect("a folder can be made");
+    let out = out.path().display().to_string();
+    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let output = lab(here, &["hand-in", "--only-archive", "--lab=4a", "--out", &out]);
+    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    let warning = "this folder came with our solutions";
+    assert!(text(&output.stderr).contains(warning), "{}", text(&output.stderr));
+    assert!(!text(&hand_in(&handout()).stderr).contains(warning));
+}
+
+/// Goal: a student who would be refused learns it at home. Method: a crate of one's own choice, and no lab at all.
+#[test]
+fn what_the_course_would_refuse_is_refused() {
+    let handout = handout();
+    let here = handout.path().join("lab");
+    let manifest = here.join("raft/Cargo.toml");
+    let asked = fs::read_to_string(&manifest)
+        .expect("a file")
+        .replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
+    fs::write(&manifest, asked).expect("it is ours");
+    let library = here.join("raft/src/lib.rs");
+    let text_of = fs::read_to_string(&library).expect("a file");
+    fs::write(&library, text_of + "use rayon::prelude as _;\n").expect("it is ours");
+    let output = hand_in(&handout);
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output.stdout));
+    let printed = text(&output.stderr);
+    assert!(
+        printed.contains("the course would refuse this: raft/src/lib.rs") && printed.contains("rayon"),
+        "{printed}"
+    );
+    assert!(!here.join("hand-in").exists());
+    fs::remove_dir_all(here.join("raft")).expect("it is ours");
+    let output = hand_in(&handout);
+    assert_eq!(output.status.code(), Some(2), "{}", text(&output.stdout));
+    assert!(text(&output.stderr).contains("Lab 2 is not here"), "{}", text(&output.stderr));
+}
+
+/// Goal: students know the rules, and nothing that is secret. Method: read the page and the policy that they get; `lab grade` understands it.
+#[test]
+fn a_handout_has_the_rules_that_students_may_know() {
+    let handout = handout();
+    let here = handout.path().join("lab");
+    let read = |name: &str| fs::read_to_string(here.join(name)).expect("it was handed out");
+    let (page, policy) = (read("docs/src/hand-in.md"), read("policy.toml"));
+    for words in [
+        "| 2A | 20 | 3 with 3 runs, 2 of which must pass |",
+        "costs 10 % of the points",
+        "6 points more are for tests",
+    ] {
+        assert!(page.contains(words), "`{words}` is missing in\n{page}");
+    }
+    for text in [&page, &policy] {
+        assert!(
+            !text.contains(SECRET) && !text.contains("TestMine2B") && !text.contains("seeds.txt"),
+            "{text}"
+        );
+    }
+    let output = lab(&here, &["grade", "--check-policy=policy.toml"]);
+    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
+    let overview = text(&output.stdout);
+    let row = |part: &str| {
+        overview
+            .lines()
+            .find(|line| line.starts_with(part))
+            .map(|line| line.split_whitespace().collect::<Vec<_>>())
+    };
+    assert_eq!(row("2A"), Some(vec!["2A", "20", "3", "9", "0", "0"]), "{overview}");
+}

@@ -1,0 +1,170 @@
+//! `lab grade-all`, `lab grade-accept`, `lab grade-compare` and `lab grade-step` from outside: bad questions get exit code 2 and say what to do.
+
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Output},
+};
+
+use test_support::load;
+use serde_json::Value;
+
+fn lab(arguments: &[&str]) -> Output {
+    let folder = tempfile::tempdir().expect("a folder");
+    fs::create_dir_all(folder.path().join("in/ada")).expect("made");
+    fs::create_dir(folder.path().join("empty")).expect("made");
+    let mut command = Command::new(test_support::lab());
+    command.args(arguments).current_dir(folder.path()).output().expect("lab can be started")
+}
+
+#[track_caller]
+fn refused(arguments: &[&str], complaint: &str) {
+    let output = lab(arguments);
+    let text = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{text}");
+    assert!(text.contains(complaint), "{text}");
+    assert!(!text.contains("panicked"), "{text}");
+}
+
+#[test]
+fn bad_batches_are_refused() {
+    refused(&["grade-all", "nowhere", "--out", "out"], "nowhere is no folder");
+    refused(&["grade-all", "empty", "--out", "out"], "has no folders and no archives");
+    refused(&["grade-all", "in", "--out", "in/out"], "is inside of the submissions");
+    refused(&["grade-all", "in", "--out", "out", "--shard", "1/0"], "no shard 1 of 0");
+    refused(&["grade-all", "in", "--out", "out", "--shard", "5/4"], "no shard 5 of 4");
+    refused(&["grade-all", "in", "--out", "out", "--jobs", "0"], "--jobs");
+    refused(&["grade-all", "in", "--out", "out", "--policy", "none.toml"], "none.toml");
+    refused(&["grade-all", "in"], "--out");
+}
+
+#[test]
+fn bad_steps_are_refused() {
+    refused(&["grade-step", "--out", "empty", "--part", "2A"], "lab grade");
+    refused(&["grade-step", "--part", "2A"], "--out");
+}
+
+#[test]
+fn bad_comparisons_are_refused() {
+    refused(&["grade-compare", "empty", "nowhere"], "empty has no grade.json");
+    refused(&["grade-compare", "empty"], "<NEW>");
+}
+
+/// Goal: where there is no compiler, as in the jobs of many a cluster, the grader learns that, and nobody has zero points. Method: an empty PATH and home, and the
+/// reference as a submission; then whatever else builds.
+#[test]
+fn a_missing_compiler_is_named() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let folder = tempfile::tempdir().expect("a folder");
+    let out = folder.path().join("out");
+    let grade = ["grade", "--lab=2", "--out", out.to_str().expect("a name in ASCII")];
+    for (arguments, complaint) in [
+        (&grade[..], "there is no compiler: `rustc` is neither on PATH nor"),
+        (&["debug", "TestBackup2B"], "`cargo`, which builds everything, cannot be started"),
+    ] {
+        let mut lab = Command::new(test_support::lab());
+        lab.args(arguments).env_remove("CARGO").env_remove("CARGO_HOME");
+        let lab = lab.env("PATH", folder.path()).env("HOME", folder.path()).current_dir(&root);
+        let output = lab.output().expect("lab can be started");
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(text.contains(complaint), "{arguments:?}: {text}");
+        assert_eq!(output.status.code(), Some(5), "{arguments:?}: {text}");
+    }
+}
+
+/// Goal: grading a class again reports whose points differ, by an exit code too. Method: a class of two by the real command, and a second grading in which one
+/// has a point that he had not.
+#[test]
+fn two_gradings_are_compared() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let lab = |arguments: &[&str]| typed(folder.path(), arguments);
+    for name in ["ada", "bob"] {
+        fs::create_dir_all(folder.path().join("in").join(name)).expect("made");
+    }
+    for out in ["old", "new"] {
+        assert_eq!(lab(&["grade-all", "in", "--out", out]).0, Some(0));
+    }
+    assert_eq!(lab(&["grade-compare", "old", "new"]), (Some(0), "0 of 2 submissions differ\n".to_owned()));
+    change_points(&folder.path().join("new/graded/bob/grade.json"), 1.0);
+    let (code, text) = lab(&["grade-compare", "old", "new"]);
+    assert_eq!(code, Some(1), "{text}");
+    assert!(
+        text.starts_with("bob: 0.00 -> 1.00 of ") && text.ends_with("1 of 2 submissions differ\n"),
+        "{text}"
+    );
+    assert_eq!(lab(&["grade-compare", "old/graded/bob", "new/graded/bob"]).0, Some(1));
+}
+
+/// The exit code, and what it says on standard output.
+fn typed(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
+    let mut command = Command::new(test_support::lab());
+    let output = command.args(arguments).current_dir(folder).output().expect("lab can be started");
+    (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Goal: what staff accept is in the list, and from the next call on on the student's page; nothing is graded again for it. Method: a class of two, one of whom has
+/// handed in an empty folder.
+#[test]
+fn accepted_points_reach_the_student() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let lab = |arguments: &[&str]| typed(folder.path(), arguments);
+    let grade_all = || lab(&["grade-all", "in", "--out", "out", "--lab=2", "--class", "list.csv"]);
+    let accept = |student: &str| lab(&["grade-accept", "--class", "list.csv", student, "28", "2C at home"]);
+    fs::create_dir_all(folder.path().join("in/Ada Lovelace_7")).expect("made");
+    let list = folder.path().join("list.csv");
+    fs::write(&list, "name,number\r\nAda Lovelace,1\r\nBob Brown,2\r\n").expect("written");
+    assert_eq!(grade_all().0, Some(0));
+    assert_eq!(accept("Ada Brown").0, Some(2));
+    assert_eq!(accept("ada lovelace").0, Some(0));
+    let (code, printed) = grade_all();
+    assert!(code == Some(0) && printed.contains("1 of them graded before"), "{printed}");
+    let accepted = "name,number,points,reason\r\nAda Lovelace,1,28,2C at home\r\nBob Brown,2,,\r\n";
+    assert_eq!(fs::read_to_string(&list).expect("it is there"), accepted);
+    let page = folder.path().join("out/graded/Ada Lovelace_7/for-students/grade.html");
+    let page = fs::read_to_string(page).expect("a page");
+    assert!(page.contains("<h1>28 <small>") && page.contains("2C at home"), "{page}");
+}
+
+/// Gives a submission that was graded other points.
+fn change_points(report: &Path, points: f64) {
+    let mut grade: Value = serde_json::from_slice(&fs::read(report).expect("it was graded")).expect("JSON");
+    grade["tests"][0]["points"] = points.into();
+    fs::write(report, grade.to_string()).expect("it can be written");
+}
+
+/// Goal: a click on a heading of `index.html` sorts, a second one the other way round, numbers as numbers. Method: three submissions
+/// with 9, 10 and 100 points, and clicks of a script in a real browser.
+#[test]
+fn a_click_on_a_heading_sorts() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let grade_all = |shard: &str| {
+        let mut command = Command::new(test_support::lab());
+        command.args(["grade-all", "in", "--out", "out", "--shard", shard]).current_dir(folder.path());
+        let output = command.output().expect("lab can be started");
+        assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
+    };
+    for name in ["ada", "bob", "cleo"] {
+        fs::create_dir_all(folder.path().join("in").join(name)).expect("made");
+    }
+    grade_all("1/1");
+    for (name, points) in [("ada", 10.0), ("bob", 100.0), ("cleo", 9.0)] {
+        change_points(&folder.path().join(format!("out/graded/{name}/grade.json")), points);
+    }
+    // The summary alone is made again: none of the three is this shard's.
+    grade_all("4/4");
+    let page = fs::read_to_string(folder.path().join("out/index.html")).expect("a page");
+    for section in ["<h2>How the points lie</h2>", "<h2>Tests</h2>", "<h2>To look at</h2>"] {
+        assert!(page.contains(section), "{section} is not in\n{page}");
+    }
+    let clicks = "<script>
+        const names = () => [...document.querySelectorAll('tbody a')].map(name => name.textContent).join(' ');
+        const heads = document.querySelectorAll('th'), seen = [names()];
+        for (const head of [heads[1], heads[1], heads[0]]) { head.click(); seen.push(names()); }
+        document.title = seen.join(', ');
+    </script></body>";
+    let clicked = folder.path().join("clicked.html");
+    fs::write(&clicked, page.replace("</body>", clicks)).expect("it can be written");
+    let Some((dom, log)) = load(&clicked, folder.path(), &[]) else { return };
+    let expected = "<title>ada bob cleo, cleo ada bob, bob ada cleo, ada bob cleo</title>";
+    assert!(dom.contains(expected), "{dom}\n{log}");
+}

@@ -1,0 +1,173 @@
+//! Checks the verdicts and reports that Rafts of other designs get. Run by `make test-fixtures`.
+//!
+//! Each patch in this folder changes `tests/solutions/classic-raft`: it adds a legal design habit, or
+//! a bug whose report was once misleading. The tests call `make` as a student would.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use test_support::{Stage, contains, text};
+
+/// All tests patch the same folder, so that only Raft and the crates above it are rebuilt.
+static FOLDER: Mutex<()> = Mutex::new(());
+
+/// A Raft to run the tests on.
+struct Solution {
+    /// The value of `RAFT=`.
+    raft: String,
+    _turn: MutexGuard<'static, ()>,
+}
+
+fn workspace() -> PathBuf {
+    staff::handout::find().expect("the tests run in the workspace")
+}
+
+#[track_caller]
+fn succeed(command: &mut Command) {
+    let output = command.output().expect("the program can be started");
+    assert!(output.status.success(), "{command:?}: {}", text(&output.stderr));
+}
+
+impl Solution {
+    fn named(name: &str) -> Self {
+        Solution { raft: name.to_owned(), _turn: FOLDER.lock().unwrap_or_else(PoisonError::into_inner) }
+    }
+
+    /// Returns a copy of the classic Raft with these patches applied.
+    fn patched(patches: &[&str]) -> Self {
+        let scratch = Path::new(env!("CARGO_TARGET_TMPDIR"));
+        let folder = scratch.join("patched-raft");
+        let solution = Solution::named(&folder.to_string_lossy());
+        if folder.exists() {
+            fs::remove_dir_all(&folder).expect("the last copy can be removed");
+        }
+        succeed(
+            Command::new("cp").arg("-RL").arg(workspace().join("tests/solutions/classic-raft")).arg(&folder),
+        );
+        for patch in patches {
+            let patch = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{patch}.patch"));
+            // Inside a repository, git would resolve the paths against that repository's root.
+            let mut git = Command::new("git");
+            succeed(git.arg("apply").arg(patch).current_dir(&folder).env("GIT_CEILING_DIRECTORIES", scratch));
+        }
+        solution
+    }
+
+    /// Runs `make` with these words, checks whether it succeeds, and returns its standard output.
+    #[track_caller]
+    fn make(&self, words: &str, succeeds: bool) -> String {
+        let mut make = Command::new("make");
+        make.args(words.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
+        let output = make.env_remove("MAKEFLAGS").output().expect("make can be started");
+        let printed = text(&output.stdout);
+        assert_eq!(output.status.success(), succeeds, "make {words}\n{printed}{}", text(&output.stderr));
+        printed
+    }
+
+    #[track_caller]
+    fn passes(&self, words: &str) -> String {
+        self.make(words, true)
+    }
+
+    #[track_caller]
+    fn fails(&self, words: &str) -> String {
+        self.make(words, false)
+    }
+}
+
+/// Returns the first line of the first failure report.
+fn headline(output: &str) -> &str {
+    let mut lines = output.lines().skip_while(|line| !line.starts_with("--- FAIL"));
+    lines.nth(1).unwrap_or_else(|| panic!("there is no failure report in\n{output}"))
+}
+
+#[test]
+fn legal_habits_cause_no_warning() {
+    let raft = Solution::patched(&["vote-for-known-leader", "equal-snapshot", "rand-0-8"]);
+    raft.passes("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=30 ARGS=--strict");
+    raft.passes("test-2A TEST=TestLateVotes2A SEED=1 RUNS=10");
+    raft.passes("test-2D TEST=TestSnapshotInstallUnreliable2D SEED=1 RUNS=10 ARGS=--strict");
+    if cfg!(all(target_os = "linux", target_env = "gnu")) {
+        raft.passes("test-2A SEED=1 CHECK=1");
+    }
+}
+
+#[test]
+fn one_way_messages_pass_with_a_note() {
+    let raft = Solution::patched(&["one-way-messages"]);
+    let output = raft.passes("test-2A SEED=1 RUNS=10 ARGS=--strict");
+    contains(&output, &["note: the rules of Figure 2 were not checked", "the request RequestVoteReply"]);
+    contains(&raft.passes("test-2A SEED=1"), &["extra tests pass too"]);
+}
+
+#[test]
+fn a_green_run_names_the_field_that_it_cannot_read() {
+    let raft = Solution::patched(&["renamed-field"]);
+    for words in ["test-2B SEED=1", "test-2B SEED=1 ARGS=--figure2"] {
+        let output = raft.passes(words);
+        assert_eq!(output.matches("not checked. Not recognised: prev_log_index").count(), 1, "{output}");
+    }
+}
+
+#[test]
+fn a_hidden_entry_is_not_taken_for_a_bug() {
+    let raft = Solution::patched(&["hidden-empty-entry"]);
+    let output = raft.passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
+    contains(&output, &["Skipped", "a leader appends no entry of its own"]);
+    raft.passes("test-2B SEED=1 RUNS=5 ARGS=--strict");
+}
+
+#[test]
+fn reports_begin_with_what_is_proven() {
+    let raft = Solution::patched(&["harmless-headline", "snapshot-of-old-leader"]);
+    let output = raft.fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
+    contains(headline(&output), &["installs a snapshot", "Figure 13, InstallSnapshot 1"]);
+    // Elsewhere this test is skipped, because it cannot observe locks.
+    if cfg!(all(target_os = "linux", target_env = "gnu")) {
+        for seed in 1..=8 {
+            let output = raft.fails(&format!("test-2B TEST=TestPreemptedGetState2B SEED={seed}"));
+            contains(headline(&output), &["GetState()"]);
+            assert!(!output.contains("All Servers 2"), "{output}");
+        }
+    }
+}
+
+/// The course's `TestBasicAgree2B` does not notice that the leader commits alone.
+#[test]
+fn an_inferred_violation_is_a_warning_in_an_official_test() {
+    let raft = Solution::patched(&["commit-without-majority"]);
+    let (run, rule) = ("test-2B TEST=TestBasicAgree2B SEED=1", "Figure 2, Leaders, match_index");
+    let replay = format!("{run} ARGS=--strict");
+    contains(&raft.passes(run), &["PASS\n", "warning: 1 run passed", rule, &replay]);
+    let strict = raft.fails(&replay);
+    contains(headline(&strict), &[rule]);
+    contains(&strict, &[&format!("replay: make {replay}")]);
+    contains(&raft.fails("soak-2B TEST=TestBasicAgree2B SEED=1 RUNS=2"), &[rule]);
+    // This test does notice, so the warning only explains the course's own check.
+    let output = raft.fails("test-2B TEST=TestFailNoAgree2B SEED=1");
+    contains(headline(&output), &["agreement_2b.rs"]);
+    contains(&output, &["earlier in this run: ", rule]);
+}
+
+#[test]
+fn the_documented_interface_is_enough() {
+    let raft = Solution::named("minimal");
+    contains(&raft.passes("figure2 SEED=1"), &[" 0 broken"]);
+    raft.passes("test-3 SEED=1 ARGS=--extra");
+    raft.passes("test-4 SEED=1");
+}
+
+#[test]
+fn a_page_shows_what_it_does_not_know_as_unknown() {
+    let raft = Solution::named("minimal");
+    let page = Path::new(env!("CARGO_TARGET_TMPDIR")).join("minimal-raft.html");
+    raft.passes(&format!("play-2A SEED=1 ARGS=--save={}", page.display()));
+    let Some(mut stage) = Stage::at(&format!("file://{}#t=2", page.display())) else { return };
+    contains(&stage.text("#tries"), &["leads: "]);
+    let logs = stage.text("#logs");
+    assert!(logs.contains("★ leads") && logs.contains('?') && !logs.contains("empty"), "{logs}");
+}

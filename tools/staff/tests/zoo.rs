@@ -1,0 +1,95 @@
+//! `make check-zoo`: those who read traces, on traces of real failures. Not part of `cargo test`, for it builds the reference once more.
+//!
+//! Goal: for every kind of event that can be wrong by itself, `lab logs --first-bad` names the one that a known bug makes, and the page knows
+//! the moment of the failure. Method: `lab zoo` on some bugs of Raft, which records what fails and compares what `lab logs` says with
+//! what the bug's file declares; then a page of each trace.
+
+use std::{fs, path::Path, process::Command};
+
+use test_support::{Served, Stage, figure_8, folder, lab, text};
+
+/// A vote, an election, a commit, an entry; and one that breaks no invariant: only the test notices.
+const BUGS: [&str; 5] = [
+    "raft/two-votes-in-a-term",
+    "raft/half-is-a-majority",
+    "raft/figure8-rule-missing",
+    "raft/conflicts-kept",
+    "raft/heartbeat-every-10-ms",
+];
+
+#[test]
+fn the_first_wrong_event_of_known_bugs_is_named() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut zoo = Command::new(folder().join("lab-staff"));
+    let output = zoo.arg("zoo").args(BUGS).current_dir(&root).output().expect("lab-staff can be started");
+    let said = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{said}{}", text(&output.stderr));
+    for bug in BUGS {
+        let trace = root.join("target/zoo/traces").join(bug.replace('/', "-") + ".jsonl");
+        let view = Command::new(lab()).arg("view").arg(&trace).output().expect("lab can be started");
+        assert_eq!(view.status.code(), Some(0), "{bug}: {}", text(&view.stderr));
+        let page = fs::read_to_string(trace.with_extension("html")).expect("the page is there");
+        assert!(
+            page.contains("FAILURE: ") && !page.contains("\"failure\":null"),
+            "{bug}: no failure on its page"
+        );
+    }
+    figure_8_is_found_and_played(&root);
+    figure_8_is_played_by_clicks(&root);
+    a_missing_compiler_is_named(&root);
+}
+
+/// Goal: where there is no compiler, no mutant counts as undetected. Method: an empty PATH and home.
+fn a_missing_compiler_is_named(root: &Path) {
+    let empty = tempfile::tempdir().expect("a folder");
+    let mut zoo = Command::new(folder().join("lab-staff"));
+    zoo.args(["zoo", "raft/conflicts-kept"]).current_dir(root).env_remove("CARGO").env_remove("CARGO_HOME");
+    let output = zoo.env("PATH", empty.path()).env("HOME", empty.path()).output();
+    let output = output.expect("lab-staff can be started");
+    let said = text(&output.stderr);
+    assert!(said.contains("`cargo`, which builds everything, cannot be started"), "{said}");
+    assert_eq!(output.status.code(), Some(5), "{said}");
+}
+
+/// Goal: a mistake is found without any test, and a schedule that somebody has written plays the paper's Figure 8 on it. Method: the bug that the figure is
+/// about, in the same copy of the workspace; the reference passes with the same schedule.
+fn figure_8_is_found_and_played(root: &Path) {
+    let mut search = Command::new(folder().join("lab-staff"));
+    let output = search.args(["zoo", "--search", "raft/figure8-rule-missing"]).current_dir(root).output();
+    let output = output.expect("lab-staff can be started");
+    let said = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{said}{}", text(&output.stderr));
+    assert!(said.contains("1 of 1 mutants found by exploration alone"), "{said}");
+    for (suites, code) in [(root.join("target/zoo/target/debug"), 1), (folder().to_owned(), 0)] {
+        let mut play = Command::new(lab());
+        play.args([
+            "test",
+            "TestFigure8Stage2C",
+            "--seed=37",
+            "--schedule",
+            "docs/examples/figure-8.schedule",
+        ]);
+        let output = play.current_dir(root).env("LAB_SUITES", suites).output().expect("lab can be started");
+        let said = text(&output.stdout);
+        assert_eq!(output.status.code(), Some(code), "{said}");
+        assert_eq!(said.contains("No commit of an older term by counting"), code == 1, "{said}");
+        assert!(!said.contains("never came about"), "{said}");
+    }
+}
+
+/// Goal: a student who plays Figure 8 by hand sees the error, fixes it, and sees that it has gone. Method: the same clicks as on the reference, on the copy with
+/// the bug. The reference's file is saved over the broken one while the page is open.
+fn figure_8_is_played_by_clicks(root: &Path) {
+    let (zoo, rules) = (root.join("target/zoo"), "raft/src/rules.rs");
+    let mut play = Command::new(lab());
+    play.args(["play", "--no-browser", "2A"]).current_dir(zoo.join("workspace"));
+    play.env("LAB_SUITES", zoo.join("target/debug"));
+    play.env("CARGO_BUILD_BUILD_DIR", root.join("target")).env("CARGO_TARGET_DIR", zoo.join("target"));
+    let served = Served::by(play);
+    let Some(mut stage) = Stage::open(&served) else { return };
+    let said = figure_8(&mut stage);
+    assert!(said.contains("No commit of an older term by counting"), "{said}");
+    fs::copy(root.join(rules), zoo.join("workspace").join(rules)).expect("it can be written");
+    stage.shows("element('outcome').textContent === '✓ no invariant is broken'");
+    assert!(stage.holds("view.parted !== null"), "the diagram marks from when on it is another run");
+}

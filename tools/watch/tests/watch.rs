@@ -1,0 +1,275 @@
+//! `lab watch` as a program.
+//!
+//! Goal: at every save it builds, runs what failed first, with its seed, and goes on. Method: the real command in a small
+//! workspace, with scripts in place of cargo and of `lab`; a source file says what they do.
+#![cfg(target_os = "linux")]
+
+use std::{
+    fs::{self, File, Permissions},
+    io::Write,
+    os::unix::{
+        fs::{PermissionsExt, symlink},
+        process::CommandExt,
+    },
+    path::Path,
+    process::{Child, Command, Stdio},
+    thread,
+    time::{Duration, Instant},
+};
+
+use nix::{
+    sys::signal::{Signal, kill},
+    unistd::{Pid, Uid},
+};
+use tempfile::TempDir;
+
+/// How long anything may take here, on a machine that is busy with other tests.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// A user who owns nothing.
+const NOBODY: u32 = 65534;
+
+const CARGO: &str = r#"#!/bin/sh
+if [ "$(cat raft/src/rules.rs)" = broken ]; then echo 'error: it does not compile' >&2; exit 101; fi
+echo '{"reason":"compiler-artifact","target":{"name":"ground-suite"},"executable":"'"$SUITES"'/ground-suite"}'
+"#;
+
+const LAB: &str = r#"#!/bin/sh
+if [ "$1" = list ]; then exec "$REAL_LAB" "$@"; fi
+if [ "$1" = hint ]; then exec "$REAL_LAB" "$@"; fi
+if [ "$1" = explore ]; then exec "$REAL_LAB" explore TestWorldCounter --jobs=1; fi
+for test; do :; done
+if [ "$test" = 2A/TestFixtureSkipped2A ]; then exec "$REAL_LAB" "$@"; fi
+if [ "$(cat raft/src/rules.rs)" = red ] && [ "$test" = labgob/TestCapital ]; then
+    echo '--- FAIL: TestCapital'; exit 1
+fi
+"#;
+
+struct Watched {
+    folder: TempDir,
+    child: Child,
+}
+
+impl Watched {
+    /// Begins to watch `pattern`, in a workspace in this state.
+    fn begin(pattern: &str, state: &str) -> Self {
+        Self::begin_with(pattern, state, |_, _| {})
+    }
+
+    /// The same, with more in the workspace and for the command.
+    fn begin_with(pattern: &str, state: &str, more: impl FnOnce(&Path, &mut Command)) -> Self {
+        // A name that a shell would not take for one word.
+        let folder = tempfile::Builder::new().prefix("pa  ths it's ü").tempdir();
+        let folder = folder.expect("a temporary folder can be made");
+        let root = folder.path();
+        for inner in ["labrpc", "raft/src", "target/debug", "bin"] {
+            fs::create_dir_all(root.join(inner)).expect("it is empty");
+        }
+        fs::write(root.join("Cargo.toml"), "").expect("it can be written");
+        fs::write(root.join("labrpc/Cargo.toml"), "").expect("it can be written");
+        fs::write(root.join("raft/src/rules.rs"), state).expect("it can be written");
+        script(&root.join("cargo"), CARGO);
+        script(&root.join("bin/lab"), LAB);
+        let program = root.join("bin/lab-watch");
+        // By a process of its own: what this one has open to write, the children of other tests have, too, and then it cannot be started.
+        let copied = Command::new("cp").arg(test_support::folder().join("lab-watch")).arg(&program).status();
+        assert!(copied.is_ok_and(|status| status.success()), "it can be copied");
+        let output = File::create(root.join("output")).expect("it can be written");
+        let mut command = Command::new(program);
+        command
+            .args(["watch", pattern])
+            // From any folder of the workspace.
+            .current_dir(root.join("raft"))
+            .env("CARGO", root.join("cargo"))
+            .env("REAL_LAB", test_support::lab())
+            .env("SUITES", test_support::folder())
+            .env_remove("LAB_SEED")
+            .env_remove("LAB_CLOCK")
+            .stdin(Stdio::null())
+            .stdout(output.try_clone().expect("it is open"))
+            .stderr(output);
+        more(root, &mut command);
+        let child = command.spawn().expect("lab can be started");
+        Self { folder, child }
+    }
+
+    fn save(&self, file: &str, text: &str) {
+        fs::write(self.folder.path().join(file), text).expect("it can be written");
+    }
+
+    fn output(&self) -> String {
+        fs::read_to_string(self.folder.path().join("output")).expect("it can be read")
+    }
+
+    /// Waits until it waits for the `count`th time, and returns all it has said.
+    #[track_caller]
+    fn waiting(&self, count: usize) -> String {
+        self.says_often("waiting for a file", count)
+    }
+
+    /// Waits until it has said this, and returns all it has said.
+    #[track_caller]
+    fn says(&self, words: &str) -> String {
+        self.says_often(words, 1)
+    }
+
+    #[track_caller]
+    fn says_often(&self, words: &str, count: usize) -> String {
+        let started = Instant::now();
+        while self.output().matches(words).count() < count {
+            assert!(
+                started.elapsed() < PATIENCE,
+                "it does not say `{words}` for the {count}. time:\n{}",
+                self.output()
+            );
+            thread::sleep(Duration::from_millis(20));
+        }
+        self.output()
+    }
+
+    fn end(mut self) -> Option<i32> {
+        let process = Pid::from_raw(i32::try_from(self.child.id()).expect("process numbers are small"));
+        kill(process, Signal::SIGINT).expect("it is still alive");
+        self.child.wait().expect("it ends").code()
+    }
+}
+
+fn script(file: &Path, text: &str) {
+    fs::write(file, text).expect("it can be written");
+    fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
+}
+
+/// The lines about runs.
+fn runs(text: &str) -> Vec<&str> {
+    text.lines().filter(|line| line.starts_with("ok  ") || line.starts_with("FAIL  ")).collect()
+}
+
+#[test]
+fn what_failed_comes_first_until_it_is_fixed() {
+    let watched = Watched::begin("labgob", "red");
+    let first = watched.waiting(1);
+    let [passed, failed] = runs(&first)[..] else { panic!("it goes on after a failure:\n{first}") };
+    assert!(passed.starts_with("ok    labgob/TestGOB "), "{first}");
+    let failed = failed.strip_prefix("FAIL  ").expect("it failed");
+    assert!(failed.starts_with("labgob/TestCapital (seed "), "{first}");
+    assert!(first.contains("--- FAIL: TestCapital"), "the report is shown:\n{first}");
+
+    watched.save("raft/src/rules.rs", "broken");
+    let second = watched.waiting(2);
+    assert!(second.contains("saved: raft/src/rules.rs"), "{second}");
+    assert!(second.contains("error: it does not compile"), "{second}");
+    assert_eq!(runs(&second).len(), 2, "nothing runs that was not built:\n{second}");
+
+    watched.save("raft/src/rules.rs", "green");
+    let third = watched.waiting(3);
+    let after: Vec<&str> = runs(&third).split_off(2);
+    assert_eq!(after[0], format!("ok    {failed}"), "the same seed again:\n{third}");
+    let all = ["TestGOB", "TestCapital", "TestDefault"];
+    for (line, name) in after[1..].iter().zip(all) {
+        assert!(line.starts_with(&format!("ok    labgob/{name} (seed ")), "{third}");
+    }
+    assert!(third.contains("all green: 3 of 3"), "{third}");
+    assert_eq!(watched.end(), Some(130));
+}
+
+#[test]
+fn a_skipped_test_has_not_passed() {
+    let printed = Watched::begin("2A/TestFixtureSkipped2A", "green").waiting(1);
+    let why = "): this test needs the optional method Raft::status()\n";
+    test_support::contains(
+        &printed,
+        &["SKIP  2A/TestFixtureSkipped2A (seed ", why, "--- 0 of 1 tests passed, 1 skipped\n"],
+    );
+}
+
+/// Goal: one key gives a hint, and the next one more of it. Method: Enter, when a test has failed and when none has.
+#[test]
+fn enter_shows_a_hint() {
+    let mut watched = Watched::begin_with("labgob", "red", |_, command| {
+        command.stdin(Stdio::piped());
+    });
+    let mut keyboard = watched.child.stdin.take().expect("it is a pipe");
+    let mut enter = || keyboard.write_all(b"\n").expect("it is read");
+    assert!(watched.waiting(1).contains("Enter shows a hint"), "{}", watched.output());
+    enter();
+    watched.says("1. what it checks");
+    enter();
+    watched.says("2. what is usually broken");
+    watched.save("raft/src/rules.rs", "green");
+    let printed = watched.waiting(2);
+    let printed = printed.split("all green").nth(1).expect("nothing fails any more");
+    assert!(!printed.contains("Enter"), "there is nothing to give a hint for:\n{printed}");
+    assert_eq!(watched.end(), Some(130));
+}
+
+/// Goal: after all is green, a user who watches a part hears of faults that still break it. Method: a green part whose search meets a bounded scenario with a
+/// bug in it.
+#[test]
+fn after_green_it_explores() {
+    let watched = Watched::begin("2A", "green");
+    let printed = watched.waiting(1);
+    let (_, found) = printed.split_once("all green: 3 of 3").expect("the tests come first");
+    for part in ["but a bounded scenario fails", "--- FAIL: TestWorldCounter", "reply to add 1"] {
+        assert!(found.contains(part), "`{part}` is missing in:\n{printed}");
+    }
+    assert_eq!(watched.end(), Some(130));
+}
+
+#[test]
+fn what_the_build_writes_is_no_change() {
+    let watched = Watched::begin("labgob/TestGOB", "green");
+    watched.waiting(1);
+    watched.save("target/debug/made.rs", "x");
+    watched.save("Cargo.lock", "x");
+    thread::sleep(Duration::from_millis(800));
+    assert_eq!(watched.output().matches("building").count(), 1, "{}", watched.output());
+    assert_eq!(watched.end(), Some(130));
+}
+
+/// Goal: what editors leave in a folder, and folders that nobody may look into, do not end the watch, and start no round. Method: all of
+/// that at once, as a user who may not read everything.
+#[test]
+fn debris_does_not_matter() {
+    let watched = Watched::begin_with("labgob/TestGOB", "green", |root, command| {
+        let link = |to: &str, name: &str| symlink(to, root.join(name)).expect("a link can be made");
+        link("me@here.1:2", "raft/src/.#rules.rs");
+        link("nowhere.rs", "raft/src/gone.rs");
+        link("..", "raft/src/up");
+        for closed in ["raft/src/closed", "private"] {
+            fs::create_dir(root.join(closed)).expect("it can be made");
+            fs::set_permissions(root.join(closed), Permissions::from_mode(0o000)).expect("it is ours");
+        }
+        if Uid::effective().is_root() {
+            fs::set_permissions(root, Permissions::from_mode(0o755)).expect("it is ours");
+            // A user who may read everything sees no closed folders.
+            command.uid(NOBODY);
+        }
+    });
+    watched.waiting(1);
+    for debris in ["raft/src/rules.rs~", "raft/src/#rules.rs#", "raft/src/.rules.rs.swp", "raft/src/4913"] {
+        watched.save(debris, "x");
+    }
+    watched.save("raft/src/rules.rs", "broken");
+    let printed = watched.waiting(2);
+    assert!(printed.contains("saved: raft/src/rules.rs\n"), "{printed}");
+    assert_eq!(printed.matches("building").count(), 2, "{printed}");
+    assert_eq!(watched.end(), Some(130));
+}
+
+#[test]
+fn there_must_be_something_to_watch() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let mut command = Command::new(test_support::lab());
+    let output =
+        command.args(["watch", "2A"]).current_dir(folder.path()).output().expect("lab can be started");
+    let complaint = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{complaint}");
+    assert!(complaint.contains("no workspace"), "{complaint}");
+}
+
+#[test]
+fn an_unknown_name_ends_it_with_4() {
+    let mut watched = Watched::begin("TestGOBB", "green");
+    assert_eq!(watched.child.wait().expect("it ends").code(), Some(4));
+    assert!(watched.output().contains("did you mean: TestGOB"), "{}", watched.output());
+}
