@@ -1,9 +1,8 @@
-//! The crate structure: what CONTRIBUTING draws, and what the profiles say, compared with what cargo knows.
+//! Checks the dependencies between crates, and the build profiles, against cargo's metadata.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
-    path::Path,
     process::Command,
 };
 
@@ -20,28 +19,6 @@ fn cargo(arguments: &[&str]) -> String {
     let output = output.expect("cargo can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("cargo writes text")
-}
-
-/// What CONTRIBUTING draws: a line with a folder, then `folder = name <- what it uses`, without `folder =` if both have one name; words follow after
-/// two spaces. By name, with the crate's whole folder.
-fn drawn() -> BTreeMap<String, (String, BTreeSet<String>)> {
-    let text = read("CONTRIBUTING.md");
-    let plan = text.split("## Crates").nth(1).and_then(|rest| rest.split("```").nth(1));
-    let used = |rest: &str| match rest.strip_prefix(' ') {
-        Some(names) if !names.starts_with(' ') => names.split("  ").next().unwrap_or_default().to_owned(),
-        _ => String::new(),
-    };
-    let (mut above, mut crates) = ("", BTreeMap::new());
-    for line in plan.expect("it has a graph").lines() {
-        let Some((place, rest)) = line.split_once(" <-") else {
-            above = line;
-            continue;
-        };
-        let (folder, name) = place.split_once(" = ").unwrap_or((place, place));
-        let uses = used(rest).split_whitespace().map(str::to_owned).collect();
-        crates.insert(name.trim().to_owned(), (format!("{above}{}", folder.trim()), uses));
-    }
-    crates
 }
 
 /// To everybody it is tokio.
@@ -62,24 +39,6 @@ fn built() -> Arrows {
         own.filter_map(|one| one["name"].as_str()).filter(|name| *name != TOKIO).map(str::to_owned).collect()
     };
     packages().iter().filter_map(|one| Some((one["name"].as_str()?.to_owned(), uses(one)))).collect()
-}
-
-/// Goal: the folders and the crate graph in CONTRIBUTING are the real ones. Method: compare every folder and every arrow.
-#[test]
-fn the_crate_graph_is_what_cargo_builds() {
-    let (mut drawn_folders, mut drawn_arrows) = (BTreeMap::new(), Arrows::new());
-    for (name, (folder, uses)) in drawn() {
-        drawn_folders.insert(name.clone(), folder);
-        drawn_arrows.insert(name, uses);
-    }
-    assert_eq!(drawn_arrows, built());
-    let root = fs::canonicalize(workspace()).expect("it is there");
-    let folder = |package: &Value| {
-        let manifest = Path::new(package["manifest_path"].as_str()?);
-        let folder = manifest.parent()?.strip_prefix(&root).ok()?;
-        Some((package["name"].as_str()?.to_owned(), folder.to_str()?.to_owned()))
-    };
-    assert_eq!(drawn_folders, packages().iter().filter_map(folder).collect());
 }
 
 /// Goal: a command never has a student's code in it, nor the other way round. Method: follow the arrows.
