@@ -26,7 +26,8 @@ struct Group {
 
 impl Group {
     fn new(clerks: usize) -> Group {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
         let group = runtime.block_on(group::Group::start(clerks));
         Group { runtime, group }
     }
@@ -42,13 +43,15 @@ impl Group {
     /// A group that remembers so many other clients: each has put once.
     fn remembering(clerks: u64, clients: u64) -> Group {
         let Group { runtime, group } = Group::new(clerks as usize);
-        let leader = group.servers.iter().find(|server| server.raft().get_state().1).expect("a leader");
+        let leader =
+            group.servers.iter().find(|server| server.raft().get_state().1).expect("a leader");
         runtime.block_on(async {
             for _ in 0..clients / clerks {
                 let put = || {
-                    leader
-                        .rsm()
-                        .submit(Identity::new().request(Command::Put { key: "k".into(), value: "v".into() }))
+                    leader.rsm().submit(
+                        Identity::new()
+                            .request(Command::Put { key: "k".into(), value: "v".into() }),
+                    )
                 };
                 for done in futures::future::join_all((0..clerks).map(|_| put())).await {
                     done.expect("the leader stays");

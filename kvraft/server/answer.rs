@@ -58,7 +58,9 @@ impl Answer {
             + match self {
                 Answer::Text(text) | Answer::Error(text) => text.len(),
                 Answer::List(answers) => answers.iter().map(Answer::size).sum(),
-                Answer::Map(facts) => facts.iter().map(|(name, fact)| name.size() + fact.size()).sum(),
+                Answer::Map(facts) => {
+                    facts.iter().map(|(name, fact)| name.size() + fact.size()).sum()
+                }
                 Answer::Word(_) | Answer::Number(_) | Answer::Nothing => 0,
             }
     }

@@ -52,10 +52,11 @@ pub(super) fn completed(line: Vec<OsString>) -> Result<Said, Usage> {
     // What follows two dashes are no flags.
     let flags = line.split(|word| word == "--").next().unwrap_or_default();
     let place = flags.iter().position(|word| said(FLAG, word));
-    let path = place.and_then(|at| match flags[at].to_str().and_then(|word| word.split_once('=')) {
-        Some((_, path)) => Some(path.into()),
-        None => flags.get(at + 1).cloned(),
-    });
+    let path =
+        place.and_then(|at| match flags[at].to_str().and_then(|word| word.split_once('=')) {
+            Some((_, path)) => Some(path.into()),
+            None => flags.get(at + 1).cloned(),
+        });
     let Some(path) = path else { return Ok(Said { line, file: None }) };
     let path = at_home(path.into()).map_err(|problem| Usage(problem.into()))?;
     let mut words: Vec<OsString> = line.iter().take(1).cloned().collect();
@@ -109,7 +110,8 @@ mod tests {
         let path = file.path().to_str().expect("UTF-8");
         for config in [&["--config", path][..], &[&format!("--config={path}")]] {
             let line = [&["kvserver"], config, &["--id=2"]].concat();
-            let said = completed(line.iter().map(OsString::from).collect()).expect("it is TOML").line;
+            let said =
+                completed(line.iter().map(OsString::from).collect()).expect("it is TOML").line;
             let said: Vec<&str> = said.iter().filter_map(|word| word.to_str()).collect();
             assert_eq!(said[..3], ["kvserver", "--insecure", "--peers=a:1,b:2"]);
             assert_eq!(said[3..], line[1..]);
@@ -118,7 +120,8 @@ mod tests {
 
     #[test]
     fn what_follows_two_dashes_names_no_file() {
-        let line: Vec<OsString> = ["kvctl", "put", "--", "--config", "no.such.file"].map(Into::into).into();
+        let line: Vec<OsString> =
+            ["kvctl", "put", "--", "--config", "no.such.file"].map(Into::into).into();
         assert_eq!(completed(line.clone()).expect("nothing is read").line, line);
     }
 }

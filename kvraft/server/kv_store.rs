@@ -67,7 +67,8 @@ pub struct KvDoor(Arc<Door<KvStore>>);
 impl KvDoor {
     /// `persister` has this server's storage.
     pub fn new(store: KvStore, persister: Persister) -> KvDoor {
-        let informant = Informant { name: String::new(), raft: store.raft.clone(), persister, redis: None };
+        let informant =
+            Informant { name: String::new(), raft: store.raft.clone(), persister, redis: None };
         let manners = Manners { redirect: false, answer_max: Duration::from_millis(ANSWER_MS_MAX) };
         KvDoor(Arc::new(Door::new(store, informant, manners, Answering::default())))
     }

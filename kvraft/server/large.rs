@@ -42,17 +42,26 @@ impl Request<Command> {
         let command = Command::Get { key: self.command.key().chars().take(1).collect() };
         // Another client's, or the large one would be outdated. But the same one's each time: the service forgets
         // nobody.
-        self.command.is_large().then_some(Request { client: !self.client, serial: self.serial, command })
+        self.command.is_large().then_some(Request {
+            client: !self.client,
+            serial: self.serial,
+            command,
+        })
     }
 }
 
 impl<E: Clone> Group<E> {
     /// Sends a request to the server that has answered last, and to no other. There is time for a large one.
-    pub async fn ask_last<T, F>(&self, request: &Request<Command>, ask: impl FnOnce(E) -> F) -> Option<T>
+    pub async fn ask_last<T, F>(
+        &self,
+        request: &Request<Command>,
+        ask: impl FnOnce(E) -> F,
+    ) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
-        let longest = ANSWER_TIMEOUT + MEGABYTE_TIMEOUT * (request.command.new_bytes() >> 20) as u32;
+        let longest =
+            ANSWER_TIMEOUT + MEGABYTE_TIMEOUT * (request.command.new_bytes() >> 20) as u32;
         // Boxed, or every future of a clerk would have room for several copies of this one.
         let answer = Box::pin(ask(self.servers[self.leader].clone()));
         while_heard(longest, off_the_runtime(answer)).await?.ok()?
@@ -84,7 +93,8 @@ impl KvClerk {
     ) -> String {
         let request = self.identity.request(command);
         if !request.command.is_large()
-            && let Some(output) = self.group.ask_patiently(&|server| ask::<Kv>(server, &request)).await
+            && let Some(output) =
+                self.group.ask_patiently(&|server| ask::<Kv>(server, &request)).await
         {
             return output;
         }
@@ -99,7 +109,9 @@ impl KvClerk {
             let answer = match &scout {
                 None => self.group.ask_all(|server| ask::<Kv>(server, request)).await,
                 Some(scout) => match self.group.ask_all(|server| ask::<Kv>(server, scout)).await {
-                    Some(_) => self.group.ask_last(request, |server| ask::<Kv>(server, request)).await,
+                    Some(_) => {
+                        self.group.ask_last(request, |server| ask::<Kv>(server, request)).await
+                    }
                     None => None,
                 },
             };
@@ -135,16 +147,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_who_answers_a_small_command_is_sent_a_large_one() {
         let (net, heard) = (Network::new(1, Latency::None), Arc::new(Mutex::new(Vec::new())));
-        let ends = [0, 1].map(|server| {
-            let heard = heard.clone();
-            let service = Service::new("Rsm", move |_, request: Request<Command>| {
-                let is_large = request.command.is_large();
-                heard.lock().expect("no panic").push((server, is_large));
-                let is_led = server == 1 || !is_large;
-                async move { Ok(if is_led { Reply::Done("done".to_owned()) } else { Reply::NotLeader }) }
+        let ends =
+            [0, 1].map(|server| {
+                let heard = heard.clone();
+                let service = Service::new("Rsm", move |_, request: Request<Command>| {
+                    let is_large = request.command.is_large();
+                    heard.lock().expect("no panic").push((server, is_large));
+                    let is_led = server == 1 || !is_large;
+                    async move {
+                        Ok(if is_led { Reply::Done("done".to_owned()) } else { Reply::NotLeader })
+                    }
+                });
+                reached(&net, server, service)
             });
-            reached(&net, server, service)
-        });
         let mut clerk = KvClerk::new(&ends);
         clerk.group.leader = 1;
         let value = "v".repeat(LARGE_BYTES);
@@ -155,7 +170,10 @@ mod tests {
         clerk.group.leader = 0;
         let put = clerk.carry_out(Command::Put { key: "k".into(), value });
         timeout(ANSWER_TIMEOUT, put).await.expect_err("server 0 takes no large command");
-        assert!(heard.lock().expect("no panic").iter().all(|(server, _)| *server == 0), "{heard:?}");
+        assert!(
+            heard.lock().expect("no panic").iter().all(|(server, _)| *server == 0),
+            "{heard:?}"
+        );
     }
 
     /// Goal: a large command is done once, and is not sent again while a server is at work on it. Method: one that

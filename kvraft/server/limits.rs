@@ -15,7 +15,8 @@ pub(super) const REPLY_BYTES_MAX: usize = 32 << 20;
 /// The same for a reply that is held in memory together with those of other pipelined commands.
 pub(super) const PIPELINED_REPLY_BYTES_MAX: usize = 64 << 10;
 
-pub(super) const TRANSACTION_TOO_LARGE: &str = "ERR transaction would exceed 32 MiB or 1048576 arguments";
+pub(super) const TRANSACTION_TOO_LARGE: &str =
+    "ERR transaction would exceed 32 MiB or 1048576 arguments";
 pub(super) const VALUE_TOO_LARGE: &str = "ERR value would exceed 32 MiB";
 pub(super) const REPLY_TOO_LARGE: &str = "ERR reply would exceed 32 MiB";
 pub(super) const TOO_MANY_KEYS: &str = "ERR the names of all keys exceed 32 MiB: use SCAN";

@@ -47,11 +47,21 @@ fn rendered(server: &ServerStatus, persister: &Persister) -> String {
     let store_bytes_max = persister.bytes_max().unwrap_or_default() as u64;
     let facts = [
         ("raft_term", "gauge", "Latest term seen.", server.term),
-        ("raft_is_leader", "gauge", "1 if this server believes it is the leader.", server.leads().into()),
+        (
+            "raft_is_leader",
+            "gauge",
+            "1 if this server believes it is the leader.",
+            server.leads().into(),
+        ),
         ("raft_commit_index", "gauge", "Highest entry known to be committed.", server.commit_index),
         ("raft_last_applied", "gauge", "Highest entry handed to the service.", server.last_applied),
         ("raft_log_entries", "gauge", "Entries in the log.", server.log_entries),
-        ("raft_state_bytes", "gauge", "Size of the Raft state, log included.", server.raft_state_bytes),
+        (
+            "raft_state_bytes",
+            "gauge",
+            "Size of the Raft state, log included.",
+            server.raft_state_bytes,
+        ),
         ("raft_snapshot_bytes", "gauge", "Size of the last snapshot.", server.snapshot_bytes),
         (
             "store_bytes",
@@ -65,10 +75,16 @@ fn rendered(server: &ServerStatus, persister: &Persister) -> String {
             "The room in the store. When it is full, writes are refused.",
             store_bytes_max,
         ),
-        ("process_resident_memory_bytes", "gauge", "Resident memory size in bytes.", resident_bytes()),
+        (
+            "process_resident_memory_bytes",
+            "gauge",
+            "Resident memory size in bytes.",
+            resident_bytes(),
+        ),
     ];
-    let line =
-        |(name, kind, help, value)| format!("# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}\n");
+    let line = |(name, kind, help, value)| {
+        format!("# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}\n")
+    };
     facts.into_iter().map(line).collect()
 }
 
@@ -112,11 +128,13 @@ mod tests {
     /// Goal: a connection without a request does not take the place of others for ever.
     #[tokio::test(start_paused = true)]
     async fn a_question_has_its_time() {
-        let (persister, end) = (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
+        let (persister, end) =
+            (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
         let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
         let informant = Informant { name: "me".into(), raft, persister, redis: None };
         let (_client, server) = duplex(1);
-        let talk = tokio::time::timeout(2 * REQUEST_MAX, converse(Box::new(server), informant)).await;
+        let talk =
+            tokio::time::timeout(2 * REQUEST_MAX, converse(Box::new(server), informant)).await;
         let silence = talk.expect("it ends").expect_err("nothing was asked");
         assert_eq!(silence.kind(), io::ErrorKind::TimedOut);
     }
@@ -125,7 +143,8 @@ mod tests {
     #[tokio::test]
     async fn a_request_without_an_end_is_not_read_for_ever() {
         let (mut client, server) = duplex(REQUEST_BYTES_MAX);
-        let reader = tokio::spawn(async move { path(&mut (Box::new(server) as Box<dyn Wire>)).await });
+        let reader =
+            tokio::spawn(async move { path(&mut (Box::new(server) as Box<dyn Wire>)).await });
         client.write_all(&[b'x'; 4 * REQUEST_BYTES_MAX]).await.expect_err("nobody reads so much");
         reader.await.expect("it does not panic").expect_err("this is no request");
     }

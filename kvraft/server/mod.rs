@@ -90,9 +90,9 @@ where
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => match error.downcast_ref::<clap::Error>() {
             // Where should one say that nothing can be said?
-            Some(error) => {
-                error.print().map_or(ExitCode::FAILURE, |()| ExitCode::from(error.exit_code() as u8))
-            }
+            Some(error) => error
+                .print()
+                .map_or(ExitCode::FAILURE, |()| ExitCode::from(error.exit_code() as u8)),
             None => {
                 eprintln!("error: {error:#}");
                 if error.is::<Usage>() { ExitCode::from(USAGE) } else { ExitCode::FAILURE }

@@ -27,7 +27,8 @@ impl ExactlyOnce<Kv> {
         });
         let numbers = first..next.unwrap_or(PARTS);
         let some = clients.iter().filter(|(client, _)| numbers.contains(&(*client % PARTS)));
-        let sessions = Sessions { last: some.map(|(client, last)| (*client, last.clone())).collect() };
+        let sessions =
+            Sessions { last: some.map(|(client, last)| (*client, last.clone())).collect() };
         (ExactlyOnce { machine: Kv { values: values.some(numbers) }, sessions }, next)
     }
 

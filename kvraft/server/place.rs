@@ -50,7 +50,8 @@ impl Place {
         let me = settings.id;
         let own = own_address(&settings)?;
         let name = |id: ServerId| format!("{group}-{id}");
-        let mut party = Party::new(&settings.cluster, &name(me)).map_err(|error| Usage(error.to_string()))?;
+        let mut party =
+            Party::new(&settings.cluster, &name(me)).map_err(|error| Usage(error.to_string()))?;
         if let Some(folder) = &settings.tls {
             party = party.with_tls(Tls::load(folder).map_err(|error| Usage(error.to_string()))?);
         }
@@ -61,15 +62,18 @@ impl Place {
             let checked = Raft::check_directory(folder, &peers, me).await;
             checked.with_context(|| format!("{} was left unchanged", folder.display()))?;
         }
-        let listener = party.listen(&own).await.with_context(|| format!("cannot listen at {own}"))?;
+        let listener =
+            party.listen(&own).await.with_context(|| format!("cannot listen at {own}"))?;
         let open = async |address: &Option<String>| match address {
             Some(address) => Port::open(address, &party, settings.insecure).await.map(Some),
             None => Ok(None),
         };
         let persister = match &settings.data {
             Some(folder) => {
-                let opened =
-                    Persister::open(folder, &format!("{} of cluster {}", name(me), settings.cluster));
+                let opened = Persister::open(
+                    folder,
+                    &format!("{} of cluster {}", name(me), settings.cluster),
+                );
                 // Its message includes its causes, which would be printed once more.
                 opened.map_err(|error| anyhow::anyhow!("{error}"))?
             }
@@ -149,14 +153,16 @@ impl Place {
     /// If its disk fails, its peers belong to another group, or it cannot listen for signals.
     pub async fn serve(self, services: Arc<Server>, raft: &Raft) -> anyhow::Result<()> {
         if self.redis.is_some() {
-            return Err(Usage("this server keeps no keys, so it has no use for --redis".into()).into());
+            return Err(
+                Usage("this server keeps no keys, so it has no use for --redis".into()).into()
+            );
         }
         let informant = self.informant(raft);
         if let Some(port) = self.metrics {
             let informant = informant.clone();
-            tokio::spawn(
-                port.serve("metrics", metrics::FULL, move |wire| metrics::converse(wire, informant.clone())),
-            );
+            tokio::spawn(port.serve("metrics", metrics::FULL, move |wire| {
+                metrics::converse(wire, informant.clone())
+            }));
         }
         tracing::info!("{} listens at {}", self.name, self.listener.address());
         let mut terminate = signal(SignalKind::terminate())?;

@@ -68,8 +68,9 @@ pub(super) async fn check(address: &str, party: &Party, insecure: bool) -> anyho
 impl Port {
     pub(super) async fn open(address: &str, party: &Party, insecure: bool) -> anyhow::Result<Port> {
         check(address, party, insecure).await?;
-        let socket =
-            TcpListener::bind(address).await.with_context(|| format!("cannot listen at {address}"))?;
+        let socket = TcpListener::bind(address)
+            .await
+            .with_context(|| format!("cannot listen at {address}"))?;
         Ok(Port { socket, party: party.clone(), is_plain: false, clients_max: clients_max() })
     }
 
@@ -118,7 +119,11 @@ impl Port {
                 };
                 // Most clients hang up without a word.
                 let is_end = |error: &io::Error| {
-                    let ends = [ErrorKind::BrokenPipe, ErrorKind::ConnectionReset, ErrorKind::UnexpectedEof];
+                    let ends = [
+                        ErrorKind::BrokenPipe,
+                        ErrorKind::ConnectionReset,
+                        ErrorKind::UnexpectedEof,
+                    ];
                     ends.contains(&error.kind())
                 };
                 if let Err(error) = conversation.await
@@ -150,7 +155,10 @@ mod tests {
         assert!(!port("0.0.0.0:0").await.plain_here().expect("it is bound").is_plain);
         let [here, elsewhere] =
             ["127.0.0.1:1", "192.0.2.1:1"].map(|address| address.parse().expect("an address"));
-        assert!(stay_here(&[here]) && !stay_here(&[here, elsewhere]), "a name may have several addresses");
+        assert!(
+            stay_here(&[here]) && !stay_here(&[here, elsewhere]),
+            "a name may have several addresses"
+        );
     }
 
     /// Goal: clients leave files for the storage. Method: room for one; it is free again when that one has gone.
@@ -163,7 +171,8 @@ mod tests {
             wire.read_u8().await.map(drop)
         }));
         let come = async || {
-            let (mut client, mut word) = (TcpStream::connect(address).await.expect("it listens"), [0; 4]);
+            let (mut client, mut word) =
+                (TcpStream::connect(address).await.expect("it listens"), [0; 4]);
             client.read_exact(&mut word).await.expect("it talks");
             (client, word)
         };
@@ -178,7 +187,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_first_word_is_not_waited_for_without_end() {
         let port = port("127.0.0.1:0").await;
-        let _silent = TcpStream::connect(port.address().expect("it is bound")).await.expect("it listens");
+        let _silent =
+            TcpStream::connect(port.address().expect("it is bound")).await.expect("it listens");
         let (stream, _) = port.socket.accept().await.expect("it has come");
         let heard = tokio::time::timeout(2 * GREETING_MAX, speaks_tls(&stream)).await;
         let silence = heard.expect("there is a limit").expect_err("it says nothing");

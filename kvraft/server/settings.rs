@@ -111,7 +111,9 @@ pub fn paths() -> impl TypedValueParser<Value = PathBuf> {
 
 pub(super) fn at_home(path: PathBuf) -> Result<PathBuf, &'static str> {
     match path.strip_prefix("~") {
-        Ok(rest) => Ok(env::home_dir().ok_or("there is no home folder: write the path in full")?.join(rest)),
+        Ok(rest) => {
+            Ok(env::home_dir().ok_or("there is no home folder: write the path in full")?.join(rest))
+        }
         Err(_) => Ok(path),
     }
 }

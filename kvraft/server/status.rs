@@ -103,7 +103,9 @@ impl Informant {
     /// By which others can ask.
     pub(super) fn service(&self) -> Service {
         let informant = self.clone();
-        Service::new("StatusService", move |ctx, request| informant.clone().serve().serve(ctx, request))
+        Service::new("StatusService", move |ctx, request| {
+            informant.clone().serve().serve(ctx, request)
+        })
     }
 }
 
@@ -153,14 +155,18 @@ impl Members {
         for (name, answer) in answers {
             let before = known.remove(&name);
             let is_silent = answer.is_none();
-            let Some(status) = answer.or_else(|| Some(before.as_ref()?.status.clone())) else { continue };
-            let led = if status.leads() { status.term } else { before.map_or(0, |before| before.led) };
+            let Some(status) = answer.or_else(|| Some(before.as_ref()?.status.clone())) else {
+                continue;
+            };
+            let led =
+                if status.leads() { status.term } else { before.map_or(0, |before| before.led) };
             known.insert(name, Member { status: status.clone(), led });
             let role = if is_silent { SILENT.into() } else { status.role };
             members.push((led, is_silent, ServerStatus { role, ..status }));
         }
         let last_led = members.iter().map(|(led, ..)| *led).max();
-        members.sort_by_key(|(led, is_silent, _)| (*led == 0 || Some(*led) != last_led, *is_silent));
+        members
+            .sort_by_key(|(led, is_silent, _)| (*led == 0 || Some(*led) != last_led, *is_silent));
         members.into_iter().map(|(.., status)| status).collect()
     }
 }
@@ -205,15 +211,22 @@ pub(super) mod tests {
                 .map(|server| format!("{} {} {}", server.name, server.role, server.term))
                 .collect::<Vec<_>>()
         };
-        let [a, b, c] = ["a", "b", "c"].map(|name| move |role, term| Some(server(name, role, term)));
+        let [a, b, c] =
+            ["a", "b", "c"].map(|name| move |role, term| Some(server(name, role, term)));
         assert_eq!(answer([None, None, None]), [""; 0]);
         assert_eq!(answer([None, b("follower", 0), None]), ["b follower 0"]);
         assert_eq!(
             answer([a("follower", 3), b("leader", 3), c("follower", 3)]),
             ["b leader 3", "a follower 3", "c follower 3"]
         );
-        assert_eq!(answer([None, None, c("candidate", 4)]), ["b silent 3", "c candidate 4", "a silent 3"]);
-        assert_eq!(answer([a("leader", 5), None, None]), ["a leader 5", "b silent 3", "c silent 4"]);
+        assert_eq!(
+            answer([None, None, c("candidate", 4)]),
+            ["b silent 3", "c candidate 4", "a silent 3"]
+        );
+        assert_eq!(
+            answer([a("leader", 5), None, None]),
+            ["a leader 5", "b silent 3", "c silent 4"]
+        );
         assert_eq!(
             answer([a("follower", 6), b("follower", 6), None]),
             ["a follower 6", "b follower 6", "c silent 4"]
@@ -224,8 +237,11 @@ pub(super) mod tests {
     /// (§5.1).
     #[test]
     fn of_two_that_claim_to_lead_the_later_term_counts() {
-        let mut servers =
-            [server("cut off", "leader", 3), server("new", "leader", 4), server("c", "follower", 5)];
+        let mut servers = [
+            server("cut off", "leader", 3),
+            server("new", "leader", 4),
+            server("c", "follower", 5),
+        ];
         let found = |servers: &[ServerStatus]| leader(servers).map(|server| server.name.clone());
         assert_eq!(found(&servers).as_deref(), Some("new"));
         servers.reverse();
@@ -260,7 +276,8 @@ pub(super) mod tests {
         let start = Instant::now();
         let answer = ask(&ends).await;
         assert!(start.elapsed() <= ANSWER_MAX + Duration::from_millis(1), "{:?}", start.elapsed());
-        let entries: Vec<_> = answer.iter().map(|server| Some(server.as_ref()?.log_entries)).collect();
+        let entries: Vec<_> =
+            answer.iter().map(|server| Some(server.as_ref()?.log_entries)).collect();
         assert_eq!(entries, [None, Some(3), None]);
         raft.kill();
     }

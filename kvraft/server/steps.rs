@@ -8,7 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::{
     SLOTS,
     answer::Answer,
-    limits::{PIPELINED_REPLY_BYTES_MAX, REPLY_BYTES_MAX, REPLY_TOO_LARGE, VALUE_BYTES_MAX, VALUE_TOO_LARGE},
+    limits::{
+        PIPELINED_REPLY_BYTES_MAX, REPLY_BYTES_MAX, REPLY_TOO_LARGE, VALUE_BYTES_MAX,
+        VALUE_TOO_LARGE,
+    },
     slot, text,
 };
 use crate::values::Values;
@@ -162,7 +165,11 @@ impl Step {
             Step::Get(_) | Step::GetAll(_) | Step::Part(..) | Step::Length(_) => true,
             Step::Count(_) | Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes => true,
             Step::Limits { .. } => true,
-            Step::Set { .. } | Step::Append(..) | Step::Add(..) | Step::Delete(_) | Step::Take(_) => false,
+            Step::Set { .. }
+            | Step::Append(..)
+            | Step::Add(..)
+            | Step::Delete(_)
+            | Step::Take(_) => false,
         }
     }
 
@@ -171,16 +178,22 @@ impl Step {
         match self {
             Step::Get(key) | Step::Append(key, _) | Step::Add(key, _) => vec![key],
             Step::Take(key) | Step::Part(key, ..) | Step::Length(key) => vec![key],
-            Step::GetAll(keys) | Step::Delete(keys) | Step::Count(keys) => keys.iter_mut().collect(),
+            Step::GetAll(keys) | Step::Delete(keys) | Step::Count(keys) => {
+                keys.iter_mut().collect()
+            }
             Step::Set { pairs, .. } => pairs.iter_mut().map(|(key, _)| key).collect(),
-            Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes | Step::Limits { .. } => Vec::new(),
+            Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes | Step::Limits { .. } => {
+                Vec::new()
+            }
         }
     }
 
     /// How many bytes of values it brings along.
     pub(super) fn new_bytes(&self) -> usize {
         match self {
-            Step::Set { pairs, .. } => pairs.iter().map(|(key, value)| key.len() + value.len()).sum(),
+            Step::Set { pairs, .. } => {
+                pairs.iter().map(|(key, value)| key.len() + value.len()).sum()
+            }
             Step::Append(key, value) => key.len() + value.len(),
             Step::Add(key, _) => key.len(),
             _ => 0,
@@ -212,7 +225,9 @@ impl Step {
         match self {
             Step::Get(key) | Step::Take(key) => values.length(key),
             Step::GetAll(keys) => keys.iter().map(|key| values.length(key)).sum(),
-            Step::Set { pairs, give_old: true, .. } => pairs.first().map_or(0, |(key, _)| values.length(key)),
+            Step::Set { pairs, give_old: true, .. } => {
+                pairs.first().map_or(0, |(key, _)| values.length(key))
+            }
             Step::Part(key, first, last) => part(values.length(key), *first, *last).len(),
             Step::Keys => values.keys().map(name_bytes).sum(),
             _ => 0,
@@ -237,11 +252,15 @@ impl Step {
                 count(values.length(&key))
             }
             Step::Add(key, number) => add(values, key, number),
-            Step::Delete(keys) => count(keys.iter().filter(|key| values.remove(key).is_some()).count()),
+            Step::Delete(keys) => {
+                count(keys.iter().filter(|key| values.remove(key).is_some()).count())
+            }
             Step::Take(key) => Answer::maybe(values.remove(&key)),
             Step::Part(key, first, last) => {
                 let value = values.get(&key).map_or_else(Default::default, text::to_bytes);
-                Answer::Text(text::from_bytes(value.get(part(value.len(), first, last)).unwrap_or_default()))
+                Answer::Text(text::from_bytes(
+                    value.get(part(value.len(), first, last)).unwrap_or_default(),
+                ))
             }
             Step::Length(key) => count(values.length(&key)),
             Step::Count(keys) => count(keys.iter().filter(|key| values.contains_key(key)).count()),
@@ -265,7 +284,8 @@ fn set(values: &mut Values, pairs: Vec<(String, String)>, only: Only, give_old: 
         Only::New => !pairs.iter().any(is_there),
         Only::Present => pairs.iter().all(is_there),
     };
-    let old = pairs.first().filter(|_| give_old).and_then(|(key, _)| values.get(key).map(str::to_owned));
+    let old =
+        pairs.first().filter(|_| give_old).and_then(|(key, _)| values.get(key).map(str::to_owned));
     if holds {
         pairs.iter().for_each(|(key, value)| values.insert(key, value));
     }
@@ -285,7 +305,9 @@ fn add(values: &mut Values, key: String, number: i64) -> Answer {
 /// The bytes from `first` to `last` in a value of this length. Negative ones count from the end.
 fn part(length: usize, first: i64, last: i64) -> Range<usize> {
     let length = length as i64;
-    let place = |place: i64| if place < 0 { length.saturating_add(place).max(0) } else { place.min(length) };
+    let place = |place: i64| {
+        if place < 0 { length.saturating_add(place).max(0) } else { place.min(length) }
+    };
     let end = place(last).saturating_add(1).min(length);
     if first < 0 && last < 0 && first > last {
         return 0..0;
@@ -392,16 +414,28 @@ mod tests {
         let expected = [
             vec![Answer::text(&half)],
             vec![Answer::Error(REPLY_TOO_LARGE.into()); refused.len()],
-            vec![Answer::Error(VALUE_TOO_LARGE.into()), Answer::text("x"), Answer::Number(half.len() as i64)],
+            vec![
+                Answer::Error(VALUE_TOO_LARGE.into()),
+                Answer::text("x"),
+                Answer::Number(half.len() as i64),
+            ],
         ];
-        assert!(answers == expected.concat(), "{:?}", answers.iter().map(Answer::size).collect::<Vec<_>>());
+        assert!(
+            answers == expected.concat(),
+            "{:?}",
+            answers.iter().map(Answer::size).collect::<Vec<_>>()
+        );
     }
 
     /// An entry of data format 2 that asks for gigabytes must not stop a server from starting.
     #[test]
     fn an_entry_without_limits_keeps_its_effects_and_has_a_limited_reply() {
         let ((mut values, half), k) = (half_full(), || "k".to_owned());
-        let steps = [vec![Step::Append(k(), half.clone())], vec![Step::Get(k()); 20], vec![Step::Take(k())]];
+        let steps = [
+            vec![Step::Append(k(), half.clone())],
+            vec![Step::Get(k()); 20],
+            vec![Step::Take(k())],
+        ];
         let answers = all(&mut values, steps.concat());
         assert!(answers[1] == Answer::Text(half.repeat(2)), "a value beyond the limit can be read");
         assert!(answers[2..].iter().all(|answer| *answer == Answer::Error(REPLY_TOO_LARGE.into())));
@@ -412,8 +446,10 @@ mod tests {
     fn pipelined_steps_are_postponed_as_a_whole_if_their_own_writes_enlarge_the_reply() {
         let values = &mut Values::default();
         let steps = |reads| {
-            let write =
-                [Step::Limits { is_pipelined: true }, set("k", &"x".repeat(1000), Only::Always, false)];
+            let write = [
+                Step::Limits { is_pipelined: true },
+                set("k", &"x".repeat(1000), Only::Always, false),
+            ];
             [write.to_vec(), vec![Step::Get("k".into()); reads]].concat()
         };
         assert_eq!((all(values, steps(100)), values.len()), (vec![Answer::postponed()], 0));
@@ -437,7 +473,10 @@ mod tests {
         assert_eq!(one(values, Step::Get("k".into())), Answer::Nothing);
         assert_eq!(one(values, set("k", "", Only::Always, false)), Answer::OK);
         assert_eq!(one(values, Step::Get("k".into())), Answer::text(""));
-        assert_eq!(one(values, Step::Count(vec!["k".into(), "k".into(), "j".into()])), Answer::Number(2));
+        assert_eq!(
+            one(values, Step::Count(vec!["k".into(), "k".into(), "j".into()])),
+            Answer::Number(2)
+        );
         assert_eq!(one(values, Step::Delete(vec!["k".into(), "k".into()])), Answer::Number(1));
         assert_eq!(one(values, Step::Size), Answer::Number(0));
     }
@@ -450,7 +489,10 @@ mod tests {
         assert_eq!(one(values, set("k", "2", Only::New, true)), Answer::text("1"));
         assert_eq!(one(values, set("k", "3", Only::Present, true)), Answer::text("1"));
         let pairs = vec![("j".into(), "9".into()), ("k".into(), "9".into())];
-        assert_eq!(one(values, Step::Set { pairs, only: Only::New, give_old: false }), Answer::Nothing);
+        assert_eq!(
+            one(values, Step::Set { pairs, only: Only::New, give_old: false }),
+            Answer::Nothing
+        );
         assert_eq!(one(values, Step::Keys), Answer::List(vec![Answer::text("k")]));
         assert_eq!(one(values, Step::Take("k".into())), Answer::text("3"));
     }
@@ -462,7 +504,11 @@ mod tests {
         assert_eq!(one(values, Step::Add("n".into(), i64::MIN)), Answer::Error(OVERFLOW.into()));
         for wrong in ["", "01", "+1", " 1", "1.0", "9223372036854775808"] {
             one(values, set("n", wrong, Only::Always, false));
-            assert_eq!(one(values, Step::Add("n".into(), 1)), Answer::Error(NO_INTEGER.into()), "{wrong:?}");
+            assert_eq!(
+                one(values, Step::Add("n".into(), 1)),
+                Answer::Error(NO_INTEGER.into()),
+                "{wrong:?}"
+            );
         }
     }
 
@@ -475,7 +521,9 @@ mod tests {
         let (mut next, mut found, mut parts) = (0, 0, 0);
         loop {
             let Answer::List(part) = one(values, Step::Scan(next)) else { panic!("no list") };
-            let [Answer::Number(place), keys @ ..] = &part[..] else { panic!("no place to go on with") };
+            let [Answer::Number(place), keys @ ..] = &part[..] else {
+                panic!("no place to go on with")
+            };
             (found, parts) = (found + keys.len(), parts + 1);
             next = u16::try_from(*place).expect("a slot");
             if next == 0 {
@@ -518,7 +566,11 @@ mod tests {
             (i64::MIN, i64::MIN, "G"),
         ] {
             let answer = one(values, Step::Part("k".into(), first, last));
-            assert_eq!(answer, Answer::Text(text::from_bytes(expected.as_bytes())), "{first} {last}");
+            assert_eq!(
+                answer,
+                Answer::Text(text::from_bytes(expected.as_bytes())),
+                "{first} {last}"
+            );
         }
     }
 }

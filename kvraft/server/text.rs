@@ -29,7 +29,8 @@ pub fn to_bytes(text: &str) -> Cow<'_, [u8]> {
 /// A number, as Redis takes one: only as it would write it, without a plus, blanks, or zeros in front.
 pub(super) fn number(word: &[u8]) -> Option<i64> {
     let digits = word.strip_prefix(b"-").unwrap_or(word);
-    let is_plain = word == b"0" || digits.first().is_some_and(|first| (b'1'..=b'9').contains(first));
+    let is_plain =
+        word == b"0" || digits.first().is_some_and(|first| (b'1'..=b'9').contains(first));
     str::from_utf8(word).ok().filter(|_| is_plain)?.parse().ok()
 }
 

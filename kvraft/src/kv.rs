@@ -69,7 +69,8 @@ impl Command {
 impl StateMachine for Kv {
     const ENTRY: Option<Tag> =
         Some(Tag::new("kvraft::rsm::Entry<kvraft::session::Request<kvraft::kv::Command>>"));
-    const SESSIONS: Option<Tag> = Some(Tag::new("kvraft::session::Sessions<alloc::string::String>"));
+    const SESSIONS: Option<Tag> =
+        Some(Tag::new("kvraft::session::Sessions<alloc::string::String>"));
 
     type Command = Command;
     /// The value for a Get, and an empty string for a Put or an Append.

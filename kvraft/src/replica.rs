@@ -19,10 +19,19 @@ pub(crate) struct Replica<S> {
 
 impl<S: StateMachine> Replica<S> {
     /// Creates a replica, and restores `machine` from the stored snapshot if there is one.
-    pub(crate) fn restored(machine: S, persister: Persister, raft_state_bytes_max: Option<usize>) -> Self {
+    pub(crate) fn restored(
+        machine: S,
+        persister: Persister,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
         let snapshot = persister.read_snapshot();
-        let mut replica =
-            Replica { machine, persister, raft_state_bytes_max, applied_bytes: 0, snapshot_bytes: 0 };
+        let mut replica = Replica {
+            machine,
+            persister,
+            raft_state_bytes_max,
+            applied_bytes: 0,
+            snapshot_bytes: 0,
+        };
         if !snapshot.is_empty() {
             replica.install(&snapshot);
         }
@@ -69,8 +78,8 @@ impl<S: StateMachine> Replica<S> {
     /// Returns a copy of the state machine to make a snapshot from, if a snapshot is due.
     #[cfg(feature = "programs")]
     pub(crate) fn copy_if_due(&mut self, log_bytes: usize) -> Option<S> {
-        let is_due =
-            self.applied_bytes >= (log_bytes / 3).max(1) && self.persister.raft_state_size() >= log_bytes;
+        let is_due = self.applied_bytes >= (log_bytes / 3).max(1)
+            && self.persister.raft_state_size() >= log_bytes;
         if !is_due {
             return None;
         }

@@ -22,7 +22,8 @@ pub enum Reply<T> {
 }
 
 /// The endpoint through which a clerk calls one server.
-pub type ServiceEnd<S> = ClientEnd<Request<<S as StateMachine>::Command>, Reply<<S as StateMachine>::Output>>;
+pub type ServiceEnd<S> =
+    ClientEnd<Request<<S as StateMachine>::Command>, Reply<<S as StateMachine>::Output>>;
 
 impl<C> RequestName for Request<C> {
     fn name(&self) -> &str {

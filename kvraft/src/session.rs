@@ -130,7 +130,10 @@ impl<S: StateMachine> ExactlyOnce<S> {
     /// Executes a read without updating the session table.
     #[cfg(feature = "read-index")]
     pub fn read(&mut self, command: S::Command) -> S::Output {
-        debug_assert!(S::is_read(&command), "this command changes the state, and must go through the log");
+        debug_assert!(
+            S::is_read(&command),
+            "this command changes the state, and must go through the log"
+        );
         self.machine.apply(command)
     }
 
@@ -207,7 +210,11 @@ mod tests {
     use crate::kv::{Command, Kv};
 
     fn append(client: ClientId, serial: Serial, value: &str) -> Request<Command> {
-        Request { client, serial, command: Command::Append { key: "k".into(), value: value.into() } }
+        Request {
+            client,
+            serial,
+            command: Command::Append { key: "k".into(), value: value.into() },
+        }
     }
 
     fn get(client: ClientId, serial: Serial) -> Request<Command> {

@@ -79,7 +79,10 @@ impl<C, T> Waiting<C, T> {
     /// given up on its first attempt. Returns `None` if no caller is waiting for that entry any
     /// more.
     #[cfg(feature = "programs")]
-    pub(crate) fn ask_again(&mut self, (index, term): (Index, Term)) -> Option<oneshot::Receiver<Answer<T>>> {
+    pub(crate) fn ask_again(
+        &mut self,
+        (index, term): (Index, Term),
+    ) -> Option<oneshot::Receiver<Answer<T>>> {
         let place = self.waiters.binary_search_by_key(&index, |waiter| waiter.index).ok()?;
         let waiter = self.waiters.get_mut(place).filter(|waiter| waiter.term == term)?;
         let (answer_to, answer) = oneshot::channel();
@@ -121,7 +124,8 @@ impl<C, T> Waiting<C, T> {
     /// this server is no longer the leader. Those commands may or may not still be committed, and
     /// this server might not find out soon.
     pub(crate) fn lead_changed(&mut self, term: Term, is_leader: bool) {
-        let is_over = |waiter: &mut Waiter<C, T>| waiter.term < term || (waiter.term == term && !is_leader);
+        let is_over =
+            |waiter: &mut Waiter<C, T>| waiter.term < term || (waiter.term == term && !is_leader);
         // Terms never decrease along the table, so the affected waiters are at the front.
         while let Some(waiter) = self.waiters.pop_front_if(is_over) {
             waiter.answer(Err(NotLeader));

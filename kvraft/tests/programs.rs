@@ -28,8 +28,10 @@ struct Line {
 
 #[track_caller]
 fn refused(arguments: &[&str], code: i32, words: &str) {
-    let output =
-        Command::new(env!("CARGO_BIN_EXE_kvserver")).args(arguments).output().expect("it can be started");
+    let output = Command::new(env!("CARGO_BIN_EXE_kvserver"))
+        .args(arguments)
+        .output()
+        .expect("it can be started");
     let text = String::from_utf8_lossy(&output.stderr);
     assert!(text.contains(words), "{arguments:?}: {text}");
     assert!(text.lines().all(|line| line.matches(words).count() < 2), "it is said twice: {text}");
@@ -96,7 +98,8 @@ fn a_folder_belongs_to_one_server() {
     let data = folder.path().to_str().expect("UTF-8");
     let arguments = ["--id", "0", "--peers", "127.0.0.1:0", "--data", data];
     let mut first = Command::new(env!("CARGO_BIN_EXE_kvserver"));
-    let mut first = first.args(arguments).stderr(Stdio::piped()).spawn().expect("it can be started");
+    let mut first =
+        first.args(arguments).stderr(Stdio::piped()).spawn().expect("it can be started");
     let lines = BufReader::new(first.stderr.take().expect("it is piped")).lines();
     let listens = lines.map_while(Result::ok).find(|line| line.contains("listens at"));
     assert!(listens.is_some(), "it ends at once");
@@ -114,7 +117,9 @@ struct Alone {
 
 impl Alone {
     fn start(mut command: Command, data: &Path) -> Alone {
-        command.args(["--id", "0", "--peers", "127.0.0.1:0", "--redis", "127.0.0.1:0", "--data"]).arg(data);
+        command
+            .args(["--id", "0", "--peers", "127.0.0.1:0", "--redis", "127.0.0.1:0", "--data"])
+            .arg(data);
         let mut child = command.stderr(Stdio::piped()).spawn().expect("it can be started");
         let mut said = BufReader::new(child.stderr.take().expect("it is piped")).lines();
         let address = said.by_ref().map_while(Result::ok).find_map(|line| {
@@ -148,7 +153,9 @@ fn a_long_log_becomes_a_snapshot() {
     let mut server = Alone::start(command, folder.path());
     let has_snapshot = || {
         let mut files = fs::read_dir(folder.path()).expect("it is there");
-        files.any(|file| file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("snapshot-")))
+        files.any(|file| {
+            file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("snapshot-"))
+        })
     };
     assert!((0..1000).any(|_| server.keeps_more() && has_snapshot()), "a megabyte is in the log");
     let answer = Command::new("kill").args(["-INT", &server.child.id().to_string()]).status();
@@ -174,9 +181,11 @@ fn a_server_whose_disk_fails_ends() {
 #[test]
 fn a_server_that_panics_ends() {
     let folder = tempfile::tempdir().expect("a folder");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     runtime.expect("a runtime").block_on(async {
-        let persister = Persister::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
+        let persister =
+            Persister::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
         let end = Network::new(1, Latency::None).make_end("me").client();
         let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
         raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it lives");
@@ -194,11 +203,19 @@ fn a_server_that_panics_ends() {
 #[tokio::test(start_paused = true)]
 async fn a_server_is_what_its_settings_say() {
     let ports = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").expect("any port"));
-    let [silent, own, redis] = ports.each_ref().map(|port| port.local_addr().expect("bound").to_string());
+    let [silent, own, redis] =
+        ports.each_ref().map(|port| port.local_addr().expect("bound").to_string());
     // That of the other server stays taken.
     let [_other, free @ ..] = ports;
     drop(free);
-    let line = ["kvserver", "--id=1", "--advertise=kv.example:6379", "--elsewhere=moved", "--redis", &redis];
+    let line = [
+        "kvserver",
+        "--id=1",
+        "--advertise=kv.example:6379",
+        "--elsewhere=moved",
+        "--redis",
+        &redis,
+    ];
     let line = Line::parse_from([&line[..], &["--peers", &format!("{silent},{own}")]].concat());
     let mut place = Place::take(line.settings, "kv").await.expect("its ports are free");
     let names = place.peers.iter().map(|end| end.client::<(), ()>().server_name());
@@ -206,7 +223,8 @@ async fn a_server_is_what_its_settings_say() {
 
     let peers = place.peers.iter().map(End::client).collect();
     let server = KvServer::start(peers, place.me, place.persister.clone(), None);
-    let services = place.with_status(server.services(), server.raft()).expect("its ports are known");
+    let services =
+        place.with_status(server.services(), server.raft()).expect("its ports are known");
     let answer = status::ask(&[End::local(services.clone())]).await.remove(0).expect("it answers");
     assert_eq!(answer.redis.as_deref(), Some("kv.example:6379"));
 
@@ -216,6 +234,9 @@ async fn a_server_is_what_its_settings_say() {
     client.write_all(b"GET k\r\nQUIT\r\n").await.expect("it listens");
     let mut answer = String::new();
     client.read_to_string(&mut answer).await.expect("it answers, and hangs up");
-    assert!(answer.starts_with("-CLUSTERDOWN nobody leads "), "it looks for another one by itself: {answer}");
+    assert!(
+        answer.starts_with("-CLUSTERDOWN nobody leads "),
+        "it looks for another one by itself: {answer}"
+    );
     server.kill();
 }

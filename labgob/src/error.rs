@@ -72,7 +72,9 @@ pub enum DecodeError {
         missing: usize,
     },
     /// A length prefix is larger than the rest of the input allows. No memory was allocated for it.
-    #[error("decoding {type_name} at byte {offset}: length {claimed} claimed, {remaining} byte(s) left")]
+    #[error(
+        "decoding {type_name} at byte {offset}: length {claimed} claimed, {remaining} byte(s) left"
+    )]
     LengthTooLarge {
         /// The type that was being decoded.
         type_name: &'static str,
@@ -85,7 +87,9 @@ pub enum DecodeError {
     },
     /// The sequences contain too many zero-sized elements, such as `()`. These are limited because
     /// the length of the input does not bound the time that they take.
-    #[error("decoding {type_name} at byte {offset}: more than {count_max} elements that take no bytes")]
+    #[error(
+        "decoding {type_name} at byte {offset}: more than {count_max} elements that take no bytes"
+    )]
     TooManyEmpty {
         /// The type that was being decoded.
         type_name: &'static str,

@@ -51,7 +51,8 @@ impl Fault {
     /// types, so the reader must know in advance what to expect.
     pub(crate) fn not_self_describing() -> Self {
         Self::invalid(
-            "the type asks what comes next (untagged, flatten, ...): the bytes cannot tell".to_owned(),
+            "the type asks what comes next (untagged, flatten, ...): the bytes cannot tell"
+                .to_owned(),
         )
     }
 

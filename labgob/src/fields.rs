@@ -80,7 +80,11 @@ impl<'r> Part<'r> {
 }
 
 impl Parts<'_> {
-    fn part<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), fmt::Error> {
+    fn part<T: Serialize + ?Sized>(
+        &mut self,
+        name: &'static str,
+        value: &T,
+    ) -> Result<(), fmt::Error> {
         value.serialize(Part { reader: &mut *self.0, name })
     }
 

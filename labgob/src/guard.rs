@@ -9,7 +9,8 @@
 
 use serde::de::value::U32Deserializer;
 use serde::de::{
-    DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, MapAccess, SeqAccess, VariantAccess, Visitor,
+    DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, MapAccess, SeqAccess,
+    VariantAccess, Visitor,
 };
 
 use crate::fault::Fault;
@@ -173,7 +174,10 @@ impl<'de> SeqAccess<'de> for Fields<'_, 'de> {
     type Error = Fault;
 
     #[inline]
-    fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Fault> {
+    fn next_element_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, Fault> {
         if self.left == 0 {
             return Ok(None);
         }
@@ -210,7 +214,11 @@ impl<'de> Elements<'_, 'de> {
             let value = visit(&mut elements)?;
             let (left, promised) = (elements.left, elements.promised);
             reader.keep_promise(promised);
-            if left == 0 { Ok(value) } else { Err(Fault::invalid(format!("{left} element(s) not wanted"))) }
+            if left == 0 {
+                Ok(value)
+            } else {
+                Err(Fault::invalid(format!("{left} element(s) not wanted")))
+            }
         })
     }
 
@@ -238,7 +246,10 @@ impl<'de> SeqAccess<'de> for &mut Elements<'_, 'de> {
     type Error = Fault;
 
     #[inline]
-    fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Fault> {
+    fn next_element_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, Fault> {
         if !self.take() {
             return Ok(None);
         }
@@ -258,7 +269,10 @@ impl<'de> MapAccess<'de> for &mut Elements<'_, 'de> {
     type Error = Fault;
 
     #[inline]
-    fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Fault> {
+    fn next_key_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, Fault> {
         if !self.take() {
             return Ok(None);
         }

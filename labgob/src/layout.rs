@@ -10,8 +10,8 @@ use std::fmt::Write;
 
 use serde::de::value::{Error, U32Deserializer};
 use serde::de::{
-    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error as _, IntoDeserializer, MapAccess,
-    SeqAccess, VariantAccess, Visitor,
+    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error as _, IntoDeserializer,
+    MapAccess, SeqAccess, VariantAccess, Visitor,
 };
 
 type Names = &'static [&'static str];
@@ -58,7 +58,8 @@ impl Part {
 
     fn write(&self, depth: usize, lines: &mut String) {
         let between = if self.name.is_empty() { "" } else { ": " };
-        writeln!(lines, "{:1$}{2}{between}{3}", "", 2 * depth, self.name, self.what).expect("memory");
+        writeln!(lines, "{:1$}{2}{between}{3}", "", 2 * depth, self.name, self.what)
+            .expect("memory");
         // Print one line for all the elements of an array.
         let is_array = self.parts.windows(2).all(|pair| pair[0] == pair[1]);
         let parts = if is_array { self.parts.get(..1).unwrap_or_default() } else { &self.parts };
@@ -157,11 +158,19 @@ impl<'de> Deserializer<'de> for Question<'_> {
         visitor.visit_unit()
     }
 
-    fn deserialize_unit_struct<V: Visitor<'de>>(self, _: &str, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_unit_struct<V: Visitor<'de>>(
+        self,
+        _: &str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         self.deserialize_unit(visitor)
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &str, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _: &str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         visitor.visit_newtype_struct(self)
     }
 
@@ -180,7 +189,11 @@ impl<'de> Deserializer<'de> for Question<'_> {
         visitor.visit_map(self.parts())
     }
 
-    fn deserialize_tuple<V: Visitor<'de>>(mut self, len: usize, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_tuple<V: Visitor<'de>>(
+        mut self,
+        len: usize,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         self.is(&format!("{len} parts"), len);
         visitor.visit_seq(self.parts())
     }
@@ -230,7 +243,10 @@ struct Parts<'a> {
 impl<'de> SeqAccess<'de> for Parts<'_> {
     type Error = Error;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Error> {
+    fn next_element_seed<T: DeserializeSeed<'de>>(
+        &mut self,
+        seed: T,
+    ) -> Result<Option<T::Value>, Error> {
         let inside = self.inside;
         self.left.next().map(|part| seed.deserialize(Question { part, inside })).transpose()
     }
@@ -239,7 +255,10 @@ impl<'de> SeqAccess<'de> for Parts<'_> {
 impl<'de> MapAccess<'de> for Parts<'_> {
     type Error = Error;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Error> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, Error> {
         self.next_element_seed(seed)
     }
 
@@ -259,7 +278,10 @@ impl<'a, 'de> EnumAccess<'de> for Variant<'a> {
     type Error = Error;
     type Variant = Question<'a>;
 
-    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Question<'a>), Error> {
+    fn variant_seed<V: DeserializeSeed<'de>>(
+        self,
+        seed: V,
+    ) -> Result<(V::Value, Question<'a>), Error> {
         let number: U32Deserializer<Error> = (self.number as u32).into_deserializer();
         Ok((seed.deserialize(number)?, self.question))
     }

@@ -77,7 +77,8 @@ impl<'de> Reader<'de> {
 
     pub(crate) fn str(&mut self) -> Result<&'de str, Fault> {
         let bytes = self.bytes()?;
-        std::str::from_utf8(bytes).map_err(|error| Fault::invalid(format!("text is not UTF-8: {error}")))
+        std::str::from_utf8(bytes)
+            .map_err(|error| Fault::invalid(format!("text is not UTF-8: {error}")))
     }
 
     /// Reads the length prefix of a sequence or map, and checks that it is plausible. Every element
@@ -115,7 +116,10 @@ impl<'de> Reader<'de> {
 
     /// Runs `body` one nesting level deeper.
     #[inline]
-    pub(crate) fn nested<T>(&mut self, body: impl FnOnce(&mut Self) -> Result<T, Fault>) -> Result<T, Fault> {
+    pub(crate) fn nested<T>(
+        &mut self,
+        body: impl FnOnce(&mut Self) -> Result<T, Fault>,
+    ) -> Result<T, Fault> {
         let Some(depth_left) = self.depth_left.checked_sub(1) else {
             self.item_rest = self.rest.len();
             return Err(Fault::too_deep());

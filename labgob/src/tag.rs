@@ -113,7 +113,11 @@ impl Tag {
     /// # Errors
     /// The same as for [`encode_into`](crate::encode_into).
     #[inline]
-    pub fn encode_into<T: Serialize + ?Sized>(self, value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError> {
+    pub fn encode_into<T: Serialize + ?Sized>(
+        self,
+        value: &T,
+        out: &mut Vec<u8>,
+    ) -> Result<(), EncodeError> {
         writer::append(self, value, out, ENCODED_BYTES_MAX)
     }
 

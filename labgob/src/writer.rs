@@ -35,7 +35,11 @@ pub(crate) fn count<T: Serialize + ?Sized>(value: &T) -> Result<usize, EncodeErr
 }
 
 #[inline]
-fn write<T: Serialize + ?Sized>(tag: Tag, value: &T, writer: &mut impl Writer) -> Result<(), EncodeError> {
+fn write<T: Serialize + ?Sized>(
+    tag: Tag,
+    value: &T,
+    writer: &mut impl Writer,
+) -> Result<(), EncodeError> {
     writer
         .write(&tag.bytes())
         .and_then(|()| bincode::serde::encode_into_writer(value, writer, config::standard()))

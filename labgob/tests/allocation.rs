@@ -74,7 +74,11 @@ fn check<T: Serialize + DeserializeOwned + Default>(element: usize, body: &[u8])
     let (peak, _) = peak::<T>(&bytes);
     let allowed = SLACK * element * bytes.len() + CONSTANT;
     let name = std::any::type_name::<T>();
-    assert!(peak <= allowed, "{name}: {peak} bytes allocated for {} of input: {bytes:02x?}", bytes.len());
+    assert!(
+        peak <= allowed,
+        "{name}: {peak} bytes allocated for {} of input: {bytes:02x?}",
+        bytes.len()
+    );
 }
 
 fn check_all(body: &[u8]) {
@@ -96,7 +100,8 @@ fn check_all(body: &[u8]) {
 
 /// Lengths from honest to absurd; the ones near `EMPTY_ELEMENTS_MAX` are those that are not refused at once.
 fn claims() -> Vec<Vec<u8>> {
-    let claimed = [3, 250, 4095, EMPTY_ELEMENTS_MAX as u64, 4097, 1 << 20, 1 << 32, 1 << 62, u64::MAX];
+    let claimed =
+        [3, 250, 4095, EMPTY_ELEMENTS_MAX as u64, 4097, 1 << 20, 1 << 32, 1 << 62, u64::MAX];
     claimed.iter().map(|claim| encode(claim).unwrap().split_off(4)).collect()
 }
 
@@ -132,11 +137,17 @@ fn honest_input_gets_what_it_needs() {
     assert!(decoded && (100_000..100_100).contains(&peak_text), "exactly the text: {peak_text}");
     let numbers = vec![7_u64; 100_000];
     let (peak_numbers, decoded) = peak::<Vec<u64>>(&encode(&numbers).unwrap());
-    assert!(decoded && (800_000..800_100).contains(&peak_numbers), "room made once: {peak_numbers}");
+    assert!(
+        decoded && (800_000..800_100).contains(&peak_numbers),
+        "room made once: {peak_numbers}"
+    );
     let lists = vec![vec![7_u64; 100]; 1000];
     let (peak_lists, decoded) = peak::<Vec<Vec<u64>>>(&encode(&lists).unwrap());
     let needed = 1000 * (size_of::<Vec<u64>>() + 100 * size_of::<u64>());
-    assert!(decoded && (needed..needed + 100).contains(&peak_lists), "also for the last: {peak_lists}");
+    assert!(
+        decoded && (needed..needed + 100).contains(&peak_lists),
+        "also for the last: {peak_lists}"
+    );
 }
 
 /// Elements that take bytes in memory but none in the input are bounded by their number.

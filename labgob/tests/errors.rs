@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use labgob::{
-    DEPTH_MAX, DecodeError, Decoder, EMPTY_ELEMENTS_MAX, ENCODED_BYTES_MAX, EncodeError, Encoder, decode,
-    encode, encode_into, encoded_len,
+    DEPTH_MAX, DecodeError, Decoder, EMPTY_ELEMENTS_MAX, ENCODED_BYTES_MAX, EncodeError, Encoder,
+    decode, encode, encode_into, encoded_len,
 };
 use serde::de::DeserializeOwned;
 use serde::ser::SerializeSeq;
@@ -96,7 +96,10 @@ fn trailing_bytes() {
         "10 byte(s) left over at byte 0, after nothing"
     );
     assert_eq!(decoder.get::<u8>(), Ok(1));
-    assert_eq!(decoder.finish().unwrap_err().to_string(), "5 byte(s) left over at byte 5, after u8");
+    assert_eq!(
+        decoder.finish().unwrap_err().to_string(),
+        "5 byte(s) left over at byte 5, after u8"
+    );
 }
 
 #[test]
@@ -147,7 +150,9 @@ fn elements_of_no_bytes_cannot_spin() {
 #[test]
 fn another_type() {
     let error = decode::<Lease>(&vote()).unwrap_err();
-    let DecodeError::WrongType { offset: 0, found, expected, .. } = error else { panic!("{error:?}") };
+    let DecodeError::WrongType { offset: 0, found, expected, .. } = error else {
+        panic!("{error:?}")
+    };
     assert_ne!(found, expected);
     assert_eq!(
         error.to_string(),
@@ -166,7 +171,10 @@ fn a_refused_value_is_still_there() {
     decoder.get::<u8>().unwrap();
     assert!(matches!(decoder.get::<u8>(), Err(DecodeError::WrongType { offset: 5, .. })));
     assert_eq!(decoder.get::<String>().as_deref(), Ok("two"));
-    assert!(matches!(decoder.get::<u8>(), Err(DecodeError::Truncated { offset: 13, missing: 4, .. })));
+    assert!(matches!(
+        decoder.get::<u8>(),
+        Err(DecodeError::Truncated { offset: 13, missing: 4, .. })
+    ));
     assert_eq!(decoder.finish(), Ok(()));
 
     let bytes = tagged(&(0_u8, true), &[0, 7]);
@@ -255,7 +263,8 @@ impl Serialize for Blob {
 fn values_over_the_limit() {
     // Tag, mark and length take nine bytes.
     assert_eq!(encoded_len(&Blob(ENCODED_BYTES_MAX - 9)), Ok(ENCODED_BYTES_MAX));
-    let too_large = EncodeError::TooLarge { type_name: "errors::Blob", bytes_max: ENCODED_BYTES_MAX };
+    let too_large =
+        EncodeError::TooLarge { type_name: "errors::Blob", bytes_max: ENCODED_BYTES_MAX };
     assert_eq!(encoded_len(&Blob(ENCODED_BYTES_MAX - 8)), Err(too_large.clone()));
 
     let mut out = b"before".to_vec();

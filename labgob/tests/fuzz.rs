@@ -70,7 +70,8 @@ fn attempt<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) ->
 fn targets() -> Vec<Target> {
     let put = Command::Put("key".into(), vec![0xAB; 40].into());
     let entry = |index, command| Entry { term: 7, index, command };
-    let log = vec![entry(1, put), entry(300, Command::Move { shard: 9, gid: -100 }), Entry::default()];
+    let log =
+        vec![entry(1, put), entry(300, Command::Move { shard: 9, gid: -100 }), Entry::default()];
     let leaf = Tree { value: 1000, ..Tree::default() };
     vec![
         target(&Scalars {
@@ -86,7 +87,11 @@ fn targets() -> Vec<Target> {
             groups: [vec![1, -1], vec![], vec![i32::MAX]],
             nothing: vec![(); 3],
         }),
-        target(&Tree { value: 1, children: vec![leaf.clone(), leaf.clone()], next: Some(Box::new(leaf)) }),
+        target(&Tree {
+            value: 1,
+            children: vec![leaf.clone(), leaf.clone()],
+            next: Some(Box::new(leaf)),
+        }),
         target(&"some text, with ümläuts".to_owned()),
         target(&vec![1_u64, 1 << 10, 1 << 20, 1 << 40]),
         target(&(vec![vec![(), ()]], Some(bytes::Bytes::from_static(b"raw")), 'x')),

@@ -51,11 +51,16 @@ mod sealed {
 
     use super::*;
 
-    pub(super) fn serialize<S: Serializer>(letter: &Letter, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(super) fn serialize<S: Serializer>(
+        letter: &Letter,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         Bytes::from(labgob::encode(letter).map_err(ser::Error::custom)?).serialize(serializer)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Letter, D::Error> {
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Letter, D::Error> {
         labgob::decode(&Bytes::deserialize(deserializer)?).map_err(de::Error::custom)
     }
 }
@@ -70,7 +75,8 @@ struct Envelope {
 #[test]
 fn a_message_can_stand_in_a_message() {
     let letter = || Letter { number: 7, text: Bytes::from_static(b"text") };
-    let message = labgob::encode(&Envelope { letter: letter(), stamps: vec![7; 2000] }).expect("encodes");
+    let message =
+        labgob::encode(&Envelope { letter: letter(), stamps: vec![7; 2000] }).expect("encodes");
     let decoded: Envelope = labgob::lent::decode(message).expect("decodes");
     assert_eq!(decoded.letter, letter());
 }

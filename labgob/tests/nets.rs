@@ -52,7 +52,13 @@ fn each_type_is_reported_once() {
 /// was sent. Here there is only decoding into a new value.
 #[test]
 fn old_values_never_survive() {
-    let bytes = Encoder::new().put(&vec![1, 2, 3]).unwrap().put(&Vec::<i32>::new()).unwrap().put(&0).unwrap();
+    let bytes = Encoder::new()
+        .put(&vec![1, 2, 3])
+        .unwrap()
+        .put(&Vec::<i32>::new())
+        .unwrap()
+        .put(&0)
+        .unwrap();
     let bytes = bytes.finish();
     let mut decoder = Decoder::new(&bytes);
     let mut list: Vec<i32> = decoder.get().unwrap();

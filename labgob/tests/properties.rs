@@ -18,26 +18,30 @@ fn bits() -> impl Strategy<Value = Bits> {
 }
 
 fn scalars() -> impl Strategy<Value = Scalars> {
-    let integers = (any::<(u8, i8)>(), any::<(u16, i16)>(), any::<(u32, i32)>(), any::<(u64, i64)>());
+    let integers =
+        (any::<(u8, i8)>(), any::<(u16, i16)>(), any::<(u32, i32)>(), any::<(u64, i64)>());
     let others = (any::<bool>(), any::<(u128, i128)>(), any::<usize>(), any::<char>(), bits());
-    (integers, others).prop_map(|((tiny, small, medium, large), (yes, huge, size, letter, float))| Scalars {
-        yes,
-        tiny,
-        small,
-        medium,
-        large,
-        huge,
-        size,
-        letter,
-        float,
-    })
+    (integers, others).prop_map(
+        |((tiny, small, medium, large), (yes, huge, size, letter, float))| Scalars {
+            yes,
+            tiny,
+            small,
+            medium,
+            large,
+            huge,
+            size,
+            letter,
+            float,
+        },
+    )
 }
 
 fn command() -> impl Strategy<Value = Command> {
     prop_oneof![
         Just(Command::NoOp),
         any::<String>().prop_map(Command::Get),
-        (any::<String>(), vec(any::<u8>(), 0..300)).prop_map(|(key, value)| Command::Put(key, value.into())),
+        (any::<String>(), vec(any::<u8>(), 0..300))
+            .prop_map(|(key, value)| Command::Put(key, value.into())),
         any::<(usize, i64)>().prop_map(|(shard, gid)| Command::Move { shard, gid }),
     ]
 }

@@ -33,7 +33,11 @@ impl Echo for Mirror {
 }
 
 fn virtual_clock() -> Runtime {
-    Builder::new_current_thread().enable_time().start_paused(true).build().expect("a runtime can be built")
+    Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build()
+        .expect("a runtime can be built")
 }
 
 /// A reliable network with one server and one end.
@@ -60,7 +64,8 @@ async fn time(count: u64, clients: u64) -> Duration {
     let client = client();
     let start = Instant::now();
     let share = |i| count / clients + u64::from(i < count % clients);
-    let tasks: Vec<_> = (0..clients).map(|i| tokio::spawn(calls(client.clone(), share(i)))).collect();
+    let tasks: Vec<_> =
+        (0..clients).map(|i| tokio::spawn(calls(client.clone(), share(i)))).collect();
     for task in tasks {
         task.await.expect("no client panics");
     }
@@ -71,7 +76,9 @@ fn rpc(c: &mut Criterion) {
     let runtime = virtual_clock();
     let mut group = c.benchmark_group("one RPC, 100 bytes");
     for (name, clients) in [("sequential", 1), ("64 concurrent", 64)] {
-        group.bench_function(name, |b| b.iter_custom(|count| runtime.block_on(time(count, clients))));
+        group.bench_function(name, |b| {
+            b.iter_custom(|count| runtime.block_on(time(count, clients)))
+        });
     }
     group.finish();
 }

@@ -74,10 +74,16 @@ fn start(net: &Network, me: usize, servers: usize) -> Peer {
     };
     let peers = (0..servers).map(end).collect();
     let peer = Peer {
-        shared: Arc::new(Shared { me, peers, greeted: Mutex::default(), dead: AtomicBool::new(false) }),
+        shared: Arc::new(Shared {
+            me,
+            peers,
+            greeted: Mutex::default(),
+            dead: AtomicBool::new(false),
+        }),
     };
     let handler = peer.clone();
-    let service = Service::new("Greeter", move |context, call| handler.clone().serve().serve(context, call));
+    let service =
+        Service::new("Greeter", move |context, call| handler.clone().serve().serve(context, call));
     net.add_server(format!("server {me}"), Server::new().with(service));
     tokio::spawn(peer.clone().ticker());
     peer

@@ -33,7 +33,11 @@ pub(crate) struct Call {
 impl Call {
     /// Starts the handler on server `to`, which is called `name`, and returns a future of the
     /// reply. Moves the request's bytes out of this call.
-    pub(crate) fn dispatch(&mut self, to: &Server, name: Arc<str>) -> Watched<BoxFuture<'static, Vec<u8>>> {
+    pub(crate) fn dispatch(
+        &mut self,
+        to: &Server,
+        name: Arc<str>,
+    ) -> Watched<BoxFuture<'static, Vec<u8>>> {
         let bytes = mem::take(&mut self.bytes);
         let is_observed = self.listener.is_some() || crate::observer::is_recorded();
         let shown = is_observed.then(|| {

@@ -38,7 +38,13 @@ pub trait Chooser: Debug + Send + Sync {
     fn name(&self, from: &str, to: &str, method: &str, bytes: &[u8]) -> Arc<str>;
     /// Answers a question about the named request, or about its reply. This is called with the
     /// network's lock held, so it must not use the network.
-    fn decide(&self, request: &Arc<str>, is_reply: bool, chance: Chance, draw: Draw) -> Option<Duration>;
+    fn decide(
+        &self,
+        request: &Arc<str>,
+        is_reply: bool,
+        chance: Chance,
+        draw: Draw,
+    ) -> Option<Duration>;
 }
 
 /// The time that a hop takes without faults: normally, and with [`Latency::Slow`].

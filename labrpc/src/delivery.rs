@@ -47,7 +47,8 @@ pub(crate) fn send(
         let (id, listener) = (state.calls, state.ends[end].listener.clone());
         state.calls += 1;
         let sent_at = tasks::sender();
-        let mut call = Call { id, name: None, end, service, context, bytes, sent_at, listener, reply: None };
+        let mut call =
+            Call { id, name: None, end, service, context, bytes, sent_at, listener, reply: None };
         observer::sent(&state, &call, method, contents);
         state.note_pace(&call, method);
         call.name = state.request_name(&call, method);
@@ -65,7 +66,11 @@ pub(crate) fn send(
 /// Keep this future small. Allocations above a kilobyte are slower, and a thousand such calls no
 /// longer fit into the CPU cache.
 #[expect(clippy::manual_async_fn, reason = "an async fn keeps room for its arguments twice")]
-fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Output = Reply> + Send {
+fn deliver(
+    shared: Arc<Shared>,
+    mut call: Call,
+    hop: Duration,
+) -> impl Future<Output = Reply> + Send {
     async move {
         travel(hop).await;
         let held = shared.state().hold(call.end, Leg::Request);
@@ -80,7 +85,13 @@ fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Ou
             }
         };
         if let Some(delay) = passage.copy {
-            Handle::current().spawn(deliver_unanswered(shared.clone(), call.copy(), slot, None, Some(delay)));
+            Handle::current().spawn(deliver_unanswered(
+                shared.clone(),
+                call.copy(),
+                slot,
+                None,
+                Some(delay),
+            ));
         }
         if let Some(delay) = passage.delay {
             pause(delay).await;
@@ -95,7 +106,8 @@ fn deliver(shared: Arc<Shared>, mut call: Call, hop: Duration) -> impl Future<Ou
         }
         // As in the course's labrpc, a delayed request still goes to the server that was chosen
         // before the delay. With `Faults`, it goes to the server that has the name now.
-        let server = if modes.faults.is_none() { Some(server) } else { shared.state().server_at(slot).1 };
+        let server =
+            if modes.faults.is_none() { Some(server) } else { shared.state().server_at(slot).1 };
         let Some(server) = server else { return no_reply(call.id, "undeliverable") };
         observer::arrived(&shared, &call, "deliver");
         let mut handler = call.dispatch(&server, name.clone());
@@ -243,7 +255,11 @@ async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
 /// Waits for one hop on a healthy link. A value below one millisecond only yields to other tasks:
 /// see [`Chance::Takes`](crate::Chance::Takes).
 async fn travel(time: Duration) {
-    if time.as_millis() == 0 { let_others_go_first(time.as_micros()).await } else { sleep(time).await }
+    if time.as_millis() == 0 {
+        let_others_go_first(time.as_micros()).await
+    } else {
+        sleep(time).await
+    }
 }
 
 /// Sleeps for `delay`. If that is zero, still yields to other tasks once.

@@ -74,12 +74,24 @@ impl End {
         let Transport::Network(shared, end) = &self.0 else {
             panic!("labrpc: only a network forwards calls")
         };
-        delivery::send(shared, *end, service_of(method), tarpc::context::current(), (method, None), request)
+        delivery::send(
+            shared,
+            *end,
+            service_of(method),
+            tarpc::context::current(),
+            (method, None),
+            request,
+        )
     }
 
     /// Returns a typed client end for one tarpc service.
     pub fn client<Req, Resp>(&self) -> ClientEnd<Req, Resp> {
-        ClientEnd { end: self.clone(), service: Arc::default(), is_attended: false, types: PhantomData }
+        ClientEnd {
+            end: self.clone(),
+            service: Arc::default(),
+            is_attended: false,
+            types: PhantomData,
+        }
     }
 
     fn server_name(&self) -> Option<String> {
@@ -180,8 +192,8 @@ where
         let asked = request.borrow();
         let service = self.service.get_or_init(|| service_of(asked.name())).clone();
         // Encode the request before queuing it, so that caller and handler never share memory.
-        let bytes =
-            labgob::encode(asked).unwrap_or_else(|e| panic!("labrpc: cannot encode {}: {e}", asked.name()));
+        let bytes = labgob::encode(asked)
+            .unwrap_or_else(|e| panic!("labrpc: cannot encode {}: {e}", asked.name()));
         let reply = match &self.end.0 {
             Transport::Network(shared, end) => {
                 let said: (&str, Option<&dyn Contents>) = (asked.name(), Some(&asked));
@@ -190,7 +202,9 @@ where
                 if !self.is_attended {
                     call.leave_to_task();
                 }
-                let sender = || Some(shared.state().ends[*end].owner.clone()).filter(|name| !name.is_empty());
+                let sender = || {
+                    Some(shared.state().ends[*end].owner.clone()).filter(|name| !name.is_empty())
+                };
                 tasks::watched_call(call, sender).await
             }
             Transport::Carrier(carrier, number) => {

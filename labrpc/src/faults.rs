@@ -66,10 +66,16 @@ pub(crate) struct Passage {
 
 impl State {
     /// Decides what happens to a message, at random unless there is a [`Chooser`](crate::Chooser).
-    pub(crate) fn passage(&mut self, request: &Option<Arc<str>>, leg: Leg, modes: &Modes) -> Passage {
+    pub(crate) fn passage(
+        &mut self,
+        request: &Option<Arc<str>>,
+        leg: Leg,
+        modes: &Modes,
+    ) -> Passage {
         let drawn = self.random.passage(leg, modes);
-        let lost =
-            self.decide(request, leg, Chance::Lost, drawn.lost.then_some(Duration::ZERO), None).is_some();
+        let lost = self
+            .decide(request, leg, Chance::Lost, drawn.lost.then_some(Duration::ZERO), None)
+            .is_some();
         let delay = self.decide(request, leg, Chance::Waits, drawn.delay, None);
         let (delay, may_be_copied) = match modes.faults {
             Some(_) => (Some(delay.unwrap_or_default()), true),
@@ -83,7 +89,11 @@ impl State {
     }
 
     /// Returns the delay after which a "lost" request arrives after all, if it does.
-    pub(crate) fn late_request(&mut self, request: &Option<Arc<str>>, modes: &Modes) -> Option<Duration> {
+    pub(crate) fn late_request(
+        &mut self,
+        request: &Option<Arc<str>>,
+        modes: &Modes,
+    ) -> Option<Duration> {
         if modes.faults.is_some() {
             return None;
         }

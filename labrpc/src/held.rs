@@ -81,14 +81,22 @@ impl Network {
 
     /// Returns the payload size of each kept request of this end, oldest first.
     pub fn kept_bytes(&self, end: impl Display) -> Vec<usize> {
-        self.with_held(end, |held| held.kept.iter().map(|request| request.call.bytes.len()).collect())
+        self.with_held(end, |held| {
+            held.kept.iter().map(|request| request.call.bytes.len()).collect()
+        })
     }
 
     /// Delivers up to `count` kept requests of this end, oldest first, and drops their replies. A
     /// request is lost if its end is disabled, or if its server has been replaced.
     pub fn deliver_kept(&self, end: impl Display, count: usize) {
         for Kept { call, slot, server } in self.take_kept(end, count) {
-            tokio::spawn(delivery::deliver_unanswered(self.shared.clone(), call, slot, Some(server), None));
+            tokio::spawn(delivery::deliver_unanswered(
+                self.shared.clone(),
+                call,
+                slot,
+                Some(server),
+                None,
+            ));
         }
     }
 
@@ -98,7 +106,13 @@ impl Network {
     pub fn deliver_kept_all_the_same(&self, end: impl Display, count: usize) {
         for Kept { call, slot, .. } in self.take_kept(end, count) {
             let delay = Some(Duration::ZERO);
-            tokio::spawn(delivery::deliver_unanswered(self.shared.clone(), call, slot, None, delay));
+            tokio::spawn(delivery::deliver_unanswered(
+                self.shared.clone(),
+                call,
+                slot,
+                None,
+                delay,
+            ));
         }
     }
 
@@ -124,7 +138,8 @@ impl Network {
 
     /// Releases the held messages of this end, and stops holding new ones.
     pub fn release(&self, end: impl Display) {
-        let (requests, replies) = self.with_held(end, |held| (held.requests.take(), held.replies.take()));
+        let (requests, replies) =
+            self.with_held(end, |held| (held.requests.take(), held.replies.take()));
         for message in [requests, replies].into_iter().flatten().flatten() {
             // The receiver is gone if the run has ended.
             message.send(()).ok();

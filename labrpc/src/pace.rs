@@ -70,8 +70,10 @@ mod tests {
     #[test]
     fn a_storm_is_reported_once_with_its_most_frequent_sender() {
         let (mut pace, now) = (Pace::default(), Instant::now());
-        let sender = |n: u32| (format!("{}", u32::from(n.is_multiple_of(4))), "Raft.append".to_owned());
-        let storms: Vec<_> = (0..3 * REQUESTS_MAX).filter_map(|n| pace.count(now, || sender(n))).collect();
+        let sender =
+            |n: u32| (format!("{}", u32::from(n.is_multiple_of(4))), "Raft.append".to_owned());
+        let storms: Vec<_> =
+            (0..3 * REQUESTS_MAX).filter_map(|n| pace.count(now, || sender(n))).collect();
         assert_eq!(storms, [("0".into(), "Raft.append".into(), 75)]);
     }
 

@@ -49,7 +49,11 @@ impl Random {
             },
         };
         let drawn = self.0.random_range(0..8u8);
-        if drawn < yields_below { Duration::from_micros(drawn.into()) } else { Duration::from_millis(1) }
+        if drawn < yields_below {
+            Duration::from_micros(drawn.into())
+        } else {
+            Duration::from_millis(1)
+        }
     }
 
     /// Decides what happens to a message under these modes.
@@ -60,9 +64,11 @@ impl Random {
             let copy = self.happens(faults.doubled).then(|| self.delay(faults));
             return Passage { lost, delay, copy };
         }
-        let wait = (modes.unreliable && leg == Leg::Request).then(|| self.milliseconds(UNRELIABLE_DELAY_MS));
+        let wait = (modes.unreliable && leg == Leg::Request)
+            .then(|| self.milliseconds(UNRELIABLE_DELAY_MS));
         let lost = modes.unreliable && self.0.random_ratio(LOSS, LOSS_OF);
-        let held_back = if modes.long_reordering && leg == Leg::Reply { self.reorder_delay() } else { None };
+        let held_back =
+            if modes.long_reordering && leg == Leg::Reply { self.reorder_delay() } else { None };
         Passage { lost, delay: wait.or(held_back), copy: None }
     }
 
@@ -111,7 +117,8 @@ mod tests {
             let mut random = Random::new(seed);
             (0..20).map(|_| random.milliseconds(DEAD_DELAY_MS)).collect::<Vec<_>>()
         };
-        let all: BTreeSet<_> = std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(drawn).collect();
+        let all: BTreeSet<_> =
+            std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(drawn).collect();
         assert_eq!(all.len(), 65);
     }
 
@@ -120,9 +127,13 @@ mod tests {
     #[test]
     fn each_latency_has_its_own_hops() {
         let mut random = Random::new(1);
-        let mut share = |latency| (0..8000).filter(|_| random.hop(latency).as_millis() > 0).count() / 100;
+        let mut share =
+            |latency| (0..8000).filter(|_| random.hop(latency).as_millis() > 0).count() / 100;
         let [usual, quick, slow] = [Latency::Jitter, Latency::Quick, Latency::Slow].map(&mut share);
-        assert!((38..42).contains(&usual) && (58..62).contains(&quick), "{usual} and {quick} of 80");
+        assert!(
+            (38..42).contains(&usual) && (58..62).contains(&quick),
+            "{usual} and {quick} of 80"
+        );
         // One slow hop in seven is drawn like an ordinary hop.
         assert!((72..77).contains(&slow), "{slow} of 80");
         let longest = (0..1000).filter(|_| random.hop(Latency::Slow).as_millis() == 6).count();

@@ -21,8 +21,11 @@ type Shown = Option<oneshot::Sender<Box<dyn Contents + Send>>>;
 
 /// Starts the handler for a request to the named service, or explains why the request cannot be
 /// decoded.
-type Handler =
-    Box<dyn Fn(&str, Context, Vec<u8>, Shown) -> Result<BoxFuture<'static, Vec<u8>>, String> + Send + Sync>;
+type Handler = Box<
+    dyn Fn(&str, Context, Vec<u8>, Shown) -> Result<BoxFuture<'static, Vec<u8>>, String>
+        + Send
+        + Sync,
+>;
 
 /// An object whose methods can be called remotely: a `#[tarpc::service]`, with the code that
 /// decodes its requests and encodes its replies.
@@ -56,13 +59,14 @@ impl Service {
             name,
             tag: Some(Tag::of::<Req>()),
             handler: Box::new(move |_, context, bytes, shown| {
-                let request: Req =
-                    labgob::lent::decode(bytes).map_err(|e| format!("bad request for {label}: {e}"))?;
+                let request: Req = labgob::lent::decode(bytes)
+                    .map_err(|e| format!("bad request for {label}: {e}"))?;
                 let answer = serve(context, request);
                 let label = label.clone();
                 // An async block here would reserve space for `answer` twice.
                 Ok(Box::pin(answer.map(move |response| {
-                    let response = response.unwrap_or_else(|e| panic!("labrpc: {label} failed: {e}"));
+                    let response =
+                        response.unwrap_or_else(|e| panic!("labrpc: {label} failed: {e}"));
                     let reply = labgob::encode(&response)
                         .unwrap_or_else(|e| panic!("labrpc: bad reply of {label}: {e}"));
                     if let Some(shown) = shown {

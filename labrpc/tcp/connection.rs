@@ -78,7 +78,12 @@ impl Connection {
             transport(wire, MESSAGE, MESSAGE, labgob::ENCODED_BYTES_MAX, moved.clone()),
         );
         tokio::spawn(client.dispatch);
-        Connection { channel: client.client, silent_since: Arc::default(), moved, turn: Arc::default() }
+        Connection {
+            channel: client.client,
+            silent_since: Arc::default(),
+            moved,
+            turn: Arc::default(),
+        }
     }
 
     fn silence(&self) -> MutexGuard<'_, Option<Instant>> {
@@ -118,7 +123,8 @@ impl Connection {
         let mut turn = Some(self.turn.lock().await);
         let last = bytes.split_off((bytes.len() - 1) / PIECE_BYTES * PIECE_BYTES);
         let pieces = (0..bytes.len()).step_by(PIECE_BYTES);
-        let pieces = pieces.map(|start| packet(start, bytes.slice(start..start + PIECE_BYTES), false));
+        let pieces =
+            pieces.map(|start| packet(start, bytes.slice(start..start + PIECE_BYTES), false));
         let mut answers = stream::iter(pieces).map(|piece| self.ask(piece)).buffered(PIECES_MAX);
         while let Some(answer) = answers.next().await {
             answer?;
@@ -239,7 +245,8 @@ mod tests {
         let answer = while_heard(SECOND / 2, connection.call("Echo", request.clone())).await;
         assert_eq!(answer.expect("it moves").ok(), Some(request.clone()));
         assert!(start.elapsed() >= 24 * SECOND && !connection.is_dead(), "{:?}", start.elapsed());
-        let silent = Server::new().with(Service::elsewhere(|_, _| Box::pin(std::future::pending())));
+        let silent =
+            Server::new().with(Service::elsewhere(|_, _| Box::pin(std::future::pending())));
         let (start, connection) = (Instant::now(), slowly_to(silent.into()));
         assert!(while_heard(SECOND / 2, connection.call("Echo", request)).await.is_none());
         assert!((12 * SECOND..14 * SECOND).contains(&start.elapsed()), "{:?}", start.elapsed());
@@ -248,8 +255,10 @@ mod tests {
     /// Goal: two large requests at a time stay two. Method: each is answered by itself.
     #[tokio::test(start_paused = true)]
     async fn large_requests_are_not_mixed() {
-        let (connection, requests) = (slowly_to(echo()), [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])));
-        let [first, second] = requests.each_ref().map(|request| connection.call("Echo", request.clone()));
+        let (connection, requests) =
+            (slowly_to(echo()), [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])));
+        let [first, second] =
+            requests.each_ref().map(|request| connection.call("Echo", request.clone()));
         let answers = tokio::join!(first, second);
         assert_eq!([answers.0, answers.1].map(Result::ok), requests.map(Some));
     }

@@ -29,14 +29,19 @@ pub struct BadName(String);
 
 impl fmt::Display for BadName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} is no name: 1 to {NAME_BYTES_MAX} ASCII letters, digits and signs, no blanks", self.0)
+        write!(
+            f,
+            "{:?} is no name: 1 to {NAME_BYTES_MAX} ASCII letters, digits and signs, no blanks",
+            self.0
+        )
     }
 }
 
 impl std::error::Error for BadName {}
 
 pub(super) fn checked(name: &str) -> Result<&str, BadName> {
-    let is_name = (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_graphic());
+    let is_name =
+        (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_graphic());
     if is_name { Ok(name) } else { Err(BadName(name.into())) }
 }
 
@@ -79,7 +84,9 @@ fn foreign(line: &[u8]) -> &'static str {
     match line {
         // An alert, or the first message of a handshake.
         [0x15 | 0x16, ..] => "it speaks TLS: either both sides have certificates, or none",
-        [b'-' | b'+' | b'*', ..] => "it speaks Redis's protocol: a server has another port for that",
+        [b'-' | b'+' | b'*', ..] => {
+            "it speaks Redis's protocol: a server has another port for that"
+        }
         _ => "it speaks another protocol",
     }
 }
@@ -87,7 +94,9 @@ fn foreign(line: &[u8]) -> &'static str {
 /// The name in the other side's greeting, if the two can talk.
 fn understood(line: &str, us: &Party) -> Result<String, String> {
     let words: Vec<&str> = line.strip_prefix(BEGINNING).unwrap_or_default().split(' ').collect();
-    let [protocols, cluster, name] = words[..] else { return Err("its greeting is cut off".into()) };
+    let [protocols, cluster, name] = words[..] else {
+        return Err("its greeting is cut off".into());
+    };
     if !protocols.split(',').any(|protocol| protocol == PROTOCOL.to_string()) {
         return Err(format!(
             "{name} speaks version {protocols} of the protocol, and this program version {PROTOCOL}: stop all servers, and start them with programs of one release"
@@ -113,7 +122,9 @@ mod tests {
             let refusal = says(&format!("{BEGINNING}{other} lab kv-2")).unwrap_err();
             assert!(refusal.starts_with(&format!("kv-2 speaks version {other} ")), "{refusal}");
         }
-        assert!(says(&format!("{BEGINNING}{PROTOCOL} other 2")).unwrap_err().contains("cluster other"));
+        assert!(
+            says(&format!("{BEGINNING}{PROTOCOL} other 2")).unwrap_err().contains("cluster other")
+        );
         assert!(says(BEGINNING).unwrap_err().contains("cut off"));
     }
 
@@ -124,7 +135,8 @@ mod tests {
         let (mut theirs, ours) = tokio::io::duplex(1 << 16);
         let line = BEGINNING.to_owned() + &"x".repeat(LINE_BYTES_MAX);
         theirs.write_all(line.as_bytes()).await.expect("room");
-        let refusal = exchange(&mut (Box::new(ours) as Box<dyn Wire>), &us).await.expect_err("no greeting");
+        let refusal =
+            exchange(&mut (Box::new(ours) as Box<dyn Wire>), &us).await.expect_err("no greeting");
         assert_eq!(refusal.kind(), ErrorKind::InvalidData, "{refusal}");
     }
 
@@ -139,7 +151,8 @@ mod tests {
                 theirs.write_all(&[byte]).await.expect("it is listened to");
             }
         });
-        let refusal = exchange(&mut (Box::new(ours) as Box<dyn Wire>), &us).await.expect_err("no greeting");
+        let refusal =
+            exchange(&mut (Box::new(ours) as Box<dyn Wire>), &us).await.expect_err("no greeting");
         assert_eq!(refusal.kind(), ErrorKind::TimedOut, "{refusal}");
     }
 

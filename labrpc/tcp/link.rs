@@ -105,7 +105,11 @@ impl Link {
             }
             Err(error) => {
                 if lane.failures == 0 {
-                    tracing::info!("cannot reach {} at {}: {error}", self.server_name(), self.address);
+                    tracing::info!(
+                        "cannot reach {} at {}: {error}",
+                        self.server_name(),
+                        self.address
+                    );
                 }
                 *lane = Lane {
                     connection: None,
@@ -150,7 +154,8 @@ mod tests {
     async fn nobody_is_looked_for_before_the_pause_is_over() {
         let link = Link::new(Party::new("test", "us").expect("names"), "nowhere", None);
         let (start, failures) = (Instant::now(), 3);
-        *link.small.lock().await = Lane { connection: None, failures, not_before: Some(start + SECOND) };
+        *link.small.lock().await =
+            Lane { connection: None, failures, not_before: Some(start + SECOND) };
         assert_eq!(link.call("Echo", Vec::new()).await, None);
         assert_eq!(link.small.lock().await.failures, failures, "it has been looked for again");
         assert!(
@@ -168,7 +173,8 @@ mod tests {
             assert!(link.connected(&link.small).await.is_none());
             let lane = link.small.lock().await;
             assert_eq!(lane.failures, failures);
-            let pause = lane.not_before.expect("it has failed").saturating_duration_since(Instant::now());
+            let pause =
+                lane.not_before.expect("it has failed").saturating_duration_since(Instant::now());
             let least = (BACK_OFF_MIN * 2_u32.pow(failures - 1)).min(BACK_OFF_MAX) / 2;
             assert!(pause >= least, "only {pause:?} after {failures} failures");
             drop(lane);

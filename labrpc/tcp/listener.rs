@@ -101,14 +101,19 @@ async fn converse(
         let name = greeting::exchange(&mut wire, us).await?;
         io::Result::Ok((wire, name))
     });
-    let (wire, name) =
-        greeted.await.unwrap_or_else(|| Err(io::Error::other("it is silent, and many others came")))?;
+    let (wire, name) = greeted
+        .await
+        .unwrap_or_else(|| Err(io::Error::other("it is silent, and many others came")))?;
     tracing::debug!("{name} has come");
     attend(wire, &name, &server).await
 }
 
 /// Has the requests that come on a connection carried out.
-pub(super) async fn attend(wire: Box<dyn Wire>, name: &str, server: &Arc<Server>) -> io::Result<()> {
+pub(super) async fn attend(
+    wire: Box<dyn Wire>,
+    name: &str,
+    server: &Arc<Server>,
+) -> io::Result<()> {
     let mut requests = BaseChannel::with_defaults(transport(
         wire,
         MESSAGE,
@@ -122,10 +127,14 @@ pub(super) async fn attend(wire: Box<dyn Wire>, name: &str, server: &Arc<Server>
         let request = match request {
             // Most clients hang up without a word, which TLS takes for an error.
             Err(error) if hung_up(&error) => return Ok(()),
-            request => request.map_err(|error| io::Error::other(format!("{name}: {}", cause(&error))))?,
+            request => {
+                request.map_err(|error| io::Error::other(format!("{name}: {}", cause(&error))))?
+            }
         };
         let (server, before) = (server.clone(), pieces.take(&request.get().message));
-        tokio::spawn(request.execute(serve(move |context, packet| answer(server, context, packet, before))));
+        tokio::spawn(
+            request.execute(serve(move |context, packet| answer(server, context, packet, before))),
+        );
     }
     Ok(())
 }

@@ -86,7 +86,12 @@ pub(crate) enum Transport {
 }
 
 impl Transport {
-    pub(crate) async fn call(&self, service: &str, context: Context, request: Vec<u8>) -> Option<Vec<u8>> {
+    pub(crate) async fn call(
+        &self,
+        service: &str,
+        context: Context,
+        request: Vec<u8>,
+    ) -> Option<Vec<u8>> {
         match self {
             Transport::Tcp(link) => link.call(service, request).await,
             Transport::Local(server) => {
@@ -195,7 +200,8 @@ impl Party {
         };
         greeted.await.map_err(|error| match error.get_ref() {
             Some(cause) if cause.is::<rustls::Error>() => {
-                let words = format!("it has no certificate, or one of the two is not trusted: {error}");
+                let words =
+                    format!("it has no certificate, or one of the two is not trusted: {error}");
                 io::Error::new(ErrorKind::InvalidData, words)
             }
             _ => error,
@@ -242,7 +248,8 @@ mod tests {
         let address = listener.local_addr().expect("it is bound").to_string();
         assert!(reach(&address).await.expect("it listens").nodelay().expect("an option"));
         let (stream, _) = listener.accept().await.expect("it has come");
-        let same = std::net::TcpStream::from(stream.as_fd().try_clone_to_owned().expect("a file more"));
+        let same =
+            std::net::TcpStream::from(stream.as_fd().try_clone_to_owned().expect("a file more"));
         let _wire = party.welcome(stream).await.expect("it needs no certificate");
         assert!(same.nodelay().expect("an option"));
     }

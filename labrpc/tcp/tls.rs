@@ -12,7 +12,9 @@ use tokio_rustls::{
     rustls::{
         ClientConfig, RootCertStore, ServerConfig,
         crypto::ring,
-        pki_types::{CertificateDer, InvalidDnsNameError, PrivateKeyDer, ServerName, pem::PemObject},
+        pki_types::{
+            CertificateDer, InvalidDnsNameError, PrivateKeyDer, ServerName, pem::PemObject,
+        },
         server::WebPkiClientVerifier,
     },
 };
@@ -129,8 +131,10 @@ mod tests {
             .with_no_client_auth();
         let tls = Tls { acceptor: Arc::new(server).into(), connector: Arc::new(client).into() };
         let [(_silent, called), (_mute, calling)] = [(); 2].map(|()| tokio::io::duplex(1 << 16));
-        let both = async { tokio::join!(tls.accept(called), tls.connect("kv-0.example:7000", calling)) };
-        let (accepted, connected) = timeout(2 * GREETING_MAX, both).await.expect("there is a limit");
+        let both =
+            async { tokio::join!(tls.accept(called), tls.connect("kv-0.example:7000", calling)) };
+        let (accepted, connected) =
+            timeout(2 * GREETING_MAX, both).await.expect("there is a limit");
         for heard in [accepted, connected] {
             assert_eq!(heard.err().expect("nobody spoke").kind(), io::ErrorKind::TimedOut);
         }

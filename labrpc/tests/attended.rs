@@ -44,7 +44,8 @@ impl Bell for Tower {
 fn tower() -> (Network, Tower, Client) {
     let (net, tower) = (Network::new(1, Latency::None), Tower::default());
     let bell = tower.clone();
-    let service = Service::new("Bell", move |ctx, request| bell.clone().serve().serve(ctx, request));
+    let service =
+        Service::new("Bell", move |ctx, request| bell.clone().serve().serve(ctx, request));
     net.add_server("tower", Server::new().with(service));
     let end = net.make_end("end");
     net.connect("end", "tower");
@@ -145,7 +146,8 @@ struct Carriers([End; 2]);
 
 impl Carrier for Carriers {
     fn call(&self, end: u64, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
-        let (way, (reply_to, reply)) = (self.0[end as usize].forward(method, request), oneshot::channel());
+        let (way, (reply_to, reply)) =
+            (self.0[end as usize].forward(method, request), oneshot::channel());
         tokio::spawn(async move { way.await.map(|reply| reply_to.send(reply)) });
         reply
     }

@@ -57,7 +57,9 @@ fn network(latency: Latency) -> (Network, End, Heard) {
 /// The name of the server that answers, if one does.
 fn ask(end: &End, request: &[u8]) -> JoinHandle<Option<String>> {
     let reply = end.forward("Any.thing", request.to_vec());
-    tokio::spawn(async move { reply.await.map(|name| String::from_utf8(name).expect("it is a name")) })
+    tokio::spawn(
+        async move { reply.await.map(|name| String::from_utf8(name).expect("it is a name")) },
+    )
 }
 
 async fn answer(call: JoinHandle<Option<String>>) -> Option<String> {
@@ -194,7 +196,10 @@ async fn a_network_with_faults_loses_doubles_and_delays() {
     assert!((heard, answered) == (100, 100) && took < SOON, "{heard}, {answered}, {took:?}");
     let (heard, answered, _) = hundred(Faults { lost: 50, ..NO_FAULTS }).await;
     assert!((30..70).contains(&heard), "of 100 requests, {heard} have arrived");
-    assert!((heard / 4..heard * 3 / 4).contains(&answered), "of {heard} answers, {answered} have arrived");
+    assert!(
+        (heard / 4..heard * 3 / 4).contains(&answered),
+        "of {heard} answers, {answered} have arrived"
+    );
     let (heard, answered, _) = hundred(Faults { doubled: 100, ..NO_FAULTS }).await;
     assert_eq!((heard, answered), (200, 100), "each arrives twice, and is answered once");
     let late = Faults { late: 100, late_up_to: Duration::from_secs(4), ..NO_FAULTS };
@@ -210,7 +215,10 @@ async fn with_faults_a_request_goes_to_the_server_of_later() {
     let call = ask(&end, &[1]);
     sleep(Duration::from_millis(1)).await;
     net.add_server("server", heard.server("new"));
-    assert_eq!((answer(call).await.as_deref(), heard.texts()), (Some("new"), vec!["new 1".to_owned()]));
+    assert_eq!(
+        (answer(call).await.as_deref(), heard.texts()),
+        (Some("new"), vec!["new 1".to_owned()])
+    );
 }
 
 /// There are no faults but these.
@@ -223,7 +231,13 @@ impl Chooser for Decided {
         "the request".into()
     }
 
-    fn decide(&self, request: &Arc<str>, is_reply: bool, chance: Chance, draw: Draw) -> Option<Duration> {
+    fn decide(
+        &self,
+        request: &Arc<str>,
+        is_reply: bool,
+        chance: Chance,
+        draw: Draw,
+    ) -> Option<Duration> {
         assert_eq!(&**request, "the request");
         let decided = self.0.iter().find(|decided| (decided.0, decided.1) == (is_reply, chance));
         decided.map(|(.., ms)| Duration::from_millis(*ms)).or(draw.calm)
@@ -231,7 +245,10 @@ impl Chooser for Decided {
 }
 
 /// After how many milliseconds the server hears a request, and the client has its answer; `None`: there is none.
-async fn steered(latency: Latency, decided: &'static [(bool, Chance, u64)]) -> (Vec<u128>, Option<u128>) {
+async fn steered(
+    latency: Latency,
+    decided: &'static [(bool, Chance, u64)],
+) -> (Vec<u128>, Option<u128>) {
     let (net, end, heard) = network(latency);
     net.reliable(false);
     net.steer(Arc::new(Decided(decided)));

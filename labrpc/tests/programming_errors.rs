@@ -48,7 +48,8 @@ fn plug<Req, Resp>(net: &Network) -> ClientEnd<Req, Resp> {
 
 /// What the program says when it makes this mistake.
 fn message(mistake: impl FnOnce()) -> String {
-    let panic = panic::catch_unwind(panic::AssertUnwindSafe(mistake)).expect_err("this is a mistake");
+    let panic =
+        panic::catch_unwind(panic::AssertUnwindSafe(mistake)).expect_err("this is a mistake");
     *panic.downcast().expect("the panic has a formatted message")
 }
 

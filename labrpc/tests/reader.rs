@@ -27,7 +27,10 @@ impl Subscriber for Listener {
 async fn a_reader_sees_both_ways() {
     let _recorded = tracing::subscriber::set_default(Listener);
     let net = Network::new(1, Latency::Jitter);
-    net.add_server("server", Server::new().with(Service::elsewhere(|_, _| Box::pin(async { vec![2] }))));
+    net.add_server(
+        "server",
+        Server::new().with(Service::elsewhere(|_, _| Box::pin(async { vec![2] }))),
+    );
     let end = net.make_end("end");
     net.connect("end", "server");
     net.set_owner("end", "client");

@@ -59,7 +59,8 @@ fn party(name: &str) -> Party {
 /// Listens, and stops when the task is aborted.
 fn serve(listener: Listener, counter: &Counter) -> JoinHandle<()> {
     let counter = counter.clone();
-    let service = Service::new("Count", move |ctx, request| counter.clone().serve().serve(ctx, request));
+    let service =
+        Service::new("Count", move |ctx, request| counter.clone().serve().serve(ctx, request));
     tokio::spawn(listener.serve(Server::new().with(service)))
 }
 
@@ -122,7 +123,8 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
     let cable = TcpListener::bind("127.0.0.1:0").await.expect("any port");
-    let client = party("client").end(&cable.local_addr().expect("it is bound").to_string()).client();
+    let client =
+        party("client").end(&cable.local_addr().expect("it is bound").to_string()).client();
     let (client, calls) = (CountClient::from(client), counter.calls.clone());
     tokio::spawn(async move {
         for connection in 0.. {
@@ -144,7 +146,11 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
     });
     client.count(context::current(), true).await.expect_err("its connection has broken");
     counter.go_on.notify_one();
-    assert_eq!(client.count(context::current(), false).await.ok(), Some(2), "the first was sent again");
+    assert_eq!(
+        client.count(context::current(), false).await.ok(),
+        Some(2),
+        "the first was sent again"
+    );
 }
 
 /// Goal: a call ends, whatever is there. Method: somebody who takes connections and says nothing; and a server of
@@ -154,8 +160,10 @@ async fn a_call_to_the_wrong_one_ends() {
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("any port");
     let address = silent.local_addr().expect("it is bound").to_string();
     let client = CountClient::from(party("client").end(&address).client());
-    let answer =
-        tokio::time::timeout(CALL_MAX + Duration::from_secs(1), client.count(context::current(), false));
+    let answer = tokio::time::timeout(
+        CALL_MAX + Duration::from_secs(1),
+        client.count(context::current(), false),
+    );
     answer.await.expect("it ends").expect_err("nobody answers");
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;

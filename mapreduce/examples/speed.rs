@@ -57,7 +57,12 @@ fn main() -> Result<()> {
         Way { name: "eight files", files: &eight, job: &[], work: &[] },
         Way { name: "one file, --split-bytes=8250000", files: &one, job: split, work: &[] },
         Way { name: "one file, no option", files: &one, job: &[], work: &[] },
-        Way { name: "eight files, one record per occurrence", files: &eight, job: &[], work: plain },
+        Way {
+            name: "eight files, one record per occurrence",
+            files: &eight,
+            job: &[],
+            work: plain,
+        },
         Way { name: "eight files of 5 MB together", files: &small, job: &[], work: &[] },
     ];
     let mut seen: Vec<Vec<Seen>> = ways.iter().map(|_| Vec::new()).collect();
@@ -217,7 +222,12 @@ fn start(folder: &Path, program: &str, options: &[&str], files: &[PathBuf]) -> R
     let own = env::current_exe()?;
     let programs = own.ancestors().nth(2).context("examples are in a folder of their own")?;
     let mut command = Command::new(programs.join(program));
-    command.args(options).args(files).current_dir(folder).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+        .args(options)
+        .args(files)
+        .current_dir(folder)
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
     command.spawn().with_context(|| format!("{program} cannot be started; is it built?"))
 }
 
@@ -231,7 +241,10 @@ fn counted(folder: &Path) -> Result<u64> {
     let mut total = 0;
     for reduce in 0..10 {
         let text = fs::read_to_string(folder.join(format!("mr-out-{reduce}")))?;
-        total += text.lines().filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).sum::<u64>();
+        total += text
+            .lines()
+            .filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok())
+            .sum::<u64>();
     }
     Ok(total)
 }

@@ -19,8 +19,8 @@ pub const BOOKS: [(&str, usize); 8] = [
 const VOCABULARY: usize = 20_000;
 const LINE_CHARS: usize = 70;
 const SYLLABLES: [&str; 20] = [
-    "ba", "con", "da", "el", "fi", "gor", "hu", "in", "ka", "lo", "mer", "na", "or", "pe", "qui", "ras",
-    "so", "ta", "un", "ve",
+    "ba", "con", "da", "el", "fi", "gor", "hu", "in", "ka", "lo", "mer", "na", "or", "pe", "qui",
+    "ras", "so", "ta", "un", "ve",
 ];
 
 /// Writes the books into `folder`. The same seed makes the same books.

@@ -62,7 +62,8 @@ impl Journal {
     pub(crate) fn note(&self, worker: Option<u32>, event: Event) {
         let Some(mut file) = self.0.as_ref() else { return };
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-        let line = serde_json::to_string(&Entry { at, worker, event }).expect("an entry is plain data");
+        let line =
+            serde_json::to_string(&Entry { at, worker, event }).expect("an entry is plain data");
         // Write the line in one call, because another process may be reading the file.
         if let Err(error) = file.write_all(format!("{line}\n").as_bytes()) {
             eprintln!("cannot write the journal: {error}");

@@ -27,8 +27,10 @@ pub(crate) struct Category(Vec<(char, char)>);
 
 impl Category {
     pub(crate) fn new(name: &str) -> Self {
-        let parsed = regex_syntax::parse(&format!(r"\p{{{name}}}")).expect("a class that Unicode has");
-        let regex_syntax::hir::HirKind::Class(regex_syntax::hir::Class::Unicode(class)) = parsed.kind()
+        let parsed =
+            regex_syntax::parse(&format!(r"\p{{{name}}}")).expect("a class that Unicode has");
+        let regex_syntax::hir::HirKind::Class(regex_syntax::hir::Class::Unicode(class)) =
+            parsed.kind()
         else {
             unreachable!("a class is parsed to a class");
         };
@@ -145,8 +147,13 @@ mod tests {
             for place in 0..LANE {
                 let mut bytes = *b"a@z`Z{A[";
                 bytes[place] = byte;
-                let found = letters(u64::from_le_bytes(bytes)).to_le_bytes().map(|byte| byte & 0x80 != 0);
-                assert_eq!(found, bytes.map(|byte| byte.is_ascii_alphabetic()), "{byte} at {place}");
+                let found =
+                    letters(u64::from_le_bytes(bytes)).to_le_bytes().map(|byte| byte & 0x80 != 0);
+                assert_eq!(
+                    found,
+                    bytes.map(|byte| byte.is_ascii_alphabetic()),
+                    "{byte} at {place}"
+                );
             }
         }
     }

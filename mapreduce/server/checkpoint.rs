@@ -21,7 +21,8 @@ const MAGIC: &str = "6.824 MapReduce checkpoint 4";
 const MAGIC_WITHOUT_FOLDER: &str = "6.824 MapReduce checkpoint 2";
 
 /// The tags of a checkpoint's parts, in order. They must never change.
-const TAGS: [Tag; 3] = [Tag::new("alloc::string::String"), Tag::new("u64"), Tag::new("bytes::bytes::Bytes")];
+const TAGS: [Tag; 3] =
+    [Tag::new("alloc::string::String"), Tag::new("u64"), Tag::new("bytes::bytes::Bytes")];
 /// The tag of the last part's contents, which must never change either.
 const SAVED: Tag = Tag::new("mapreduce::checkpoint::Saved");
 
@@ -117,7 +118,8 @@ fn parse(bytes: &[u8]) -> Option<Saved> {
 }
 
 fn difference(saved: &Plan, ours: &Plan) -> Option<String> {
-    let names = |plan: &Plan| plan.inputs.iter().map(|input| input.file.clone()).collect::<Vec<_>>();
+    let names =
+        |plan: &Plan| plan.inputs.iter().map(|input| input.file.clone()).collect::<Vec<_>>();
     if names(saved) != names(ours) {
         return Some(format!("its {} input file(s) are others", saved.inputs.len()));
     }

@@ -49,8 +49,9 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
     let (text, error) = decoded(encoding, text.read(split.range).with_context(cannot)?);
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
     let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
-    let invalid = error
-        .map(|NotText { line, why }| format!("{}: {why}; until then such bytes count as spaces", at(line)));
+    let invalid = error.map(|NotText { line, why }| {
+        format!("{}: {why}; until then such bytes count as spaces", at(line))
+    });
     let split_mark = || {
         let (line, mark) = app.splits_words().then(|| first_mark_after_letter(&text))??;
         Some(format!(
@@ -79,7 +80,9 @@ fn first_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
         // In UTF-8, every character from the first mark (U+0300) on starts with such a byte.
         .filter(|(_, byte)| **byte >= 0xCC)
         .filter_map(|(offset, _)| Some((offset, text[offset..].chars().next()?)))
-        .find(|(offset, character)| MARKS.contains(*character) && text[..*offset].ends_with(is_letter))?;
+        .find(|(offset, character)| {
+            MARKS.contains(*character) && text[..*offset].ends_with(is_letter)
+        })?;
     Some((text[..offset].matches('\n').count() + 1, mark))
 }
 
@@ -121,7 +124,9 @@ impl Text {
             return Ok(contents);
         };
         if self.border == Border::Whole {
-            bail!("this application must see whole files, so the coordinator cannot have --split-bytes");
+            bail!(
+                "this application must see whole files, so the coordinator cannot have --split-bytes"
+            );
         }
         let (start, end) = (self.next_border(start)?, self.next_border(end)?);
         self.file.seek(SeekFrom::Start(start))?;
@@ -144,7 +149,9 @@ impl Text {
         loop {
             buffer.clear();
             self.file.by_ref().take(LOOK_BYTES).read_to_end(&mut buffer)?;
-            if let Some(found) = buffer.chunks(unit_bytes as usize).position(|unit| self.is_border(unit)) {
+            if let Some(found) =
+                buffer.chunks(unit_bytes as usize).position(|unit| self.is_border(unit))
+            {
                 return Ok(position + (found as u64 + 1) * unit_bytes);
             }
             if buffer.is_empty() {
@@ -156,9 +163,9 @@ impl Text {
 
     fn is_border(&self, unit: &[u8]) -> bool {
         let byte = match (self.encoding, unit) {
-            (Encoding::Utf8, [byte]) | (Encoding::Utf16Le, [byte, 0]) | (Encoding::Utf16Be, [0, byte]) => {
-                byte
-            }
+            (Encoding::Utf8, [byte])
+            | (Encoding::Utf16Le, [byte, 0])
+            | (Encoding::Utf16Be, [0, byte]) => byte,
             _ => return false,
         };
         match self.border {
@@ -262,17 +269,25 @@ mod tests {
     fn what_is_no_text_is_reported_and_kept() {
         let read_one = |bytes: &[u8], step| {
             let all = read_all(bytes, step, Border::Space);
-            let notes: Vec<String> = all.iter().filter_map(|contents| contents.note.clone()).collect();
-            (all.into_iter().flat_map(|contents| contents.text).collect::<Vec<_>>(), notes.join("; "))
+            let notes: Vec<String> =
+                all.iter().filter_map(|contents| contents.note.clone()).collect();
+            (
+                all.into_iter().flat_map(|contents| contents.text).collect::<Vec<_>>(),
+                notes.join("; "),
+            )
         };
         let (text, note) = read_one(b"a\ncaf\xe9 au lait", None);
         assert_eq!(text, b"a\ncaf\xe9 au lait");
         assert!(
-            note.contains("input, line 2: byte 0xE9 is not UTF-8") && note.ends_with("count as spaces"),
+            note.contains("input, line 2: byte 0xE9 is not UTF-8")
+                && note.ends_with("count as spaces"),
             "{note}"
         );
         let (_, note) = read_one(b"a b c d e caf\xe9", Some(7));
-        assert!(note.contains("input: byte 0xE9"), "the line is not known in a later piece: {note}");
+        assert!(
+            note.contains("input: byte 0xE9"),
+            "the line is not known in a later piece: {note}"
+        );
         let packed = b"\x1f\x8b\x08\0\xff";
         let (text, note) = read_one(packed, None);
         assert!(

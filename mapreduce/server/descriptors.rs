@@ -63,6 +63,9 @@ mod tests {
         let two = NonZeroUsize::new(2).unwrap();
         assert_eq!(shares(1024, two), Budget { tasks: two, read_max: READ_MAX });
         assert_eq!(shares(0, two), Budget { tasks: NonZeroUsize::MIN, read_max: READ_MIN });
-        assert!(connections_max() + OWN <= limit().max(OWN + 1), "a coordinator keeps some for itself");
+        assert!(
+            connections_max() + OWN <= limit().max(OWN + 1),
+            "a coordinator keeps some for itself"
+        );
     }
 }

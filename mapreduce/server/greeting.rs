@@ -53,9 +53,13 @@ pub(crate) async fn exchange(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> 
         listen(wire).await
     };
     let silent = |_| io::Error::new(ErrorKind::TimedOut, silence());
-    tokio::time::timeout(SILENCE_MAX, both).await.map_err(silent)?.map_err(|error| match error.kind() {
-        ErrorKind::BrokenPipe | ErrorKind::ConnectionReset | ErrorKind::UnexpectedEof => hung_up(),
-        _ => error,
+    tokio::time::timeout(SILENCE_MAX, both).await.map_err(silent)?.map_err(|error| {
+        match error.kind() {
+            ErrorKind::BrokenPipe | ErrorKind::ConnectionReset | ErrorKind::UnexpectedEof => {
+                hung_up()
+            }
+            _ => error,
+        }
     })
 }
 
@@ -116,7 +120,8 @@ mod tests {
     async fn another_version_is_named() {
         let (ours, mut theirs) = tokio::io::duplex(100);
         theirs.write_all(b"6.824 MapReduce talk 02\n12345678").await.expect("room");
-        let error = exchange(&mut (Box::new(ours) as Box<dyn Wire>)).await.expect_err("another version");
+        let error =
+            exchange(&mut (Box::new(ours) as Box<dyn Wire>)).await.expect_err("another version");
         assert!(error.to_string().starts_with("it speaks version 02 "), "{error}");
     }
 }

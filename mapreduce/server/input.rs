@@ -32,7 +32,9 @@ mod name {
         Bytes::copy_from_slice(file.as_os_str().as_bytes()).serialize(serializer)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PathBuf, D::Error> {
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<PathBuf, D::Error> {
         Ok(OsString::from_vec(Bytes::deserialize(deserializer)?.into()).into())
     }
 }
@@ -83,8 +85,10 @@ impl Input {
         ensure!(!metadata.is_dir(), "cannot read {name}: it is a directory");
         ensure!(metadata.is_file(), "cannot read {name}: it is not a regular file");
         File::open(file).with_context(cannot)?;
-        let changed =
-            metadata.modified().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
+        let changed = metadata
+            .modified()
+            .ok()
+            .and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
         let changed = changed.map_or(0, |since| since.as_nanos());
         Ok(Self { file: file.to_owned(), bytes: metadata.len(), changed })
     }
@@ -102,8 +106,8 @@ impl Input {
             );
         }
         // Files in /proc and /sys report a size that is unrelated to their contents.
-        let at_end =
-            File::open(&self.file).and_then(|file| file.read_at(&mut [0; 2], self.bytes.saturating_sub(1)));
+        let at_end = File::open(&self.file)
+            .and_then(|file| file.read_at(&mut [0; 2], self.bytes.saturating_sub(1)));
         ensure!(
             at_end.with_context(|| format!("cannot read {name}"))? as u64 == self.bytes.min(1),
             "{name} does not have the size that it reports, so it is being written or is generated on each \
@@ -134,10 +138,13 @@ impl Input {
     /// worker would finish early and wait for the large pieces.
     pub(crate) fn splits(&self, split_bytes: Option<NonZeroU64>) -> Vec<Split> {
         let file = &self.file;
-        let Some(step) = split_bytes else { return vec![Split { file: file.clone(), range: None }] };
+        let Some(step) = split_bytes else {
+            return vec![Split { file: file.clone(), range: None }];
+        };
         let count = self.bytes.div_ceil(step.get()).max(1);
         // Use `u128` so that the product cannot overflow.
-        let border = |number: u64| (u128::from(self.bytes) * u128::from(number) / u128::from(count)) as u64;
+        let border =
+            |number: u64| (u128::from(self.bytes) * u128::from(number) / u128::from(count)) as u64;
         let range = |number| Some((border(number), border(number + 1)));
         (0..count).map(|number| Split { file: file.clone(), range: range(number) }).collect()
     }
@@ -147,12 +154,14 @@ impl Input {
 /// `/dev/stdin` does. The path must exist, so that its links do not form a cycle.
 fn depends_on_process(path: &Path) -> bool {
     const PER_PROCESS: [&str; 3] = ["/dev/fd", "/proc/self", "/proc/thread-self"];
-    let is_per_process = |path: &Path| PER_PROCESS.iter().any(|directory| path.starts_with(directory));
+    let is_per_process =
+        |path: &Path| PER_PROCESS.iter().any(|directory| path.starts_with(directory));
     let link_depends = |link: &Path| {
         let target = fs::read_link(link).ok()?;
         let directory = crate::files::parent_of(link).canonicalize().ok()?;
         Some(
-            is_per_process(&directory.join(link.file_name()?)) || depends_on_process(&directory.join(target)),
+            is_per_process(&directory.join(link.file_name()?))
+                || depends_on_process(&directory.join(target)),
         )
     };
     is_per_process(path) || path.ancestors().any(|link| link_depends(link) == Some(true))
@@ -195,7 +204,8 @@ mod tests {
     fn a_file_that_changed_within_a_second_has_changed() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let seen = [1, 2].map(|millis| {
-            let time = std::time::UNIX_EPOCH + std::time::Duration::from_millis(1_600_000_000_000 + millis);
+            let time = std::time::UNIX_EPOCH
+                + std::time::Duration::from_millis(1_600_000_000_000 + millis);
             file.as_file().set_modified(time).unwrap();
             Input::look(file.path()).unwrap()
         });
@@ -207,8 +217,11 @@ mod tests {
         for (bytes, step) in [(100, 30), (101, 100), (1, 5), (u64::MAX, u64::MAX / 7)] {
             let input = Input { file: "f".into(), bytes, changed: 0 };
             let splits = input.splits(NonZeroU64::new(step));
-            let sizes: Vec<u64> =
-                splits.iter().filter_map(|split| split.range).map(|(start, end)| end - start).collect();
+            let sizes: Vec<u64> = splits
+                .iter()
+                .filter_map(|split| split.range)
+                .map(|(start, end)| end - start)
+                .collect();
             let (least, most) = (sizes.iter().min().unwrap(), sizes.iter().max().unwrap());
             assert!(most - least <= 1 && *most <= step, "{bytes} in pieces of {step}: {sizes:?}");
             assert_eq!(sizes.iter().sum::<u64>(), bytes);
@@ -218,7 +231,10 @@ mod tests {
     #[test]
     fn advice_is_for_large_files_and_does_what_it_says() {
         let inputs = |sizes: &[u64]| -> Vec<Input> {
-            sizes.iter().map(|bytes| Input { file: "f".into(), bytes: *bytes, changed: 0 }).collect()
+            sizes
+                .iter()
+                .map(|bytes| Input { file: "f".into(), bytes: *bytes, changed: 0 })
+                .collect()
         };
         for sizes in [&[][..], &[PIECE_BYTES], &[20_000_000; 12]] {
             assert_eq!(advice(&inputs(sizes)), None, "{sizes:?}");
@@ -226,7 +242,8 @@ mod tests {
         let inputs = inputs(&[5, 198_000_001, 6]);
         let text = advice(&inputs).unwrap();
         assert!(
-            text.starts_with("f (198 MB)") && text.contains("--split-bytes=8250001 would make it 24,"),
+            text.starts_with("f (198 MB)")
+                && text.contains("--split-bytes=8250001 would make it 24,"),
             "{text}"
         );
         assert_eq!(inputs[1].splits(NonZeroU64::new(8_250_001)).len(), 24);

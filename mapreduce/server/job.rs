@@ -31,7 +31,8 @@ pub(crate) struct Job {
 
 impl Job {
     pub(crate) fn plan(options: &Options) -> Result<Self> {
-        let inputs = options.files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
+        let inputs =
+            options.files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
         let split_bytes = options.split_bytes.map(NonZeroU64::get);
         let plan = Plan { inputs, reduces: options.reduces.get(), split_bytes };
         check_size(&plan, options.split_bytes)?;
@@ -84,8 +85,12 @@ impl Job {
         };
         for task in done {
             match *task {
-                Task::Map(map) => (0..self.plan.reduces).try_for_each(|reduce| adopt(map, reduce))?,
-                Task::Reduce(reduce) => ownership::mark(&place.result(reduce), &place.result(reduce)),
+                Task::Map(map) => {
+                    (0..self.plan.reduces).try_for_each(|reduce| adopt(map, reduce))?
+                }
+                Task::Reduce(reduce) => {
+                    ownership::mark(&place.result(reduce), &place.result(reduce))
+                }
             }
         }
         Ok(())
@@ -117,7 +122,8 @@ impl Job {
     fn keep_intermediate(&self, place: &Workplace) -> Result<()> {
         for map in 0..self.maps() {
             for reduce in 0..self.plan.reduces {
-                let (file, kept) = (place.intermediate(map, reduce), intermediate_name(map, reduce));
+                let (file, kept) =
+                    (place.intermediate(map, reduce), intermediate_name(map, reduce));
                 if file.exists() {
                     ownership::claim(&file, kept.as_ref())?;
                     fs::rename(file, kept)?;
@@ -153,7 +159,8 @@ impl Job {
     /// Saves the finished tasks to the checkpoint, if there is one.
     pub(crate) fn save(&self, done: impl FnOnce() -> Vec<Task>, place: &Workplace) -> Result<()> {
         let Some(checkpoint) = &self.checkpoint else { return Ok(()) };
-        let saved = Saved { job: self.number, plan: self.plan.clone(), done: done(), has_folder: true };
+        let saved =
+            Saved { job: self.number, plan: self.plan.clone(), done: done(), has_folder: true };
         checkpoint.save(&saved, place)
     }
 }
@@ -186,9 +193,13 @@ fn is_to_go_on(saved: &Saved) -> bool {
 /// Returns the tasks in `done` whose files all exist. Intermediate files are not required once all
 /// reduce tasks are done, because a coordinator may have died while removing them and there may be
 /// no worker left to recreate them.
-fn still_done(done: &[Task], reduces: u32, place: &Workplace, exists: impl Fn(&Path) -> bool) -> Vec<Task> {
-    let is_reduced =
-        |task: &&Task| matches!(task, Task::Reduce(reduce) if exists(output_name(*reduce).as_ref()));
+fn still_done(
+    done: &[Task],
+    reduces: u32,
+    place: &Workplace,
+    exists: impl Fn(&Path) -> bool,
+) -> Vec<Task> {
+    let is_reduced = |task: &&Task| matches!(task, Task::Reduce(reduce) if exists(output_name(*reduce).as_ref()));
     let all_reduced = done.iter().filter(is_reduced).count() == reduces as usize;
     let has_files = |map| (0..reduces).all(|reduce| exists(&place.intermediate(map, reduce)));
     let is_mapped = |task: &&Task| matches!(task, Task::Map(map) if all_reduced || has_files(*map));
@@ -214,8 +225,14 @@ mod tests {
             let plan = Plan { inputs: Vec::new(), reduces: 2, split_bytes: None };
             Saved { job: rand::random(), plan, done: done.to_vec(), has_folder }
         };
-        assert!(!is_to_go_on(&saved(&ALL[..3], true)), "another job may have been at work meanwhile");
-        assert!(is_to_go_on(&saved(&ALL, true)), "it was done, and its folder is the first that goes");
+        assert!(
+            !is_to_go_on(&saved(&ALL[..3], true)),
+            "another job may have been at work meanwhile"
+        );
+        assert!(
+            is_to_go_on(&saved(&ALL, true)),
+            "it was done, and its folder is the first that goes"
+        );
         assert!(is_to_go_on(&saved(&ALL[..3], false)), "an earlier release made no folder");
     }
 

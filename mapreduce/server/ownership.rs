@@ -64,7 +64,8 @@ fn place(path: &Path, found: &Metadata) -> String {
 
 fn marked(path: &Path, found: &Metadata, time: SystemTime, place: &str) -> SystemTime {
     const NANOS: u32 = 1_000_000;
-    let (name, bytes, millis) = (path.file_name().unwrap_or_default().display(), found.len(), millis(time));
+    let (name, bytes, millis) =
+        (path.file_name().unwrap_or_default().display(), found.len(), millis(time));
     let checksum = ihash(&format!("{name} {bytes} {millis}{place}")) % NANOS;
     UNIX_EPOCH + Duration::from_millis(millis) + Duration::from_nanos(checksum.into())
 }
@@ -80,12 +81,15 @@ fn set_aside(path: &Path) -> Result<()> {
     }
     let name = path.file_name().unwrap_or_default();
     let names = (1..).map(|number| {
-        let mut other = OsString::from(if number == 1 { "old-".into() } else { format!("old-{number}-") });
+        let mut other =
+            OsString::from(if number == 1 { "old-".into() } else { format!("old-{number}-") });
         other.push(name);
         path.with_file_name(other)
     });
-    let free =
-        names.into_iter().find(|other| fs::symlink_metadata(other).is_err()).expect("there are enough");
+    let free = names
+        .into_iter()
+        .find(|other| fs::symlink_metadata(other).is_err())
+        .expect("there are enough");
     fs::rename(path, &free).with_context(|| format!("cannot rename {}", path.display()))?;
     let (path, free) = (path.display(), free.display());
     eprintln!(
@@ -127,9 +131,11 @@ fn find() -> Result<Vec<(PathBuf, Name)>> {
 /// Rejects inputs that this job would remove or overwrite, such as the results of an earlier job
 /// (§3.1) in the same directory.
 pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
-    let in_danger = find()?.into_iter().filter(|(path, name)| *name == Name::Result || is_of_a_job(path));
+    let in_danger =
+        find()?.into_iter().filter(|(path, name)| *name == Name::Result || is_of_a_job(path));
     // Compare canonical paths, because an input may be a link or be written as `./mr-out-0`.
-    let in_danger: Vec<PathBuf> = in_danger.filter_map(|(path, _)| path.canonicalize().ok()).collect();
+    let in_danger: Vec<PathBuf> =
+        in_danger.filter_map(|(path, _)| path.canonicalize().ok()).collect();
     for Input { file, .. } in inputs {
         let is_safe = in_danger.is_empty() || !in_danger.contains(&file.canonicalize()?);
         let from_next: PathBuf = Path::new("..").join(file).components().collect();
@@ -163,7 +169,10 @@ mod tests {
 
     #[test]
     fn names_are_read_as_jobs_write_them() {
-        assert_eq!(["mr-out-12", "mr-3-0"].map(parse), [Some(Name::Result), Some(Name::Intermediate)]);
+        assert_eq!(
+            ["mr-out-12", "mr-3-0"].map(parse),
+            [Some(Name::Result), Some(Name::Intermediate)]
+        );
         let others = [
             "mr-out-final",
             "mr-out-",
@@ -206,7 +215,8 @@ mod tests {
 
         fn names(&self) -> Vec<String> {
             let entries = fs::read_dir(&self.0[0]).unwrap();
-            let mut names: Vec<_> = entries.map(|e| e.unwrap().file_name().into_string().unwrap()).collect();
+            let mut names: Vec<_> =
+                entries.map(|e| e.unwrap().file_name().into_string().unwrap()).collect();
             names.sort_unstable();
             names
         }

@@ -43,7 +43,8 @@ impl Snapshot {
 
     /// Formats the input size and the mapping speed, such as ` (198 MB at 312 MB/s)`.
     fn mapped(&self) -> String {
-        let speed = self.speed().map_or(String::new(), |speed| format!(" at {} MB/s", megabytes(speed)));
+        let speed =
+            self.speed().map_or(String::new(), |speed| format!(" at {} MB/s", megabytes(speed)));
         format!(" ({} MB{speed})", megabytes(self.input as f64))
     }
 
@@ -97,7 +98,8 @@ impl Progress {
             let style = ProgressStyle::with_template("{prefix:7} {bar:30} {pos}/{len} {msg}");
             let style = style.expect("the template is right").progress_chars("=> ");
             let group = MultiProgress::new();
-            let bar = |name| group.add(ProgressBar::new(0).with_style(style.clone()).with_prefix(name));
+            let bar =
+                |name| group.add(ProgressBar::new(0).with_style(style.clone()).with_prefix(name));
             let bars = ["map", "reduce"].map(bar);
             (group, bars)
         });
@@ -112,12 +114,17 @@ impl Progress {
                 bars[index].set_length(all as u64);
                 bars[index].set_position(done as u64);
                 let pace = if index == 0 && done < all { now.pace() } else { String::new() };
-                bars[index]
-                    .set_message(format!("{running} running{pace}, {again} given out again, {}", now.crew()));
+                bars[index].set_message(format!(
+                    "{running} running{pace}, {again} given out again, {}",
+                    now.crew()
+                ));
             } else if done == all && self.over == index {
                 self.over += 1;
                 let input = if index == 0 { now.mapped() } else { String::new() };
-                eprintln!("{phase}: {all} tasks done{input}, {again} given out again so far, {}", now.crew());
+                eprintln!(
+                    "{phase}: {all} tasks done{input}, {again} given out again so far, {}",
+                    now.crew()
+                );
             }
         }
     }

@@ -36,7 +36,10 @@ fn hang_up_is_ignored() -> bool {
         // Without `/proc`, ask a child: it inherits ignored signals, and survives only those.
         None => {
             let mut child = Command::new("/bin/sh");
-            child.args(["-c", "kill -HUP $$"]).output().map_or(true, |output| output.status.success())
+            child
+                .args(["-c", "kill -HUP $$"])
+                .output()
+                .map_or(true, |output| output.status.success())
         }
     }
 }

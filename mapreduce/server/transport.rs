@@ -52,12 +52,17 @@ impl FromStr for Address {
             Some(("tcp", place)) if place.contains(':') => Ok(Self::Tcp(place.into())),
             Some(("tcp", place)) => Err(format!("`{place}` has no port; say tcp://127.0.0.1:7000")),
             Some(("unix", path)) => Ok(Self::Unix(path.into())),
-            Some((scheme, _)) => Err(format!("`{scheme}` is unknown; say tcp://HOST:PORT or a path")),
+            Some((scheme, _)) => {
+                Err(format!("`{scheme}` is unknown; say tcp://HOST:PORT or a path"))
+            }
             None if text.is_empty() => Err("an empty path".into()),
-            None => match text.rsplit_once(':').filter(|(host, port)| is_host_and_port(host, port)) {
+            None => match text.rsplit_once(':').filter(|(host, port)| is_host_and_port(host, port))
+            {
                 None => Ok(Self::Unix(text.into())),
                 Some(("", port)) => Err(format!("`{text}` has no host; use 127.0.0.1:{port}")),
-                Some((_, port)) if port.parse::<u16>().is_err() => Err(format!("port {port} is above 65535")),
+                Some((_, port)) if port.parse::<u16>().is_err() => {
+                    Err(format!("port {port} is above 65535"))
+                }
                 Some(_) => Ok(Self::Tcp(text.into())),
             },
         }
@@ -81,7 +86,8 @@ impl fmt::Display for Address {
 
 /// The tags of messages to the coordinator and to a worker. Changing either makes a new protocol
 /// version; see `greeting.rs`.
-pub(crate) const REQUEST: Tag = Tag::new("tarpc::ClientMessage<mapreduce::rpc::CoordinatorRequest>");
+pub(crate) const REQUEST: Tag =
+    Tag::new("tarpc::ClientMessage<mapreduce::rpc::CoordinatorRequest>");
 pub(crate) const REPLY: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
 
 /// A limit that no real message reaches. It is needed because memory is reserved according to the
@@ -89,7 +95,11 @@ pub(crate) const REPLY: Tag = Tag::new("tarpc::Response<mapreduce::rpc::Coordina
 const MESSAGE_BYTES_MAX: usize = 8 << 20;
 
 /// Frames the messages on `wire`, using these tags for incoming and outgoing messages.
-pub(crate) fn transport<In, Out>(wire: Box<dyn Wire>, tag_in: Tag, tag_out: Tag) -> Transport<In, Out>
+pub(crate) fn transport<In, Out>(
+    wire: Box<dyn Wire>,
+    tag_in: Tag,
+    tag_out: Tag,
+) -> Transport<In, Out>
 where
     In: DeserializeOwned,
     Out: Serialize,
@@ -106,7 +116,10 @@ pub(crate) async fn connect(address: &Address) -> io::Result<Box<dyn Wire>> {
     let mut wire: Box<dyn Wire> = match address {
         Address::Unix(path) => {
             if fs::metadata(path).is_ok_and(|found| !found.file_type().is_socket()) {
-                return Err(io::Error::new(io::ErrorKind::InvalidData, "it exists and is not a socket"));
+                return Err(io::Error::new(
+                    io::ErrorKind::InvalidData,
+                    "it exists and is not a socket",
+                ));
             }
             Box::new(UnixStream::connect(path).await?)
         }
@@ -136,11 +149,16 @@ impl Listener {
         let socket = match address {
             Address::Unix(path) => {
                 check_free(path).await?;
-                Socket::Unix(bind_over(path, place).with_context(|| format!("cannot listen on {address}"))?)
+                Socket::Unix(
+                    bind_over(path, place)
+                        .with_context(|| format!("cannot listen on {address}"))?,
+                )
             }
             Address::Tcp(place) => Socket::Tcp(match TcpListener::bind(place).await {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-                    bail!("{address} is in use: another coordinator, or another program, listens there")
+                    bail!(
+                        "{address} is in use: another coordinator, or another program, listens there"
+                    )
                 }
                 listener => listener.with_context(|| format!("cannot listen on {address}"))?,
             }),
@@ -160,7 +178,8 @@ impl Listener {
     /// Waits for the next connection. Errors are retried, because a shortage of file descriptors
     /// ends when a worker disconnects.
     pub(crate) async fn next_worker(&self) -> Box<dyn Wire> {
-        frames::accepted(|| self.accept(), |error| eprintln!("a worker could not connect: {error}")).await
+        frames::accepted(|| self.accept(), |error| eprintln!("a worker could not connect: {error}"))
+            .await
     }
 
     async fn accept(&self) -> io::Result<Box<dyn Wire>> {

@@ -28,8 +28,7 @@ const NUMBER_DIGITS: usize = 16;
 /// A file in the directory that the job keeps locked while it runs.
 const LOCK: &str = "lock";
 /// The contents of the lock file, which identify the directory to users and to the next job.
-const PURPOSE: &str =
-    "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
+const PURPOSE: &str = "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
 /// The subdirectory for intermediate files.
 const INTERMEDIATE: &str = "intermediate";
 /// The file that records the size and modification time of each input, as the coordinator saw them.
@@ -110,7 +109,10 @@ impl Workplace {
 pub(crate) struct RecordedInputs(HashMap<PathBuf, Input>);
 
 /// The checks that a worker performs.
-#[allow(dead_code, reason = "the `src` of an earlier handout is built with this file, and has no checks")]
+#[allow(
+    dead_code,
+    reason = "the `src` of an earlier handout is built with this file, and has no checks"
+)]
 impl Workplace {
     /// Returns the job's application. The first worker to call this makes `proposed` the
     /// application. The choice outlasts a restart of the coordinator, as the finished tasks do.
@@ -121,7 +123,9 @@ impl Workplace {
             let mut file = tempfile::Builder::new().permissions(readable).tempfile_in(&self.own)?;
             file.write_all(proposed.as_bytes())?;
             match file.persist_noclobber(&path) {
-                Err(failed) if failed.error.kind() != ErrorKind::AlreadyExists => return Err(failed.error),
+                Err(failed) if failed.error.kind() != ErrorKind::AlreadyExists => {
+                    return Err(failed.error);
+                }
                 _ => {}
             }
         }
@@ -250,7 +254,8 @@ fn remove_if_dead(own: &Path) -> std::io::Result<()> {
     };
     let mut said = String::new();
     // Accept a prefix, because the job may have died while writing the text.
-    let is_ours = std::io::Read::read_to_string(&mut lock, &mut said).is_ok() && PURPOSE.starts_with(&said);
+    let is_ours =
+        std::io::Read::read_to_string(&mut lock, &mut said).is_ok() && PURPOSE.starts_with(&said);
     if is_ours && lock.try_lock().is_ok() { remove(own) } else { Ok(()) }
 }
 
@@ -285,7 +290,9 @@ mod tests {
     #[test]
     fn only_a_jobs_folder_is_removed() {
         let folder = tempfile::tempdir().expect("a folder");
-        for (job, said, is_removed) in [(1, PURPOSE, true), (2, &PURPOSE[..9], true), (3, "my key", false)] {
+        for (job, said, is_removed) in
+            [(1, PURPOSE, true), (2, &PURPOSE[..9], true), (3, "my key", false)]
+        {
             let own = folder.path().join(folder_name(job));
             fs::create_dir(&own).expect("a new folder");
             fs::write(own.join(LOCK), said).expect("room");

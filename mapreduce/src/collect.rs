@@ -73,7 +73,9 @@ impl Collector {
     /// Merges the values that have only been counted. Call this after the last pair is emitted.
     fn settle(&mut self) {
         let (Some(combine), Some((_, usual))) = (self.combiner, &self.usual) else { return };
-        for place in self.short.values_mut().chain(self.long.values_mut()).filter(|place| place.usual > 0) {
+        for place in
+            self.short.values_mut().chain(self.long.values_mut()).filter(|place| place.usual > 0)
+        {
             self.groups[place.group as usize].1.merge(usual, place.usual, combine);
             place.usual = 0;
         }
@@ -126,7 +128,8 @@ fn packed(bytes: &[u8]) -> Option<Packed> {
     let tag = (length as u64) << 56;
     Some(match length {
         0..4 => {
-            let byte = |index: usize| bytes.get(index).map_or(0, |byte| u64::from(*byte) << (8 * index));
+            let byte =
+                |index: usize| bytes.get(index).map_or(0, |byte| u64::from(*byte) << (8 * index));
             (byte(0) | byte(1) | byte(2), tag)
         }
         4..8 => {

@@ -147,7 +147,13 @@ struct State {
 }
 
 impl Service {
-    fn new(job: Job, done: Vec<Task>, place: Workplace, settings: Settings, journal: Journal) -> Self {
+    fn new(
+        job: Job,
+        done: Vec<Task>,
+        place: Workplace,
+        settings: Settings,
+        journal: Journal,
+    ) -> Self {
         let mut scheduler = Scheduler::new(job.maps(), job.plan.reduces, settings);
         for task in &done {
             scheduler.report(*task, Duration::ZERO);
@@ -178,7 +184,11 @@ impl Service {
         self.changes.send_modify(|count| *count = count.wrapping_add(1));
     }
 
-    async fn accept_workers(self: &Arc<Self>, listener: &Listener, connections_max: usize) -> Infallible {
+    async fn accept_workers(
+        self: &Arc<Self>,
+        listener: &Listener,
+        connections_max: usize,
+    ) -> Infallible {
         let mut changes = self.changes.subscribe();
         loop {
             // If workers took all file descriptors, the checkpoint could not be written, so
@@ -213,7 +223,8 @@ impl Service {
         };
         self.changed();
         let desk = Desk { service: Arc::clone(self), worker, process };
-        let requests = BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(desk.serve());
+        let requests =
+            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(desk.serve());
         let requests = requests.map(|request| drop(tokio::spawn(request)));
         let has_asked = requests.count().await > 0;
         let mut state = self.state();

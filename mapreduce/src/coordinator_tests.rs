@@ -77,7 +77,9 @@ async fn a_report_for_another_job_says_nothing_of_this_one() {
     for result in [Ok(3), Err("the disk is full".into())] {
         service.take_report(Report { job, task: MAP, result });
     }
-    assert!(!service.state().scheduler.done().contains(&MAP) && service.state().end == End::Running);
+    assert!(
+        !service.state().scheduler.done().contains(&MAP) && service.state().end == End::Running
+    );
 }
 
 /// Goal: every request is answered within a few seconds, because networks close idle connections.
@@ -135,7 +137,10 @@ async fn who_leaves_gives_its_task_back() {
         (own, Event::Reported(map)),
         (own, Event::Left),
     ];
-    assert_eq!(entries.into_iter().map(|entry| (entry.worker, entry.event)).collect::<Vec<_>>(), events);
+    assert_eq!(
+        entries.into_iter().map(|entry| (entry.worker, entry.event)).collect::<Vec<_>>(),
+        events
+    );
 }
 
 /// Goal: a failed job is over, and users see the original cause rather than a consequence. Method:
@@ -147,7 +152,10 @@ async fn the_first_failure_is_the_reason() {
     let end = report(&service, MAP, Err("the job has gone"));
     assert_eq!(end, End::Failed("the disk is full".into()));
     let order = service.order(1).await;
-    assert!(matches!(&order, Order::Exit { failure: Some(why) } if why == "the disk is full"), "{order:?}");
+    assert!(
+        matches!(&order, Order::Exit { failure: Some(why) } if why == "the disk is full"),
+        "{order:?}"
+    );
 }
 
 /// Goal: the coordinator runs until all workers know that the job is over, and no longer. Method:
@@ -155,8 +163,9 @@ async fn the_first_failure_is_the_reason() {
 #[tokio::test(start_paused = true)]
 async fn the_last_worker_ends_the_waiting() {
     let (service, _folder) = service();
-    let know =
-        async |expected| tokio::time::timeout(GRACE_MAX, service.until_all_know(expected)).await.is_ok();
+    let know = async |expected| {
+        tokio::time::timeout(GRACE_MAX, service.until_all_know(expected)).await.is_ok()
+    };
     assert!(!know(1).await, "it has not come");
     let short = async |_: &CoordinatorClient| tokio::time::sleep(GRACE_MAX / 2).await;
     let (noticed, ()) = tokio::join!(know(1), visit(&service, short));
@@ -173,7 +182,9 @@ async fn all_that_is_done_is_written_down() {
     let (service, folder) = service();
     let tasks = [MAP, Task::Reduce(0)];
     for done in 0..=tasks.len() {
-        let saved = Checkpoint::new(folder.path().join("save")).load(&service.job.plan).expect("it is whole");
+        let saved = Checkpoint::new(folder.path().join("save"))
+            .load(&service.job.plan)
+            .expect("it is whole");
         assert_eq!(saved.expect("it is there").done, tasks[..done]);
         if let Some(task) = tasks.get(done) {
             report(&service, *task, Ok(1));

@@ -138,8 +138,8 @@ impl Reader {
     // lab: 1
     /// Opens a file and checks that it is the file that `header` describes.
     pub(crate) fn open(path: &Path, header: Header) -> Result<Self> {
-        let file =
-            File::open(path).with_context(|| format!("cannot open intermediate file {}", path.display()))?;
+        let file = File::open(path)
+            .with_context(|| format!("cannot open intermediate file {}", path.display()))?;
         let mut reader = Self {
             path: path.to_owned(),
             file: BufReader::new(file),
@@ -168,15 +168,17 @@ impl Reader {
             self.block = self.frame(BLOCK)?;
             (self.next, self.end) = (0, 0);
         }
-        let &[key, value] = self.block.lengths.get(self.next..self.next + 2).unwrap_or_default() else {
+        let &[key, value] = self.block.lengths.get(self.next..self.next + 2).unwrap_or_default()
+        else {
             bail!("{} is damaged: a block without records", self.path.display());
         };
         self.start = self.end;
         self.middle = self.start + key as usize;
         self.end = self.middle + value as usize;
         let text = &self.block.text;
-        let whole =
-            self.end <= text.len() && text.is_char_boundary(self.middle) && text.is_char_boundary(self.end);
+        let whole = self.end <= text.len()
+            && text.is_char_boundary(self.middle)
+            && text.is_char_boundary(self.end);
         ensure!(whole, "{} is damaged: lengths do not fit the text", self.path.display());
         self.next += 2;
         self.left -= 1;
@@ -215,7 +217,10 @@ impl Reader {
             // Use `take`, so that memory grows with the actual data and not with the claimed
             // length.
             self.file.by_ref().take(u64::from(length)).read_to_end(&mut self.frame)?;
-            ensure!(self.frame.len() == length as usize, std::io::Error::from(ErrorKind::UnexpectedEof));
+            ensure!(
+                self.frame.len() == length as usize,
+                std::io::Error::from(ErrorKind::UnexpectedEof)
+            );
             Ok(tag.decode(&self.frame)?)
         };
         read().with_context(|| format!("{} is damaged", self.path.display()))

@@ -13,7 +13,8 @@ fn file(groups: &[(&str, &[&str])]) -> tempfile::NamedTempFile {
 }
 
 fn merged(files: &[&tempfile::NamedTempFile]) -> Result<Vec<(String, Vec<String>)>> {
-    let readers = files.iter().map(|file| Reader::open(file.path(), HEADER)).collect::<Result<_>>()?;
+    let readers =
+        files.iter().map(|file| Reader::open(file.path(), HEADER)).collect::<Result<_>>()?;
     let mut all = Vec::new();
     merge(readers, |key, values| {
         all.push((key.to_owned(), values.sorted().into_iter().map(str::to_owned).collect()));
@@ -74,7 +75,10 @@ fn what_cannot_be_written_is_an_error() {
 fn foreign_and_damaged_files_are_refused() {
     let good = file(&[("a", &["1", "2"])]);
     let other = Header { job: 8, ..HEADER };
-    assert!(Reader::open(good.path(), other).is_err(), "a file of another job is taken for this one's");
+    assert!(
+        Reader::open(good.path(), other).is_err(),
+        "a file of another job is taken for this one's"
+    );
     let bytes = std::fs::read(good.path()).unwrap();
     for length in 0..bytes.len() {
         let cut = tempfile::NamedTempFile::new().unwrap();

@@ -64,7 +64,11 @@ fn what_is_done_late_is_not_given_out_again() {
     assert_eq!(job.assign(2, seconds(5)), Run(Map(1)));
     job.expire(seconds(10));
     assert!(job.report(Map(0), seconds(11)));
-    assert_eq!(job.assign(1, seconds(11)), Wait, "only the other map task is left, and somebody has it");
+    assert_eq!(
+        job.assign(1, seconds(11)),
+        Wait,
+        "only the other map task is left, and somebody has it"
+    );
 }
 
 #[test]
@@ -140,7 +144,9 @@ fn no_backup_within_ten_seconds() {
 fn what_is_done_is_listed() {
     let mut job = scheduler(2, 2);
     assert!(
-        job.report(Map(1), seconds(0)) && job.report(Map(0), seconds(0)) && job.report(Reduce(1), seconds(0))
+        job.report(Map(1), seconds(0))
+            && job.report(Map(0), seconds(0))
+            && job.report(Reduce(1), seconds(0))
     );
     assert_eq!(job.done(), [Map(0), Map(1), Reduce(1)]);
     assert_eq!((job.map_progress(), job.reduce_progress()), ((2, 0), (1, 0)));
@@ -202,11 +208,18 @@ impl Model {
             Run(task) => {
                 assert!(!self.done.contains(&task), "{task:?} is done");
                 let maps_done = self.done.iter().filter(|task| matches!(task, Map(_))).count();
-                assert!(matches!(task, Map(_)) || maps_done == self.maps as usize, "{task:?} is early");
+                assert!(
+                    matches!(task, Map(_)) || maps_done == self.maps as usize,
+                    "{task:?} is early"
+                );
                 let fresh = |(_, other, since): &&(_, Task, Duration)| {
                     *other == task && self.now - *since < seconds(10)
                 };
-                assert_eq!(self.running.iter().find(fresh), None, "given out twice within ten seconds");
+                assert_eq!(
+                    self.running.iter().find(fresh),
+                    None,
+                    "given out twice within ten seconds"
+                );
                 self.running.push((worker, task, self.now));
             }
             Done => assert!(self.job.is_done()),

@@ -69,7 +69,11 @@ pub async fn run_named(name: &str, app: Box<dyn Application>, options: Options) 
     run_as(Some(name.to_owned()), app, options).await
 }
 
-async fn run_as(app_name: Option<String>, app: Box<dyn Application>, options: Options) -> Result<()> {
+async fn run_as(
+    app_name: Option<String>,
+    app: Box<dyn Application>,
+    options: Options,
+) -> Result<()> {
     let Budget { tasks, read_max } = descriptors::budget(options.threads);
     if tasks < options.threads {
         eprintln!(
@@ -86,9 +90,12 @@ async fn run_as(app_name: Option<String>, app: Box<dyn Application>, options: Op
         noted: Mutex::default(),
         inputs: Mutex::default(),
     };
-    let worker = Worker { workshop, options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
+    let worker =
+        Worker { workshop, options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
     let worker = Arc::new(worker);
-    futures::future::try_join_all((0..tasks.get()).map(|_| Arc::clone(&worker).work())).await.map(drop)
+    futures::future::try_join_all((0..tasks.get()).map(|_| Arc::clone(&worker).work()))
+        .await
+        .map(drop)
 }
 
 struct Worker {
@@ -179,7 +186,11 @@ impl Worker {
     /// the job is over or the connection closes. A report that could not be delivered stays in
     /// `unsent` and is sent first on the next connection. If a task or the job fails, returns an
     /// error with the reason.
-    async fn serve(self: &Arc<Self>, client: &CoordinatorClient, unsent: &mut Option<Report>) -> Result<End> {
+    async fn serve(
+        self: &Arc<Self>,
+        client: &CoordinatorClient,
+        unsent: &mut Option<Report>,
+    ) -> Result<End> {
         loop {
             if let Some(report) = unsent.clone() {
                 if client.report(patient(), report).await.is_err() {
@@ -208,14 +219,20 @@ impl Worker {
         let (job, task) = (order.job, order.task);
         let Some(place) = self.workplace(job)? else { return Ok(None) };
         let there = place.clone();
-        let work = move || panic::catch_unwind(AssertUnwindSafe(|| worker.workshop.run(&order, &there)));
+        let work =
+            move || panic::catch_unwind(AssertUnwindSafe(|| worker.workshop.run(&order, &there)));
         let ended = tokio::task::spawn_blocking(work).await.context("a task ended by itself")?;
-        let result =
-            ended.unwrap_or_else(|panic| Err(anyhow!("the application panicked: {}", panic_text(&*panic))));
+        let result = ended.unwrap_or_else(|panic| {
+            Err(anyhow!("the application panicked: {}", panic_text(&*panic)))
+        });
         if result.is_err() && !place.exists() {
             return Ok(None);
         }
-        Ok(Some(Report { job, task, result: result.map_err(|error| format!("{task:?}: {error:#}")) }))
+        Ok(Some(Report {
+            job,
+            task,
+            result: result.map_err(|error| format!("{task:?}: {error:#}")),
+        }))
     }
 
     /// Finds the job's files, either in the working directory or next to the coordinator's socket.

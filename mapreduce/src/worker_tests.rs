@@ -75,7 +75,8 @@ impl Scene {
         let mut wire: Box<dyn Wire> = Box::new(self.socket.accept().await.expect("a worker").0);
         greeting::exchange(&mut wire).await.expect("it greets");
         let played = Played { order, silence: self.silence, heard };
-        let requests = BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(played.serve());
+        let requests =
+            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(played.serve());
         let mut said = Vec::new();
         tokio::select! {
             () = requests.for_each_concurrent(None, |request| request) => {}
@@ -123,8 +124,10 @@ fn map_task() -> Order {
 #[tokio::test]
 async fn a_coordinator_that_never_was_is_missed() {
     let folder = tempfile::tempdir().expect("a folder");
-    let error =
-        run(app(|| ()), options(&folder, Duration::ZERO)).await.expect_err("nobody is there").to_string();
+    let error = run(app(|| ()), options(&folder, Duration::ZERO))
+        .await
+        .expect_err("nobody is there")
+        .to_string();
     assert!(error.starts_with("no coordinator at "), "{error}");
 }
 
@@ -135,7 +138,10 @@ async fn the_next_coordinator_hears_the_report_first() {
     let scene = Scene::new();
     let worker = scene.start(|| ());
     let first = scene.hear(map_task(), 2).await;
-    assert!(matches!(&first[..], [Said::Ask, Said::Report(Report { result: Ok(_), .. })]), "{first:?}");
+    assert!(
+        matches!(&first[..], [Said::Ask, Said::Report(Report { result: Ok(_), .. })]),
+        "{first:?}"
+    );
     let next = scene.hear(map_task(), 1).await;
     assert!(matches!(&next[..], [Said::Report(Report { task: Task::Map(0), .. })]), "{next:?}");
     worker.abort();
@@ -160,7 +166,9 @@ async fn a_panic_is_reported() {
     let scene = Scene::new();
     let worker = scene.start(|| panic::resume_unwind(Box::new("out of luck")));
     let said = scene.hear(map_task(), 2).await;
-    let [Said::Ask, Said::Report(Report { result: Err(reason), .. })] = &said[..] else { panic!("{said:?}") };
+    let [Said::Ask, Said::Report(Report { result: Err(reason), .. })] = &said[..] else {
+        panic!("{said:?}")
+    };
     assert!(reason.ends_with("the application panicked: out of luck"), "{reason}");
     worker.abort();
 }

@@ -13,8 +13,8 @@ use std::{
 
 use anyhow::Result;
 use mapreduce::{
-    Address, Application, Emit, Functions, SOCKET_DEFAULT, Settings, Summary, Values, apps, command,
-    coordinator, rpc::Order, worker,
+    Address, Application, Emit, Functions, SOCKET_DEFAULT, Settings, Summary, Values, apps,
+    command, coordinator, rpc::Order, worker,
 };
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tempfile::TempDir;
@@ -40,7 +40,8 @@ impl Place {
     /// The names of all files but the inputs.
     fn names(&self) -> Vec<String> {
         let entries = fs::read_dir(self.folder.path()).expect("it is there");
-        let names = entries.map(|entry| entry.expect("it is there").file_name().into_string().expect("text"));
+        let names = entries
+            .map(|entry| entry.expect("it is there").file_name().into_string().expect("text"));
         let mut names: Vec<String> = names.filter(|name| name != "a" && name != "b").collect();
         names.sort_unstable();
         names
@@ -62,7 +63,11 @@ fn options(reduces: u32) -> coordinator::Options {
 }
 
 /// A job with a worker of so many threads. What the worker thinks of it is its own affair.
-fn run_with(options: coordinator::Options, app: Box<dyn Application>, threads: usize) -> Result<Summary> {
+fn run_with(
+    options: coordinator::Options,
+    app: Box<dyn Application>,
+    threads: usize,
+) -> Result<Summary> {
     let work = worker::Options {
         coordinator: Address::Unix(SOCKET_DEFAULT.into()),
         threads: NonZeroUsize::new(threads).expect("some"),
@@ -122,8 +127,13 @@ fn a_successor_makes_the_room_that_was_not_made() {
     fs::create_dir("apart").expect("room");
     fs::rename("mr-out-1", "apart/mr-out-1").expect("it is there");
     let pieces = NonZeroU64::new(100);
-    let job = || coordinator::Options { checkpoint: Some("save".into()), split_bytes: pieces, ..options(1) };
-    run_with(job(), apps::application("indexer").expect("one"), 1).expect_err("it must see whole files");
+    let job = || coordinator::Options {
+        checkpoint: Some("save".into()),
+        split_bytes: pieces,
+        ..options(1)
+    };
+    run_with(job(), apps::application("indexer").expect("one"), 1)
+        .expect_err("it must see whole files");
     fs::rename("apart/mr-out-1", "mr-out-1").expect("it is there");
     fs::remove_dir("apart").expect("it is empty");
     run(job()).expect("a job");
@@ -135,7 +145,8 @@ fn a_successor_makes_the_room_that_was_not_made() {
 #[test]
 fn kept_files_are_of_one_job() {
     let place = Place::new();
-    let keep = |reduces| run(coordinator::Options { keep: true, ..options(reduces) }).expect("a job");
+    let keep =
+        |reduces| run(coordinator::Options { keep: true, ..options(reduces) }).expect("a job");
     keep(3);
     let summary = keep(1);
     assert_eq!(place.names(), ["mr-0-0", "mr-1-0", "mr-out-0"]);
@@ -173,7 +184,11 @@ fn only_the_jobs_own_files_are_taken_over() {
         let at = saved.windows(ours.len()).position(|words| words == ours).expect("its first word");
         fs::write("save", [&saved[..at], theirs.as_bytes(), &saved[at + ours.len()..]].concat())
             .expect("room");
-        let own = place.names().into_iter().find(|name| name.starts_with("mr-job-")).expect("it is to go on");
+        let own = place
+            .names()
+            .into_iter()
+            .find(|name| name.starts_with("mr-job-"))
+            .expect("it is to go on");
         let apart = Path::new(&own).join("intermediate");
         if folder.is_empty() {
             fs::rename(apart.join("mr-0-0"), "mr-0-0").expect("the first map task is done");
@@ -194,10 +209,12 @@ fn a_result_that_is_lost_ends_the_job() {
     let cleaning = Functions {
         map: |_: &str, _: &[u8], emit: &mut Emit<'_>| emit("a", ""),
         reduce: |_: &str, _: &Values| {
-            let folders =
-                fs::read_dir(".").expect("it is there").map(|entry| entry.expect("it is there").path());
-            let job =
-                folders.filter(|path| path.is_dir()).flat_map(|path| fs::read_dir(path).expect("the job's"));
+            let folders = fs::read_dir(".")
+                .expect("it is there")
+                .map(|entry| entry.expect("it is there").path());
+            let job = folders
+                .filter(|path| path.is_dir())
+                .flat_map(|path| fs::read_dir(path).expect("the job's"));
             let written = job
                 .map(|entry| entry.expect("it is there").path())
                 .filter(|path| path.is_file() && !path.ends_with("lock"));
@@ -205,7 +222,8 @@ fn a_result_that_is_lost_ends_the_job() {
             String::new()
         },
     };
-    let error = run_with(options(1), Box::new(cleaning), 1).expect_err("there is no result").to_string();
+    let error =
+        run_with(options(1), Box::new(cleaning), 1).expect_err("there is no result").to_string();
     assert!(error.contains("cannot rename to mr-out-0"), "{error}");
     assert_eq!(place.names(), [""; 0]);
 }

@@ -27,7 +27,10 @@ fn the_readmes_application_compiles_and_counts() {
     let readme = include_str!("../README.md");
     let row = include_str!("own_application.rs").lines().find(|line| line.contains("\"lengths\""));
     for code in [include_str!("readme/lengths.rs"), row.expect("it is above")] {
-        assert!(readme.contains(&format!("```rust\n{}\n```", code.trim_end())), "not in the README:\n{code}");
+        assert!(
+            readme.contains(&format!("```rust\n{}\n```", code.trim_end())),
+            "not in the README:\n{code}"
+        );
     }
     let app = TABLE[0].2(None).expect("it takes no argument");
     let mut lengths = Vec::new();

@@ -69,8 +69,8 @@ impl Directory {
 
     /// Returns the sorted lines of all output files.
     fn results(&self) -> Vec<String> {
-        let texts =
-            (0..10).filter_map(|reduce| fs::read_to_string(self.path(&format!("mr-out-{reduce}"))).ok());
+        let texts = (0..10)
+            .filter_map(|reduce| fs::read_to_string(self.path(&format!("mr-out-{reduce}"))).ok());
         let mut lines: Vec<String> = texts.collect::<String>().lines().map(str::to_owned).collect();
         lines.sort_unstable();
         lines
@@ -121,7 +121,8 @@ const COUNTS: [&str; 3] = ["fig 1", "pear 1", "plum 2"];
 fn a_path_that_depends_on_the_process_is_refused() {
     let directory = Directory::new();
     symlink("/dev/stdin", directory.path("link")).unwrap();
-    let on_linux = ["/proc/self/fd/0", "/proc/self/cwd/a"].into_iter().filter(|_| cfg!(target_os = "linux"));
+    let on_linux =
+        ["/proc/self/fd/0", "/proc/self/cwd/a"].into_iter().filter(|_| cfg!(target_os = "linux"));
     for path in ["/dev/stdin", "/dev/fd/0", "link"].into_iter().chain(on_linux) {
         let input = File::open(directory.path("a")).unwrap().into();
         let coordinator = directory.start_with_input(COORDINATOR, &[path], input);
@@ -146,7 +147,9 @@ fn a_file_without_fixed_contents_is_refused() {
     mkfifo(&directory.path("pipe"), Mode::S_IRWXU).unwrap();
     directory.start(COORDINATOR, &["pipe"]).fails_with("not a regular file");
     if cfg!(target_os = "linux") {
-        directory.start(COORDINATOR, &["/proc/version"]).fails_with("does not have the size that it reports");
+        directory
+            .start(COORDINATOR, &["/proc/version"])
+            .fails_with("does not have the size that it reports");
     }
 }
 
@@ -183,12 +186,14 @@ fn the_application_and_its_argument_survive_a_restart() {
     let start = || directory.start(COORDINATOR, &["--checkpoint=save", "--reducers=1", "a", "b"]);
     let coordinator = start();
     // This worker completes one map task, and is killed in the second.
-    let mut first =
-        directory.start(WORKER, &["grep:plum", "--threads=1", "--retry=20", "--die-before-rename=2"]);
+    let mut first = directory
+        .start(WORKER, &["grep:plum", "--threads=1", "--retry=20", "--die-before-rename=2"]);
     first.0.wait().unwrap();
     drop(coordinator);
     let coordinator = start();
-    directory.worker("grep:fig").fails_with("this job runs `grep:plum`, but this worker runs `grep:fig`");
+    directory
+        .worker("grep:fig")
+        .fails_with("this job runs `grep:plum`, but this worker runs `grep:fig`");
     directory.worker("grep:plum").exits_with(0);
     coordinator.exits_with(0);
     assert_eq!(directory.results(), ["a: pear plum plum (1x)"]);
@@ -210,7 +215,8 @@ fn host_and_port_mean_tcp() {
 fn words_that_are_split_at_marks_get_a_note() {
     const NOTE: &str = "note: marks, line 2: the combining mark U+093F";
     let text = "plain\r\nकिताब re\u{301}sume\u{301}\r\n";
-    let utf16: Vec<u8> = format!("\u{FEFF}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> =
+        format!("\u{FEFF}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [text.as_bytes(), &utf16] {
         let directory = Directory::new();
         directory.write("marks", bytes);

@@ -22,7 +22,8 @@ struct Group {
 
 impl Group {
     fn new() -> Group {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
         let (leader, applied) = runtime.block_on(start_group());
         Group { runtime, leader, applied }
     }

@@ -35,7 +35,8 @@ async fn submit(rafts: &[Raft], command: &'static str) {
 #[tokio::main]
 async fn main() {
     let net = Network::new(1, Latency::None);
-    let (rafts, applied): (Vec<Raft>, Vec<ApplyReceiver>) = (0..SERVERS).map(|me| server(&net, me)).unzip();
+    let (rafts, applied): (Vec<Raft>, Vec<ApplyReceiver>) =
+        (0..SERVERS).map(|me| server(&net, me)).unzip();
     submit(&rafts, "hello").await;
     for (me, applied) in applied.iter().enumerate() {
         if let Some(ApplyMsg::Command { index, command }) = applied.recv().await {

@@ -106,7 +106,10 @@ impl ApplySender {
     ///
     /// # Cancellation
     /// Dropping the future withdraws what has not been taken.
-    pub async fn send_all(&self, messages: impl IntoIterator<Item = ApplyMsg>) -> Result<(), Closed> {
+    pub async fn send_all(
+        &self,
+        messages: impl IntoIterator<Item = ApplyMsg>,
+    ) -> Result<(), Closed> {
         self.offer(messages)?;
         let _withdraw = Withdraw(&self.shared);
         self.taken().await

@@ -28,7 +28,15 @@ pub struct Status {
 impl std::fmt::Display for Status {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Status {
-            server, role, term, commit_index, last_applied, first_index, last_index, last_term, ..
+            server,
+            role,
+            term,
+            commit_index,
+            last_applied,
+            first_index,
+            last_index,
+            last_term,
+            ..
         } = self;
         write!(f, "server {server}: {role:9} term {term}, ")?;
         match self.voted_for {
@@ -37,7 +45,9 @@ impl std::fmt::Display for Status {
         }
         match *last_index {
             0 => write!(f, "log empty, ")?,
-            last if last < *first_index => write!(f, "log empty after {last} (term {last_term}), ")?,
+            last if last < *first_index => {
+                write!(f, "log empty after {last} (term {last_term}), ")?
+            }
             last => write!(f, "log {first_index}..={last} (last term {last_term}), ")?,
         }
         write!(f, "committed {commit_index}, applied {last_applied}")

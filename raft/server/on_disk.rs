@@ -84,7 +84,10 @@ impl Shared {
     }
 
     /// Sends one request: votes when the own one is durable, large requests once.
-    pub(in crate::node) async fn send_with_disk(self: Arc<Self>, Message { to, seq, request }: Message) {
+    pub(in crate::node) async fn send_with_disk(
+        self: Arc<Self>,
+        Message { to, seq, request }: Message,
+    ) {
         #[cfg(feature = "disk")]
         if !self.is_in_group(to).await {
             let term = match &request {
@@ -96,8 +99,9 @@ impl Shared {
             tokio::time::sleep(crate::timing::HEARTBEAT_INTERVAL).await;
             return self.handle_reply(|core, _| core.no_answer(to, seq, term));
         }
-        let bytes =
-            |args: &AppendEntriesArgs| args.entries.iter().map(|entry| entry.command.len()).sum::<usize>();
+        let bytes = |args: &AppendEntriesArgs| {
+            args.entries.iter().map(|entry| entry.command.len()).sum::<usize>()
+        };
         match request {
             Request::RequestVote(args) => {
                 self.persister.flushed().await;

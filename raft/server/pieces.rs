@@ -154,13 +154,20 @@ impl PieceService for Raft {
 
 impl Shared {
     /// Sends a large request to a server that has just answered a heartbeat.
-    pub(super) async fn send_pieces(&self, to: ServerId, mut request: Large) -> Result<Reply, RpcError> {
+    pub(super) async fn send_pieces(
+        &self,
+        to: ServerId,
+        mut request: Large,
+    ) -> Result<Reply, RpcError> {
         let payload = std::mem::take(request.payload());
         let mut start = 0;
         loop {
             let end = payload.len().min(start + PIECE_BYTES);
-            let mut piece =
-                Piece { request: request.clone(), offset: start as u64, done: end == payload.len() };
+            let mut piece = Piece {
+                request: request.clone(),
+                offset: start as u64,
+                done: end == payload.len(),
+            };
             *piece.request.payload() = payload.slice(start..end);
             match self.server.under_way.pieces.ends[to].take(context::current(), piece).await {
                 Ok(Taken::All(reply)) => return Ok(reply),
@@ -232,15 +239,22 @@ mod tests {
     fn piece(term: Term, offset: u64, data: &'static str, done: bool) -> Piece {
         let (leader_id, last_included_index, last_included_term) = (1, 10, 1);
         let data = data.into();
-        let args = InstallSnapshotArgs { term, leader_id, last_included_index, last_included_term, data };
+        let args =
+            InstallSnapshotArgs { term, leader_id, last_included_index, last_included_term, data };
         Piece { request: Large::Snapshot(args), offset, done }
     }
 
     fn entry(term: Term, index: Index, offset: u64, command: &'static str, done: bool) -> Piece {
         let (leader_id, prev_log_index, prev_log_term, leader_commit) = (1, index - 1, 0, 0);
         let entries = vec![Entry { term, command: command.into() }];
-        let args =
-            AppendEntriesArgs { term, leader_id, prev_log_index, prev_log_term, entries, leader_commit };
+        let args = AppendEntriesArgs {
+            term,
+            leader_id,
+            prev_log_index,
+            prev_log_term,
+            entries,
+            leader_commit,
+        };
         Piece { request: Large::Entry(args), offset, done }
     }
 
@@ -253,7 +267,11 @@ mod tests {
         let mut incoming = Incoming::default();
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
-        assert_eq!(payload(incoming.take(piece(2, 4, "ef", true))), None, "the one before has not come");
+        assert_eq!(
+            payload(incoming.take(piece(2, 4, "ef", true))),
+            None,
+            "the one before has not come"
+        );
         assert_eq!(payload(incoming.take(piece(2, 2, "cd", false))), None);
         assert_eq!(payload(incoming.take(piece(2, 4, "ef", true))), Some("abcdef".into()));
         assert_eq!(incoming.payload.capacity(), 0, "what has been taken needs no more room here");
@@ -273,9 +291,17 @@ mod tests {
     fn a_piece_of_another_request_begins_again() {
         let mut incoming = Incoming::default();
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
-        assert_eq!(payload(incoming.take(entry(2, 10, 2, "cd", true))), None, "that was a snapshot");
+        assert_eq!(
+            payload(incoming.take(entry(2, 10, 2, "cd", true))),
+            None,
+            "that was a snapshot"
+        );
         assert_eq!(payload(incoming.take(entry(2, 10, 0, "ab", false))), None);
-        assert_eq!(payload(incoming.take(entry(2, 11, 2, "cd", true))), None, "that was another entry");
+        assert_eq!(
+            payload(incoming.take(entry(2, 11, 2, "cd", true))),
+            None,
+            "that was another entry"
+        );
         assert_eq!(payload(incoming.take(entry(2, 11, 0, "x", true))), Some("x".into()));
     }
 
@@ -359,13 +385,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_follower_says_which_piece_it_needs() {
         let (net, peer) = (Network::new(1, Latency::None), Restarted::default());
-        let service =
-            Service::new("PieceService", move |ctx, request| peer.clone().serve().serve(ctx, request));
+        let service = Service::new("PieceService", move |ctx, request| {
+            peer.clone().serve().serve(ctx, request)
+        });
         net.add_server("1", Server::new().with(service));
         let ends = ["0", "1"].map(|name| net.make_end(name));
         net.connect("1", "1");
         net.enable("1", true);
-        let raft = Raft::make(ends.map(|end| end.client()).into(), 0, Persister::new(), apply_channel().0);
+        let raft =
+            Raft::make(ends.map(|end| end.client()).into(), 0, Persister::new(), apply_channel().0);
         let length = 2 * PIECE_BYTES + 5;
         let Piece { mut request, .. } = piece(2, 0, "", true);
         *request.payload() = vec![7; length].into();

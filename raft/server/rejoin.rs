@@ -98,7 +98,12 @@ impl Rejoining {
         }
         Some(Rejoining {
             peers: peers.iter().map(|end| end.untyped().client().into()).collect(),
-            recovery: Mutex::new(Recovery::new(me, record, rand::random(), persister.accepts_loss())),
+            recovery: Mutex::new(Recovery::new(
+                me,
+                record,
+                rand::random(),
+                persister.accepts_loss(),
+            )),
             answered: Notify::new(),
             changed: watch::Sender::new(()),
         })
@@ -121,7 +126,9 @@ impl Rejoining {
 
     /// Waits a moment for the server to accept requests from leaders, and returns whether it does.
     pub(super) async fn follows(&self) -> bool {
-        timeout(REQUEST_WAIT_MAX, self.wait_for(|recovery| recovery.follows().then_some(()))).await.is_ok()
+        timeout(REQUEST_WAIT_MAX, self.wait_for(|recovery| recovery.follows().then_some(())))
+            .await
+            .is_ok()
     }
 }
 
@@ -135,7 +142,8 @@ impl Shared {
 
     /// Keeps a server from standing for election before the recovery rule allows it.
     pub(in crate::node) fn postpone_election_while_rejoining(&self) {
-        if self.server.rejoining.as_ref().is_some_and(|rejoining| !rejoining.recovery().may_stand()) {
+        if self.server.rejoining.as_ref().is_some_and(|rejoining| !rejoining.recovery().may_stand())
+        {
             let now = self.now();
             self.lock().core.reset_election_timer(now);
         }
@@ -183,7 +191,9 @@ impl Shared {
                 None => UNNAMED_INTERVAL,
                 Some(_) => CHECK_INTERVAL,
             };
-            if let Some(due) = last_asked.map(|time| time + interval).filter(|due| *due > Instant::now()) {
+            if let Some(due) =
+                last_asked.map(|time| time + interval).filter(|due| *due > Instant::now())
+            {
                 tokio::select! {
                     biased;
                     () = rejoining.answered.notified() => continue,
@@ -223,7 +233,9 @@ impl Shared {
                 answer
             }
         };
-        self.update(rejoining, |recovery, core, now| recovery.receive(round, server, answer, core, now));
+        self.update(rejoining, |recovery, core, now| {
+            recovery.receive(round, server, answer, core, now)
+        });
         rejoining.answered.notify_one();
     }
 
@@ -238,7 +250,11 @@ impl Shared {
     }
 
     /// Changes the recovery state together with the core, and logs what the operator should know.
-    fn update(self: &Arc<Self>, rejoining: &Rejoining, change: impl FnOnce(&mut Recovery, &mut Core, Time)) {
+    fn update(
+        self: &Arc<Self>,
+        rejoining: &Rejoining,
+        change: impl FnOnce(&mut Recovery, &mut Core, Time),
+    ) {
         self.handle_reply(|core, now| {
             let mut recovery = rejoining.recovery();
             let (standing, was_lost) = (recovery.record().standing, recovery.is_lost());
@@ -261,8 +277,12 @@ fn report_change(before: Standing, now: Standing) {
             tracing::warn!("this data may be older than what this server had. {next}");
         }
         (_, Standing::Recovering) => tracing::warn!("this server has lost its data. {next}"),
-        (Standing::Founder, Standing::Member) => tracing::info!("all servers are new, so a new group begins"),
-        (_, Standing::Member) => tracing::info!("this server has all its data again, and takes part"),
+        (Standing::Founder, Standing::Member) => {
+            tracing::info!("all servers are new, so a new group begins")
+        }
+        (_, Standing::Member) => {
+            tracing::info!("this server has all its data again, and takes part")
+        }
         (_, Standing::Empty | Standing::Founder) => {}
     }
 }
@@ -274,7 +294,11 @@ impl Raft {
     ///
     /// # Errors
     /// If the directory or the peers belong to another group.
-    pub async fn check_directory(directory: &Path, peers: &[End], me: ServerId) -> Result<(), Mismatch> {
+    pub async fn check_directory(
+        directory: &Path,
+        peers: &[End],
+        me: ServerId,
+    ) -> Result<(), Mismatch> {
         // `Persister::open` reports a note that cannot be read.
         let stored = Persister::note_in(directory).and_then(|note| Record::decode(&note).ok());
         stored.map_or(Ok(()), |record| record.check_size(peers.len()))?;
@@ -282,9 +306,9 @@ impl Raft {
         let record = stored.unwrap_or(Record::new(Standing::Empty, peers.len()));
         let ask = |peer: &End| {
             let peer = RejoinClient::from(peer.client());
-            tokio::spawn(
-                async move { peer.rejoin(context::current(), Question { server: me, record }).await },
-            )
+            tokio::spawn(async move {
+                peer.rejoin(context::current(), Question { server: me, record }).await
+            })
         };
         let others = peers.iter().enumerate().filter(|(server, _)| *server != me);
         let calls: Vec<_> = others.map(|(_, peer)| ask(peer)).collect();
@@ -310,7 +334,8 @@ impl Raft {
     /// storage is not [replaceable](Persister::replaceable).
     pub async fn group_id(&self) -> u64 {
         let Some(rejoining) = &self.shared.server.rejoining else { return pending().await };
-        let founded = |record: Record| record.identity.group.filter(|_| record.standing.has_begun());
+        let founded =
+            |record: Record| record.identity.group.filter(|_| record.standing.has_begun());
         rejoining.wait_for(|recovery| founded(recovery.record())).await
     }
 
@@ -343,8 +368,13 @@ impl Raft {
         let rejoining = self.shared.server.rejoining.as_ref()?;
         let follows = rejoining.follows().await;
         match request {
-            RaftServiceRequest::RequestVote { args } if !rejoining.recovery().may_vote_for(args) => {
-                Some(RaftServiceResponse::RequestVote(RequestVoteReply { term: 0, vote_granted: false }))
+            RaftServiceRequest::RequestVote { args }
+                if !rejoining.recovery().may_vote_for(args) =>
+            {
+                Some(RaftServiceResponse::RequestVote(RequestVoteReply {
+                    term: 0,
+                    vote_granted: false,
+                }))
             }
             RaftServiceRequest::AppendEntries { .. } if !follows => {
                 let reply = AppendEntriesReply { term: 0, success: false, conflict: None };
@@ -364,7 +394,12 @@ impl RejoinService for Raft {
             Some(rejoining) => rejoining.recovery().answer(&question, core),
             None => {
                 let record = Record::new(Standing::Member, core.servers);
-                Answer { record, term: core.current_term, log_end: core.log_end(), acknowledged: None }
+                Answer {
+                    record,
+                    term: core.current_term,
+                    log_end: core.log_end(),
+                    acknowledged: None,
+                }
             }
         });
         self.shared.when_saved(answer).await

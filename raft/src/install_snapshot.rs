@@ -55,7 +55,11 @@ impl Core {
     /// Handles an InstallSnapshot request (Figure 13, receiver implementation, without chunks). If
     /// the snapshot goes beyond our commit index, it replaces the entries that it covers and is
     /// delivered to the service.
-    pub fn install_snapshot(&mut self, args: InstallSnapshotArgs, now: Time) -> InstallSnapshotReply {
+    pub fn install_snapshot(
+        &mut self,
+        args: InstallSnapshotArgs,
+        now: Time,
+    ) -> InstallSnapshotReply {
         self.observe_term(args.term, now);
         let reply = InstallSnapshotReply { term: self.current_term };
         // 1. Reject a leader from an older term.

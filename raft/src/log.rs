@@ -34,7 +34,11 @@ pub struct Log {
 
 impl Log {
     /// Rebuilds a saved log from the snapshot's last index and term, and the entries after it.
-    pub fn restore(last_included_index: Index, last_included_term: Term, entries: Vec<Entry>) -> Self {
+    pub fn restore(
+        last_included_index: Index,
+        last_included_term: Term,
+        entries: Vec<Entry>,
+    ) -> Self {
         let log = Log { last_included_index, last_included_term, entries: entries.into() };
         let terms = log.entries.iter().map(|entry| entry.term);
         debug_assert!(
@@ -114,7 +118,10 @@ impl Log {
 
     /// Appends one entry, and returns its index.
     pub fn append(&mut self, entry: Entry) -> Index {
-        debug_assert!(entry.term >= self.last_term(), "an entry of an older term cannot follow a newer one");
+        debug_assert!(
+            entry.term >= self.last_term(),
+            "an entry of an older term cannot follow a newer one"
+        );
         self.entries.push_back(entry);
         self.last_index()
     }

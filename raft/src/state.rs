@@ -100,7 +100,12 @@ pub(crate) struct Progress {
 
 impl LeaderState {
     /// Returns the state of a new leader. Every heartbeat is due immediately.
-    pub(crate) fn new(servers: usize, last_log_index: Index, commit_index: Index, now: Time) -> Self {
+    pub(crate) fn new(
+        servers: usize,
+        last_log_index: Index,
+        commit_index: Index,
+        now: Time,
+    ) -> Self {
         let progress = Progress {
             next_index: last_log_index + 1,
             match_index: 0,

@@ -56,5 +56,9 @@ pub(crate) fn restore(persister: &Persister) -> Saved {
     let entry = |record: &bytes::Bytes| -> Entry {
         ENTRY.decode(record).unwrap_or_else(|e| panic!("saved log entry: {e}"))
     };
-    Saved { head, entries: state.records.iter().map(entry).collect(), snapshot: persister.read_snapshot() }
+    Saved {
+        head,
+        entries: state.records.iter().map(entry).collect(),
+        snapshot: persister.read_snapshot(),
+    }
 }

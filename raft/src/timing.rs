@@ -12,7 +12,8 @@ pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// A server starts an election if it does not hear from a leader for a random time in this range
 /// (§5.2). This is longer than the paper's 150–300 ms because heartbeats are less frequent here,
 /// but short enough for several elections in the five seconds that the labs allow.
-pub const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(400)..Duration::from_millis(700);
+pub const ELECTION_TIMEOUT: Range<Duration> =
+    Duration::from_millis(400)..Duration::from_millis(700);
 
 /// How long the leader waits after a commit for new entries, whose request would announce the
 /// commit too. If none arrive, it sends an empty AppendEntries request.
@@ -43,9 +44,11 @@ impl LeaderState {
     /// heartbeat, or shortly after a commit that it has not been told about.
     pub(crate) fn due(&self, peer: ServerId, commit_index: Index) -> Time {
         let progress = &self.progress[peer];
-        let needs_commit_notice = progress.in_flight.is_none() && progress.commit_sent < commit_index;
+        let needs_commit_notice =
+            progress.in_flight.is_none() && progress.commit_sent < commit_index;
         let (_, committed_at) = self.last_commit;
-        let commit_due = if needs_commit_notice { committed_at + COMMIT_NOTICE_DELAY } else { Time::MAX };
+        let commit_due =
+            if needs_commit_notice { committed_at + COMMIT_NOTICE_DELAY } else { Time::MAX };
         commit_due.min(progress.heartbeat_due)
     }
 

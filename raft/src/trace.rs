@@ -42,7 +42,9 @@ pub(crate) fn tail(log: &Log) -> impl std::fmt::Display {
     let first = (log.last_included_index() + 1).max((log.last_index() + 1).saturating_sub(COUNT));
     std::fmt::from_fn(move |f| {
         let (mut text, mut digits) = (String::with_capacity(64), itoa::Buffer::new());
-        for (index, term) in (first..=log.last_index()).filter_map(|index| Some((index, log.term(index)?))) {
+        for (index, term) in
+            (first..=log.last_index()).filter_map(|index| Some((index, log.term(index)?)))
+        {
             text.push_str(if index == first { "" } else { " " });
             text.push_str(digits.format(index));
             text.push(':');
@@ -91,11 +93,15 @@ impl Events {
 
 fn report_role(core: &Core, before: Events) {
     match core.role {
-        Role::Follower if core.current_term > before.term => trace!(core, "TERM", "newer term seen"),
+        Role::Follower if core.current_term > before.term => {
+            trace!(core, "TERM", "newer term seen")
+        }
         // A candidate has lost to another server in the same term.
         Role::Follower => {}
         Role::Candidate { .. } => trace!(core, "VOTE", "candidate"),
-        Role::Leader(_) => trace!(core, "LEADER", last_log_index = core.log.last_index(), "elected"),
+        Role::Leader(_) => {
+            trace!(core, "LEADER", last_log_index = core.log.last_index(), "elected")
+        }
     }
     if before.role == "leader" {
         let vote = core.voted_for.map(|candidate| format!(", in which it votes for {candidate}"));

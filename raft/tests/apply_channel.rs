@@ -225,7 +225,9 @@ async fn send_each(sender: &ApplySender, messages: impl Iterator<Item = ApplyMsg
 
 /// Fails if this takes for ever: somebody sleeps through a wake-up.
 async fn in_time<T>(future: impl Future<Output = T>) -> T {
-    tokio::time::timeout(Duration::from_secs(20), future).await.expect("nobody wakes the other side up")
+    tokio::time::timeout(Duration::from_secs(20), future)
+        .await
+        .expect("nobody wakes the other side up")
 }
 
 /// What was taken before the close was delivered, and the sender learns it.

@@ -35,7 +35,8 @@ fn has_form<T: Serialize>(value: &T, form: &[u8]) {
 
 #[test]
 fn persisted_types_keep_their_form() {
-    let head = Head { current_term: 3, voted_for: Some(2), last_included_index: 9, last_included_term: 1 };
+    let head =
+        Head { current_term: 3, voted_for: Some(2), last_included_index: 9, last_included_term: 1 };
     has_form(&head, &[3, 1, 2, 9, 1]);
     has_form(&Head { voted_for: None, ..head }, &[3, 0, 9, 1]);
     has_form(&entry(7, b"abc"), &[7, 3, b'a', b'b', b'c']);
@@ -43,7 +44,12 @@ fn persisted_types_keep_their_form() {
 
 #[test]
 fn every_request_and_reply_survives() {
-    survives(&RequestVoteArgs { term: u64::MAX, candidate_id: 4, last_log_index: 0, last_log_term: 1 });
+    survives(&RequestVoteArgs {
+        term: u64::MAX,
+        candidate_id: 4,
+        last_log_index: 0,
+        last_log_term: 1,
+    });
     survives(&RequestVoteReply { term: 5, vote_granted: true });
     survives(&AppendEntriesArgs {
         term: 5,
@@ -68,7 +74,8 @@ fn every_request_and_reply_survives() {
 /// A request is refused where another is expected, even though their fields look alike.
 #[test]
 fn types_are_not_confused() {
-    let vote = labgob::encode(&RequestVoteReply { term: 1, vote_granted: true }).expect("it can be encoded");
+    let vote = labgob::encode(&RequestVoteReply { term: 1, vote_granted: true })
+        .expect("it can be encoded");
     assert!(labgob::decode::<InstallSnapshotReply>(&vote).is_err());
     let error = labgob::decode::<Head>(&vote).expect_err("a vote is no head").to_string();
     assert!(error.contains("Head"), "{error}");

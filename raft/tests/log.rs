@@ -87,7 +87,10 @@ fn of_terms(terms: &[Term]) -> Log {
 #[test]
 fn an_empty_log_ends_before_the_first_index() {
     let log = Log::default();
-    assert_eq!((log.last_index(), log.last_term(), log.term(0), log.term(1)), (0, 0, Some(0), None));
+    assert_eq!(
+        (log.last_index(), log.last_term(), log.term(0), log.term(1)),
+        (0, 0, Some(0), None)
+    );
     assert_eq!(log.slice(1, 10, 10), []);
 }
 
@@ -108,7 +111,10 @@ fn a_slice_is_a_run_of_entries() {
             assert!(slice.iter().eq(expected), "from {from}");
             assert!(slice.len() <= count_max);
             let bytes: usize = slice.iter().map(|entry| entry.command.len()).sum();
-            assert!(slice.len() <= 1 || bytes <= bytes_max, "{bytes} bytes are more than {bytes_max}");
+            assert!(
+                slice.len() <= 1 || bytes <= bytes_max,
+                "{bytes} bytes are more than {bytes_max}"
+            );
         }
     });
 }
@@ -122,10 +128,15 @@ fn a_slice_leaves_nothing_out() {
             let (count_max, bytes_max) = (rng.random_range(1..10), rng.random_range(0..100));
             let slice = log.slice(from, count_max, bytes_max);
             assert!(!slice.is_empty());
-            if let Some(next) = plain.entry(from + slice.len() as Index).filter(|_| slice.len() < count_max) {
+            if let Some(next) =
+                plain.entry(from + slice.len() as Index).filter(|_| slice.len() < count_max)
+            {
                 let with_next =
                     slice.iter().chain([next]).map(|entry| entry.command.len() + 1).sum::<usize>();
-                assert!(with_next > bytes_max, "the next entry fits in: {with_next} of {bytes_max} bytes");
+                assert!(
+                    with_next > bytes_max,
+                    "the next entry fits in: {with_next} of {bytes_max} bytes"
+                );
             }
             assert_eq!(log.slice(from, usize::MAX, usize::MAX).last(), plain.all.last());
         }
@@ -159,7 +170,11 @@ fn the_last_index_of_a_term_by_hand() {
         ((9, 9), 6),
     ];
     for ((index, term), expected) in cases {
-        assert_eq!(log.last_index_of_term_at_most(index, term), expected, "up to {index}, term {term}");
+        assert_eq!(
+            log.last_index_of_term_at_most(index, term),
+            expected,
+            "up to {index}, term {term}"
+        );
     }
 }
 

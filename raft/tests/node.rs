@@ -142,7 +142,10 @@ async fn nothing_leaves_before_it_is_saved() {
     let (mut state, before) = (raft.watch_state(), tasks());
     let (watching, see) = (state.clone(), seen.clone());
     persister.watch(move |_| see.lock().expect("no panic").push((*watching.borrow(), tasks())));
-    timeout(SOON, state.wait_for(|(term, _)| *term == 1)).await.expect("it is a candidate").expect("it runs");
+    timeout(SOON, state.wait_for(|(term, _)| *term == 1))
+        .await
+        .expect("it is a candidate")
+        .expect("it runs");
     assert_eq!(*seen.lock().expect("no panic"), [((0, false), before)]);
     assert!(tasks() > before, "it asks nobody for a vote, or this test shows nothing");
     raft.kill();

@@ -188,9 +188,15 @@ fn a_refused_change_changes_nothing() {
 fn a_copy_is_independent() {
     let original = filled();
     let copy = original.copy();
-    assert_eq!((copy.raft_state(), copy.read_snapshot()), (original.raft_state(), original.read_snapshot()));
+    assert_eq!(
+        (copy.raft_state(), copy.read_snapshot()),
+        (original.raft_state(), original.read_snapshot())
+    );
     original.save_state_and_snapshot(b"original", b"o");
-    assert_eq!((copy.read_raft_state(), copy.read_snapshot()), (b"headabbcccdddd".to_vec(), "snap".into()));
+    assert_eq!(
+        (copy.read_raft_state(), copy.read_snapshot()),
+        (b"headabbcccdddd".to_vec(), "snap".into())
+    );
     copy.save(change("copy", 1..1, &[]));
     assert_eq!((original.read_raft_state(), original.raft_state_size()), (b"original".to_vec(), 8));
 }
@@ -209,9 +215,14 @@ fn a_copy_has_the_same_room_and_history() {
 fn storage_can_hold_what_was_read() {
     let original = filled();
     let state = original.raft_state();
-    let found = Persister::holding(state.head, state.first, state.records.into(), original.read_snapshot());
+    let found =
+        Persister::holding(state.head, state.first, state.records.into(), original.read_snapshot());
     assert_eq!((found.raft_state(), found.read_snapshot()), (original.raft_state(), "snap".into()));
-    assert_eq!((found.raft_state_size(), found.saves()), (14, 0), "nobody has saved anything there");
+    assert_eq!(
+        (found.raft_state_size(), found.saves()),
+        (14, 0),
+        "nobody has saved anything there"
+    );
 }
 
 /// Goal: a power failure after a save finds it done, and leaves the next incarnation alone. Method: a watcher that reads what there is; saves to a copy in between.
@@ -219,13 +230,17 @@ fn storage_can_hold_what_was_read() {
 fn a_watcher_finds_each_save_done_and_none_of_a_copy() {
     let (persister, found) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));
     let (listener, heard) = (found.clone(), found.clone());
-    persister
-        .listen(move |change| listener.lock().expect("no panic").push(("listener", change.head.to_vec())));
-    persister.watch(move |storage| heard.lock().expect("no panic").push(("done", storage.read_raft_state())));
+    persister.listen(move |change| {
+        listener.lock().expect("no panic").push(("listener", change.head.to_vec()))
+    });
+    persister.watch(move |storage| {
+        heard.lock().expect("no panic").push(("done", storage.read_raft_state()))
+    });
     persister.save_raft_state(b"1");
     persister.copy().save_raft_state(b"2");
     persister.save_raft_state(b"3");
-    let expected = ["1", "3"].map(|head| ["listener", "done"].map(|when| (when, head.as_bytes().to_vec())));
+    let expected =
+        ["1", "3"].map(|head| ["listener", "done"].map(|when| (when, head.as_bytes().to_vec())));
     assert_eq!(*found.lock().expect("no panic"), expected.concat());
 }
 
@@ -275,7 +290,8 @@ impl Model {
     fn random_change(&self, rng: &mut SmallRng) -> Change {
         let first = self.records.keys().next().copied().unwrap_or(self.next);
         let start = rng.random_range(first..=self.next);
-        let end = if rng.random_ratio(1, 3) { rng.random_range(start..=self.next) } else { self.next };
+        let end =
+            if rng.random_ratio(1, 3) { rng.random_range(start..=self.next) } else { self.next };
         let keep = if rng.random_ratio(1, 10) {
             let beyond = self.next + rng.random_range(0..5);
             beyond..beyond
@@ -310,10 +326,16 @@ impl Model {
     fn agrees_with(&self, persister: &Persister) {
         let state = persister.raft_state();
         assert_eq!(state.head, self.head);
-        let stored: BTreeMap<_, _> = (state.first..).zip(state.records.iter().map(|r| r.to_vec())).collect();
+        let stored: BTreeMap<_, _> =
+            (state.first..).zip(state.records.iter().map(|r| r.to_vec())).collect();
         assert_eq!(stored, self.records);
-        assert_eq!(state.first + state.records.len() as u64, self.next, "where the next record goes");
-        let whole = [self.head.clone(), self.records.values().flatten().copied().collect()].concat();
+        assert_eq!(
+            state.first + state.records.len() as u64,
+            self.next,
+            "where the next record goes"
+        );
+        let whole =
+            [self.head.clone(), self.records.values().flatten().copied().collect()].concat();
         assert_eq!(persister.raft_state_size(), whole.len());
         assert_eq!(persister.read_raft_state(), whole);
         assert_eq!(persister.read_snapshot(), self.snapshot);

@@ -31,7 +31,9 @@ fn main() -> ExitCode {
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let place = Place::take(arguments.settings, "controller").await?;
     let peers = place.peers.iter().map(End::client).collect();
-    let server = Server::<Registry>::start(peers, place.me, place.persister.clone(), Some(LOG_BYTES_MAX));
-    let services = place.with_status(server.services().with(registry::service(&server)), server.raft())?;
+    let server =
+        Server::<Registry>::start(peers, place.me, place.persister.clone(), Some(LOG_BYTES_MAX));
+    let services =
+        place.with_status(server.services().with(registry::service(&server)), server.raft())?;
     place.serve(services, server.raft()).await
 }

@@ -36,7 +36,8 @@ pub(crate) struct Registry {
 impl Registry {
     /// A group may change its id until it joins, because it has no data before that.
     fn register(&mut self, gid: Gid, id: u64) -> Result<Config, Refusal> {
-        let has_joined = self.controller.configs().iter().any(|config| config.groups.contains_key(&gid));
+        let has_joined =
+            self.controller.configs().iter().any(|config| config.groups.contains_key(&gid));
         if has_joined && self.ids.get(&gid).is_some_and(|known| *known != id) {
             return Err(Refusal::Present(gid));
         }
@@ -113,7 +114,9 @@ mod tests {
     fn a_group_keeps_the_id_with_which_it_joined_even_after_it_has_left() {
         let mut registry = Registry::default();
         assert!(registry.register(1, 10).is_ok() && registry.register(1, 11).is_ok());
-        registry.apply(Command::Join { servers: [(1, vec!["a:1".into()])].into() }).expect("a new group");
+        registry
+            .apply(Command::Join { servers: [(1, vec!["a:1".into()])].into() })
+            .expect("a new group");
         assert!(registry.register(1, 10).is_err() && registry.register(1, 11).is_ok());
         registry.apply(Command::Leave { gids: vec![1] }).expect("it has joined");
         let (mut snapshot, mut restored) = (Vec::new(), Registry::default());

@@ -24,7 +24,8 @@ pub fn rebalance(shards: &mut [Gid; N_SHARDS], groups: &[Gid]) {
             _ => homeless.push(shard),
         }
     }
-    let mut destinations = missing.into_iter().flat_map(|(gid, room)| std::iter::repeat_n(gid, room));
+    let mut destinations =
+        missing.into_iter().flat_map(|(gid, room)| std::iter::repeat_n(gid, room));
     for shard in homeless {
         shards[shard] = destinations.next().unwrap_or(NO_GROUP);
     }

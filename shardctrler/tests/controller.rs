@@ -8,7 +8,10 @@ use shardctrler::{Command, Config, Gid, N_SHARDS, NEWEST, NO_GROUP, Refusal, Sha
 
 fn join(gids: &[Gid]) -> Command {
     Command::Join {
-        servers: gids.iter().map(|&gid| (gid, vec![format!("{gid}a"), format!("{gid}b")])).collect(),
+        servers: gids
+            .iter()
+            .map(|&gid| (gid, vec![format!("{gid}a"), format!("{gid}b")]))
+            .collect(),
     }
 }
 

@@ -43,7 +43,8 @@ fn step(ctrler: &mut ShardCtrler, command: Command) {
             assert_eq!(*last, made);
             assert_eq!(made.num, newest.num + 1, "{command:?}");
             for gid in made.shards {
-                let valid = made.groups.contains_key(&gid) || (made.groups.is_empty() && gid == NO_GROUP);
+                let valid =
+                    made.groups.contains_key(&gid) || (made.groups.is_empty() && gid == NO_GROUP);
                 assert!(valid, "{command:?} gave a shard to {gid}: {made:?}");
             }
         }

@@ -44,7 +44,10 @@ fn check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards {
         let counts = counts(&after, groups);
         assert_eq!(counts.iter().sum::<usize>(), N_SHARDS, "{before:?} to {groups:?}: {after:?}");
         let (most, least) = (counts.iter().max(), counts.iter().min());
-        assert!(most <= least.map(|least| least + 1).as_ref(), "{before:?} to {groups:?}: {after:?}");
+        assert!(
+            most <= least.map(|least| least + 1).as_ref(),
+            "{before:?} to {groups:?}: {after:?}"
+        );
     }
     assert_eq!(moved(before, &after), fewest, "{before:?} to {groups:?}: {after:?}");
     let mut again = after;
@@ -73,12 +76,20 @@ fn fewest_moves_by_listing_all(before: &Shards, groups: &[Gid]) -> usize {
 
 #[test]
 fn two_ways_to_find_the_optimum_agree() {
-    let before =
-        [[NO_GROUP; N_SHARDS], [1; N_SHARDS], [1, 1, 1, 1, 1, 1, 1, 2, 9, 0], [3, 3, 3, 3, 2, 2, 2, 2, 2, 2]];
+    let before = [
+        [NO_GROUP; N_SHARDS],
+        [1; N_SHARDS],
+        [1, 1, 1, 1, 1, 1, 1, 2, 9, 0],
+        [3, 3, 3, 3, 2, 2, 2, 2, 2, 2],
+    ];
     for before in &before {
         for groups in [&[1][..], &[1, 2], &[2, 3], &[1, 2, 3]] {
             let fewest = fewest_moves_by_listing_all(before, groups);
-            assert_eq!(fewest_moves_by_trying_all(before, groups), fewest, "{before:?} to {groups:?}");
+            assert_eq!(
+                fewest_moves_by_trying_all(before, groups),
+                fewest,
+                "{before:?} to {groups:?}"
+            );
         }
     }
 }

@@ -41,8 +41,10 @@ impl Pauses {
 
     /// The longest of these shards.
     fn longest(&self, of: impl Fn(usize) -> bool) -> Duration {
-        let longest =
-            (0..10).filter(|&shard| of(shard)).map(|shard| self.0[shard].load(Ordering::Relaxed)).max();
+        let longest = (0..10)
+            .filter(|&shard| of(shard))
+            .map(|shard| self.0[shard].load(Ordering::Relaxed))
+            .max();
         Duration::from_micros(longest.unwrap_or(0))
     }
 }
@@ -118,7 +120,8 @@ fn main() {
     if std::env::args().any(|arg| arg == "--test") {
         return;
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_time().build().expect("a runtime");
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().enable_time().build().expect("a runtime");
     runtime.block_on(async {
         measure(Latency::None).await;
         measure(Latency::Slow).await;

@@ -28,7 +28,8 @@ fn put(runtime: &Runtime, clerks: &mut Vec<Clerk>, count: u64) -> Duration {
         })
     });
     let tasks: Vec<_> = tasks.collect();
-    clerks.extend(tasks.into_iter().map(|task| runtime.block_on(task).expect("the clerk ends well")));
+    clerks
+        .extend(tasks.into_iter().map(|task| runtime.block_on(task).expect("the clerk ends well")));
     start.elapsed()
 }
 
@@ -36,7 +37,8 @@ fn throughput(c: &mut Criterion) {
     let mut bench = c.benchmark_group("sharded puts/groups");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for groups in 1..=3 {
-        let runtime = tokio::runtime::Builder::new_multi_thread().enable_time().build().expect("a runtime");
+        let runtime =
+            tokio::runtime::Builder::new_multi_thread().enable_time().build().expect("a runtime");
         let (cluster, mut clerks) = runtime.block_on(async {
             let cluster = Cluster::start(groups, Latency::None);
             for gid in 1..=groups {
@@ -50,7 +52,8 @@ fn throughput(c: &mut Criterion) {
         bench.bench_function(BenchmarkId::from_parameter(groups), |b| {
             b.iter_custom(|count| {
                 let rounds = count.div_ceil(CLERKS as u64);
-                put(&runtime, &mut clerks, rounds).mul_f64(count as f64 / (rounds * CLERKS as u64) as f64)
+                put(&runtime, &mut clerks, rounds)
+                    .mul_f64(count as f64 / (rounds * CLERKS as u64) as f64)
             });
         });
         cluster.stop();

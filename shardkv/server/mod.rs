@@ -66,8 +66,9 @@ impl AnyClerk {
         match self {
             AnyClerk::Lab3(clerk) => clerk.carry_out(command).await,
             AnyClerk::Lab4(clerk) => {
-                if let Command::Get { key } | Command::Put { key, .. } | Command::Append { key, .. } =
-                    &mut command
+                if let Command::Get { key }
+                | Command::Put { key, .. }
+                | Command::Append { key, .. } = &mut command
                 {
                     *key = kept_key(key, slot(key));
                 }
@@ -170,7 +171,9 @@ impl Store for ShardStore {
     fn keeps(&self, slot: u16) -> Option<Term> {
         let (term, is_leader) = self.server.raft().get_state();
         let is_ours = || {
-            self.server.rsm().inspect(|group| group.config().shards[shard(slot)] == self.server.shared.gid)
+            self.server
+                .rsm()
+                .inspect(|group| group.config().shards[shard(slot)] == self.server.shared.gid)
         };
         (is_leader && is_ours()).then_some(term)
     }
@@ -181,7 +184,8 @@ impl Store for ShardStore {
         for (gid, servers) in &config.groups {
             let group = servers.iter().map(|server| (server.clone(), self.directory.end(server)));
             let shards = (0..N_SHARDS).filter(|&shard| config.shards[shard] == *gid);
-            let (slots, servers) = (shards.map(slots).collect(), self.members.ask(group.collect()).await);
+            let (slots, servers) =
+                (shards.map(slots).collect(), self.members.ask(group.collect()).await);
             parts.push(Part { slots, servers });
         }
         parts
@@ -202,7 +206,10 @@ mod tests {
     fn every_slot_has_its_shard() {
         let shards: Vec<usize> = (0..SLOTS).map(|slot| key2shard(&kept_key("k", slot))).collect();
         assert!(shards.is_sorted() && shards[0] == 0 && shards.last() == Some(&9), "{shards:?}");
-        assert!((0..N_SHARDS).flat_map(slots).eq(0..SLOTS), "no slot twice, and none that nobody knows");
+        assert!(
+            (0..N_SHARDS).flat_map(slots).eq(0..SLOTS),
+            "no slot twice, and none that nobody knows"
+        );
     }
 
     /// Goal: a controller that runs for years needs no more and more memory. Method: ask for what it refuses, since

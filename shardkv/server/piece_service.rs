@@ -8,7 +8,9 @@ use tarpc::{
     server::Serve,
 };
 
-use crate::{Departure, HandOver, Refusal, ShardKvServer, directory::Server, machine::pieces::Piece, rpc};
+use crate::{
+    Departure, HandOver, Refusal, ShardKvServer, directory::Server, machine::pieces::Piece, rpc,
+};
 
 /// Gives a shard piece by piece.
 #[tarpc::service]
@@ -40,7 +42,11 @@ impl ShardPieceService for ShardKvServer {
 }
 
 /// Asks one server for a piece.
-pub(crate) async fn pull(server: Server, id: HandOver, number: u64) -> Result<Option<Bytes>, RpcError> {
+pub(crate) async fn pull(
+    server: Server,
+    id: HandOver,
+    number: u64,
+) -> Result<Option<Bytes>, RpcError> {
     let client = ShardPieceServiceClient::from(rpc::end(&server).client());
     Ok(client.piece(context::current(), id, number).await?.ok())
 }

@@ -55,7 +55,8 @@ impl Registration {
     /// If the group has joined under another id. The server should exit then.
     pub async fn register(&self, raft: &Raft) -> anyhow::Result<()> {
         let (gid, id) = (self.gid, raft.group_id().await);
-        let servers = self.controller.iter().map(|server| RegistrationServiceClient::from(server.client()));
+        let servers =
+            self.controller.iter().map(|server| RegistrationServiceClient::from(server.client()));
         let mut controller = Group::new(servers.collect());
         let ask = async |server: RegistrationServiceClient<RegistrationEnd>| {
             server.register(context::current(), gid, id).await

@@ -35,7 +35,8 @@ fn main() -> ExitCode {
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let mut place = Place::take(arguments.settings, &format!("group-{}", arguments.gid)).await?;
     let directory = Directory::new(place.party.clone());
-    let controller: Vec<End> = arguments.controller.iter().map(|address| directory.end(address)).collect();
+    let controller: Vec<End> =
+        arguments.controller.iter().map(|address| directory.end(address)).collect();
     let registration = Registration::new(arguments.gid, controller.clone());
     let server = ShardKvServer::start(shardkv::Place {
         peers: place.peers.iter().map(End::client).collect(),

@@ -77,7 +77,9 @@ impl Transfers {
     /// By which others can ask.
     pub fn service(&self) -> Service {
         let transfers = self.clone();
-        Service::new("TransferService", move |ctx, request| transfers.clone().serve().serve(ctx, request))
+        Service::new("TransferService", move |ctx, request| {
+            transfers.clone().serve().serve(ctx, request)
+        })
     }
 
     /// What is on its way now, and since when it has been seen to be.
@@ -90,7 +92,8 @@ impl Transfers {
             arrivals.chain(departures.map(|(id, _)| (*id, true))).collect::<Vec<_>>()
         });
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        let since = |transfer| (transfer, seen.get(&transfer).copied().unwrap_or_else(Instant::now));
+        let since =
+            |transfer| (transfer, seen.get(&transfer).copied().unwrap_or_else(Instant::now));
         *seen = now.into_iter().map(since).collect();
         seen.clone()
     }
@@ -126,7 +129,8 @@ impl TransferService for Transfers {
     }
 
     async fn awaits(self, _: Context, id: HandOver) -> Result<bool, Refusal> {
-        self.ask(id, |group| group.arrivals().get(&id).is_some_and(|arrival| !arrival.installed)).await
+        self.ask(id, |group| group.arrivals().get(&id).is_some_and(|arrival| !arrival.installed))
+            .await
     }
 
     async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
@@ -248,7 +252,11 @@ pub(super) mod tests {
         let other = HandOver { shard: 1, num: 2 };
         let install = Command::Install { id: other, contents: contents.clone() };
         group.server.rsm().submit(install).await.expect("it leads");
-        assert_eq!(group.clone().awaits(current(), other).await, Ok(false), "it is here, if not settled");
+        assert_eq!(
+            group.clone().awaits(current(), other).await,
+            Ok(false),
+            "it is here, if not settled"
+        );
         let known = group.clone().transfers(current()).await;
         assert!(!known.iter().any(|transfer| transfer.id == other), "it has come: {known:?}");
         let garbage = group.clone().bring(current(), arrival, "no shard".into()).await;
@@ -256,7 +264,10 @@ pub(super) mod tests {
         group.clone().bring(current(), arrival, contents.clone()).await.expect("it waits for that");
         assert_eq!(group.clone().awaits(current(), arrival).await, Ok(false));
         let is_settled = |group: &ShardKv| !group.arrivals().contains_key(&arrival);
-        assert!(group.server.rsm().inspect(is_settled), "the group that is gone would be asked for ever");
+        assert!(
+            group.server.rsm().inspect(is_settled),
+            "the group that is gone would be asked for ever"
+        );
         assert_eq!(group.clone().contents(current(), departure).await, Ok(Some(contents)));
         group.server.kill();
     }

@@ -80,7 +80,11 @@ impl Clerk {
     // lab: 4B, helper
     /// Sends the request to the shard's owner in our configuration. Returns `None` if the shard has
     /// no owner, or none of the owner's servers answers.
-    async fn ask(&mut self, shard: usize, request: &Request<Command>) -> Option<Result<String, WrongGroup>> {
+    async fn ask(
+        &mut self,
+        shard: usize,
+        request: &Request<Command>,
+    ) -> Option<Result<String, WrongGroup>> {
         let servers = self.config.servers_of(shard)?;
         if !self.groups.contains_key(servers) {
             self.groups.insert(servers.to_vec(), self.directory.group(servers));

@@ -47,7 +47,8 @@ impl Shared {
     /// replicated state, because another leader may have performed the previous one.
     async fn hand_over(self: Arc<Self>, id: HandOver, mut source: Group<Server>) -> HandOver {
         while self.leads()
-            && let Some(installed) = self.rsm.inspect(|group| Some(group.arrivals().get(&id)?.installed))
+            && let Some(installed) =
+                self.rsm.inspect(|group| Some(group.arrivals().get(&id)?.installed))
         {
             let step = if installed {
                 self.settle(id, &mut source).await

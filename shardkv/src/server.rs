@@ -42,8 +42,9 @@ impl ShardKvServer {
             killed: CancellationToken::new(),
         });
         let server = ShardKvServer { shared };
-        server
-            .until_killed(server.shared.clone().follow_configurations(shardctrler::Clerk::new(&controller)));
+        server.until_killed(
+            server.shared.clone().follow_configurations(shardctrler::Clerk::new(&controller)),
+        );
         server.until_killed(server.shared.clone().move_shards());
         server
     }
@@ -67,8 +68,9 @@ impl ShardKvServer {
     /// other servers of its group.
     pub fn services(&self) -> labrpc::Server {
         let server = self.clone();
-        let service =
-            Service::new("ShardKvService", move |ctx, request| server.clone().serve().serve(ctx, request));
+        let service = Service::new("ShardKvService", move |ctx, request| {
+            server.clone().serve().serve(ctx, request)
+        });
         let services = labrpc::Server::new().with(service).with(self.raft().service());
         #[cfg(feature = "servers")]
         let services = services.with(self.piece_service());

@@ -25,7 +25,9 @@ impl ShardKvServer {
     /// Returns whether this group is at configuration `num` and has no unfinished transfers.
     pub fn has_settled(&self, num: ConfigNum) -> bool {
         let settled = |group: &ShardKv| {
-            group.config().num == num && group.arrivals().is_empty() && group.departures().is_empty()
+            group.config().num == num
+                && group.arrivals().is_empty()
+                && group.departures().is_empty()
         };
         self.rsm().inspect(settled)
     }

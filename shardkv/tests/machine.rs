@@ -139,7 +139,11 @@ fn a_shard_of_nobody_is_kept_by_its_last_group_and_served_to_nobody() {
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
     let mut returned = a.clone();
     returned.apply(Command::Reconfigure(config(3, [A; 10])));
-    assert_eq!(get(&mut returned, KEY).as_deref(), Some("x"), "it comes back to the one that has it");
+    assert_eq!(
+        get(&mut returned, KEY).as_deref(),
+        Some("x"),
+        "it comes back to the one that has it"
+    );
     reconfigure([&mut a, &mut b], 3, B);
     install(&mut b, &a, id(3));
     assert_eq!(

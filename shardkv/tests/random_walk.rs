@@ -122,7 +122,8 @@ impl Groups {
 
     fn check_owners(&self) {
         for shard in 0..N_SHARDS {
-            let owners: Vec<_> = (0..GROUPS).filter(|&group| serves(&self.groups[group], shard)).collect();
+            let owners: Vec<_> =
+                (0..GROUPS).filter(|&group| serves(&self.groups[group], shard)).collect();
             assert!(owners.len() <= 1, "shard {shard} is served by {owners:?}");
         }
     }
@@ -142,7 +143,10 @@ impl Groups {
 
     fn check_end(&mut self) {
         for group in &self.groups {
-            assert!(group.arrivals().is_empty() && group.departures().is_empty(), "something has got stuck");
+            assert!(
+                group.arrivals().is_empty() && group.departures().is_empty(),
+                "something has got stuck"
+            );
         }
         for group in &self.groups[1..] {
             assert!(
@@ -166,5 +170,8 @@ fn nothing_is_lost_doubled_or_served_twice() {
         groups.check_end();
         appends += groups.serial;
     }
-    assert!(appends > 10 * WALKS, "only {appends} appends in {WALKS} walks: the test tests nothing");
+    assert!(
+        appends > 10 * WALKS,
+        "only {appends} appends in {WALKS} walks: the test tests nothing"
+    );
 }

@@ -19,7 +19,8 @@ impl Group {
     pub(crate) async fn start(clerks: usize) -> Group {
         let net = Network::new(1, Latency::None);
         let servers = (0..SERVERS).map(|me| start_server(&net, me)).collect();
-        let clerks = (0..clerks).map(|clerk| KvClerk::new(&ends(&net, &format!("clerk-{clerk}")))).collect();
+        let clerks =
+            (0..clerks).map(|clerk| KvClerk::new(&ends(&net, &format!("clerk-{clerk}")))).collect();
         let mut group = Group { servers, net, clerks };
         group.put(1).await;
         group

@@ -36,7 +36,9 @@ pub(super) struct OnDisk {
 impl OnDisk {
     /// `None` if storage is memory.
     pub(super) fn new(persister: &Persister) -> Option<OnDisk> {
-        persister.is_on_disk().then(|| OnDisk { persister: persister.clone(), calls: Mutex::default() })
+        persister
+            .is_on_disk()
+            .then(|| OnDisk { persister: persister.clone(), calls: Mutex::default() })
     }
 
     fn calls(&self) -> MutexGuard<'_, Calls> {
@@ -55,7 +57,8 @@ impl<S: StateMachine> Shared<S> {
         let Some((client, serial)) = S::call(&command) else {
             return self.start(command)?.1.await.unwrap_or(Err(NotLeader));
         };
-        let first = disk.calls().get(&client).filter(|(last, _)| *last == serial).map(|(_, entry)| *entry);
+        let first =
+            disk.calls().get(&client).filter(|(last, _)| *last == serial).map(|(_, entry)| *entry);
         let answer = match first.and_then(|entry| self.waiting().ask_again(entry)) {
             Some(answer) => answer,
             None => {
@@ -76,7 +79,8 @@ impl<S: StateMachine> Shared<S> {
     pub(super) async fn apply_on_disk(self: &Arc<Self>, disk: &OnDisk, receiver: ApplyReceiver) {
         let persister = &disk.persister;
         let log_bytes_max = self.replica().has_copies();
-        let log_bytes_max = log_bytes_max.map(|most| most.min(persister.bytes_max().unwrap_or(most)) as f64);
+        let log_bytes_max =
+            log_bytes_max.map(|most| most.min(persister.bytes_max().unwrap_or(most)) as f64);
         let (mut snapshot, mut used) = (None::<JoinHandle<()>>, rand::random_range(USED));
         let mut applied = 0;
         while ready_or_saved(&receiver, &mut snapshot).await {
@@ -85,7 +89,8 @@ impl<S: StateMachine> Shared<S> {
                     && snapshot.as_ref().is_none_or(JoinHandle::is_finished)
                     && let Some(copy) = self.replica().copy_if_due((most * used) as usize)
                 {
-                    snapshot = Some(tokio::spawn(self.clone().save(persister.clone(), applied, copy)));
+                    snapshot =
+                        Some(tokio::spawn(self.clone().save(persister.clone(), applied, copy)));
                     used = rand::random_range(USED);
                 }
                 let Some(message) = receiver.try_take() else { break };

@@ -57,7 +57,8 @@ impl StateMachine for Counter {
 /// snapshot is kept from being encoded; then let it go on.
 #[test]
 fn commands_are_answered_while_a_snapshot_is_made() {
-    let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
+    let runtime =
+        Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
     let (allow, allowed) = mpsc::channel();
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
@@ -95,7 +96,8 @@ fn commands_are_answered_while_a_snapshot_is_made() {
 /// is kept from being encoded, and none after them.
 #[test]
 fn what_is_applied_during_a_snapshot_goes_into_the_next() {
-    let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
+    let runtime =
+        Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
     let (allow, allowed) = mpsc::channel();
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
@@ -123,7 +125,8 @@ fn what_is_applied_during_a_snapshot_goes_into_the_next() {
 /// store.
 #[test]
 fn a_small_store_has_a_short_log() {
-    let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
+    let runtime =
+        Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
     runtime.block_on(async {
@@ -135,7 +138,9 @@ fn a_small_store_has_a_short_log() {
         for _ in 0..1000 {
             // It is full until its next snapshot is on the disk.
             while !persister.has_room(1000) {
-                let next = tokio::time::timeout(std::time::Duration::from_secs(60), saved.notified()).await;
+                let next =
+                    tokio::time::timeout(std::time::Duration::from_secs(60), saved.notified())
+                        .await;
                 next.expect("the log is never forgotten");
             }
             server.submit("x".repeat(100)).await.expect("it leads");
@@ -146,7 +151,8 @@ fn a_small_store_has_a_short_log() {
 }
 
 async fn leader(persister: &Persister) -> Rsm<Counter> {
-    leader_of(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) }).await
+    leader_of(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) })
+        .await
 }
 
 async fn leader_of<S: StateMachine>(persister: &Persister, machine: S) -> Rsm<S> {
@@ -154,7 +160,11 @@ async fn leader_of<S: StateMachine>(persister: &Persister, machine: S) -> Rsm<S>
 }
 
 /// The leader of a group of one.
-async fn leader_with<S: StateMachine>(persister: &Persister, bytes_max: Option<usize>, machine: S) -> Rsm<S> {
+async fn leader_with<S: StateMachine>(
+    persister: &Persister,
+    bytes_max: Option<usize>,
+    machine: S,
+) -> Rsm<S> {
     let end = Network::new(1, Latency::None).make_end("me").client();
     let server = Rsm::make(vec![end], 0, persister.clone(), bytes_max, machine);
     let mut state = server.raft().watch_state();
@@ -197,7 +207,9 @@ async fn a_read_waits_until_its_index_is_applied() {
     }
     server.shared.applied.send_replace(1);
     let mut read = pin!(server.read(|counter| counter.count));
-    timeout(Duration::from_secs(1), &mut read).await.expect_err("entry 2 is committed, and not applied yet");
+    timeout(Duration::from_secs(1), &mut read)
+        .await
+        .expect_err("entry 2 is committed, and not applied yet");
     server.shared.applied.send_replace(2);
     assert_eq!(read.await, Some(2));
     server.kill();
@@ -333,7 +345,10 @@ async fn what_comes_in_a_snapshot_takes_room() {
     let persister = Persister::new().limited(100);
     let server = leader_of(&persister, ExactlyOnce::new(Kv::default())).await;
     let (mut other, mut snapshot) = (ExactlyOnce::new(Kv::default()), Vec::new());
-    other.apply(Request { command: Command::Put { key: "k".into(), value: "v".repeat(80) }, ..append() });
+    other.apply(Request {
+        command: Command::Put { key: "k".into(), value: "v".repeat(80) },
+        ..append()
+    });
     other.snapshot(&mut snapshot);
     assert!(persister.has_room(50));
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot: snapshot.into() });

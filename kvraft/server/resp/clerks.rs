@@ -110,13 +110,19 @@ impl<C: Send + 'static> Clerks<C> {
                 clerks.free(false).push(clerk);
             });
         } else {
-            self.free(here.is_some_and(|(slot, since, _)| store.keeps(slot) == Some(since))).push(clerk);
+            self.free(here.is_some_and(|(slot, since, _)| store.keeps(slot) == Some(since)))
+                .push(clerk);
         }
         let mut rest = output.as_str();
         Ok(work(output.len(), || iter::from_fn(|| Answer::read(&mut rest)).collect()))
     }
 
-    async fn settle<S: Store<Clerk = C>>(self: Arc<Self>, part: usize, mut clerk: C, nothing: Steps) {
+    async fn settle<S: Store<Clerk = C>>(
+        self: Arc<Self>,
+        part: usize,
+        mut clerk: C,
+        nothing: Steps,
+    ) {
         let turn = self.settling.acquire().await;
         S::submit(&mut clerk, Command::Steps(nothing)).await;
         drop(turn);
@@ -193,7 +199,8 @@ mod tests {
         command: Command,
     ) -> Result<i64, String> {
         let end = Instant::now() + Duration::from_secs(1);
-        match clerks.carry_out(store, way, command, end).await.map(|mut answers| answers.remove(0)) {
+        match clerks.carry_out(store, way, command, end).await.map(|mut answers| answers.remove(0))
+        {
             Ok(Answer::Number(number)) => Ok(number),
             Err(Answer::Error(refusal)) => Err(refusal),
             other => panic!("{other:?}"),
@@ -213,14 +220,18 @@ mod tests {
         store.go_on.notify_one();
         assert_eq!(ask(0, "k").await, Ok(0), "its clerk is free again");
         let nothing = Command::Steps(Steps::nothing("wait"));
-        assert_eq!(*store.done.lock().expect("no panic"), [(1, write("k")), (0, nothing), (0, write("k"))]);
+        assert_eq!(
+            *store.done.lock().expect("no panic"),
+            [(1, write("k")), (0, nothing), (0, write("k"))]
+        );
     }
 
     /// Goal: what changes nothing is never uncertain.
     #[tokio::test(start_paused = true)]
     async fn a_read_without_an_answer_is_over() {
         let (store, clerks) = (Numbers::default(), Arc::default());
-        let read = Command::Steps(Steps { place: "wait".into(), steps: vec![Step::Get("wait".into())] });
+        let read =
+            Command::Steps(Steps { place: "wait".into(), steps: vec![Step::Get("wait".into())] });
         assert_eq!(carry_out(&store, &clerks, (0, None), read).await, Err(NOT_DONE.into()));
         assert_eq!(carry_out(&store, &clerks, (0, None), write("k")).await, Ok(0));
     }

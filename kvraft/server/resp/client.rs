@@ -80,7 +80,8 @@ impl Client {
             }
             Ok(Asked::Said(answer)) => Ok(Task::Say(answer)),
             Ok(Asked::Survey(_)) if self.transaction.is_some() => {
-                Err("ERR a transaction is about the keys that it names: this cannot be in one".into())
+                Err("ERR a transaction is about the keys that it names: this cannot be in one"
+                    .into())
             }
             Ok(Asked::Survey(survey)) => Ok(Task::Survey(survey)),
             Err(refusal) => Err(refusal),
@@ -131,13 +132,15 @@ impl Client {
             }
             "exec" | "discard" => {
                 let transaction = self.transaction.take();
-                let transaction =
-                    transaction.ok_or_else(|| format!("ERR {} without MULTI", name.to_uppercase()))?;
+                let transaction = transaction
+                    .ok_or_else(|| format!("ERR {} without MULTI", name.to_uppercase()))?;
                 if name == "discard" {
                     return Ok(Task::Say(Answer::OK));
                 }
                 if transaction.is_refused {
-                    return Err("EXECABORT Transaction discarded because of previous errors.".into());
+                    return Err(
+                        "EXECABORT Transaction discarded because of previous errors.".into()
+                    );
                 }
                 Ok(Task::Transaction(transaction.parts))
             }
@@ -166,7 +169,9 @@ impl Client {
                 self.name = checked(name)?;
                 Ok(Answer::OK)
             }
-            ("getname", []) => Ok(Answer::maybe(Some(self.name.clone()).filter(|name| !name.is_empty()))),
+            ("getname", []) => {
+                Ok(Answer::maybe(Some(self.name.clone()).filter(|name| !name.is_empty())))
+            }
             ("id", []) => Ok(Answer::Number(self.id)),
             _ => Err("ERR of CLIENT there are SETINFO, SETNAME, GETNAME and ID here".into()),
         }
@@ -189,9 +194,14 @@ impl Client {
         }
         match rest {
             [] => {}
-            [option, given] if option.eq_ignore_ascii_case("setname") => name = Some(checked(given)?),
+            [option, given] if option.eq_ignore_ascii_case("setname") => {
+                name = Some(checked(given)?)
+            }
             [option, ..] if option.eq_ignore_ascii_case("auth") => {
-                return Err("ERR there are no passwords here: who may come in is said by certificates".into());
+                return Err(
+                    "ERR there are no passwords here: who may come in is said by certificates"
+                        .into(),
+                );
             }
             _ => return Err("ERR syntax error in HELLO".into()),
         }
@@ -256,8 +266,9 @@ mod tests {
     fn a_transaction_is_no_larger_than_a_command() {
         let client = &mut Client::new();
         hears(client, "MULTI", "OK");
-        let append =
-            || Part::Data(Step::Append("k".into(), "x".repeat(COMMAND_BYTES_MAX / 2)), Wording::Whole);
+        let append = || {
+            Part::Data(Step::Append("k".into(), "x".repeat(COMMAND_BYTES_MAX / 2)), Wording::Whole)
+        };
         assert_eq!(client.keep(append()), Answer::Word("QUEUED"));
         assert_eq!(client.keep(append()), Answer::Error(TRANSACTION_TOO_LARGE.into()));
         hears(client, "EXEC", "EXECABORT");

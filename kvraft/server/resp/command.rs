@@ -76,7 +76,9 @@ impl Wording {
 /// # Errors
 /// What is wrong with it, as Redis would begin: `ERR …`.
 pub(super) fn understood(words: &[Bytes]) -> Result<Asked, String> {
-    let Some((name, arguments)) = words.split_first() else { return Err("ERR an empty command".into()) };
+    let Some((name, arguments)) = words.split_first() else {
+        return Err("ERR an empty command".into());
+    };
     let name = text::from_bytes(name).to_ascii_lowercase();
     let known = table::find(&name).ok_or_else(|| unknown(&name))?;
     if !known.takes(words.len()) {
@@ -84,15 +86,17 @@ pub(super) fn understood(words: &[Bytes]) -> Result<Asked, String> {
     }
     let text = |word: &Bytes| text::from_bytes(word);
     match (known.name, arguments) {
-        ("client" | "discard" | "exec" | "hello" | "multi" | "quit" | "readonly" | "readwrite", _) => {
-            Ok(Asked::Talk(known.name, arguments.iter().map(text).collect()))
-        }
+        (
+            "client" | "discard" | "exec" | "hello" | "multi" | "quit" | "readonly" | "readwrite",
+            _,
+        ) => Ok(Asked::Talk(known.name, arguments.iter().map(text).collect())),
         ("command", _) => table::asked(arguments).map(Asked::Said),
         ("config", [get, patterns @ ..]) if get.eq_ignore_ascii_case(b"get") => {
             Ok(Asked::Said(config(patterns)))
         }
         ("config", _) => {
-            Err("ERR of CONFIG there is only GET here: a server gets its settings when it starts".into())
+            Err("ERR of CONFIG there is only GET here: a server gets its settings when it starts"
+                .into())
         }
         ("echo", [word]) | ("ping", [word]) => Ok(Asked::Said(Answer::Text(text(word)))),
         ("ping", []) => Ok(Asked::Said(Answer::Word("PONG"))),
@@ -108,7 +112,9 @@ pub(super) fn understood(words: &[Bytes]) -> Result<Asked, String> {
         ("cluster", [part, key]) if part.eq_ignore_ascii_case(b"keyslot") => {
             Ok(Asked::Said(Answer::Number(map::slot(&text(key)).into())))
         }
-        ("cluster", [part, ..]) => Ok(Asked::Survey(Survey::Cluster(text(part).to_ascii_lowercase()))),
+        ("cluster", [part, ..]) => {
+            Ok(Asked::Survey(Survey::Cluster(text(part).to_ascii_lowercase())))
+        }
         (name, _) => data(name, arguments).map(|(step, wording)| Asked::Data(step, wording)),
     }
 }
@@ -140,7 +146,11 @@ fn data(name: &str, arguments: &[Bytes]) -> Result<(Step, Wording), String> {
         }
         ("mset", _) => {
             let (pairs, []) = arguments.as_chunks() else { return Err(wrong_number(name)) };
-            replace(pairs.iter().map(|[key, value]| (text(key), text(value))).collect(), Only::Always, false)
+            replace(
+                pairs.iter().map(|[key, value]| (text(key), text(value))).collect(),
+                Only::Always,
+                false,
+            )
         }
         ("append", [key, value]) => Step::Append(text(key), text(value)),
         ("incr", [key]) => Step::Add(text(key), 1),
@@ -174,7 +184,9 @@ fn set(key: String, value: String, options: &[Bytes]) -> Result<(Step, Wording),
             (b"XX", Only::Always | Only::Present) => only = Only::Present,
             (b"GET", _) => give_old = true,
             (b"KEEPTTL", _) => {}
-            (b"EX" | b"PX" | b"EXAT" | b"PXAT", _) => return Err(format!("ERR {NO_EXPIRY}; {PAGE}")),
+            (b"EX" | b"PX" | b"EXAT" | b"PXAT", _) => {
+                return Err(format!("ERR {NO_EXPIRY}; {PAGE}"));
+            }
             _ => return Err("ERR syntax error: SET takes NX or XX, and GET".into()),
         }
     }
@@ -187,8 +199,10 @@ fn number(word: &Bytes) -> Result<i64, String> {
 
 /// `SCAN`: each call gives as many keys as it likes, so `COUNT` need not be heeded.
 fn scan(cursor: &Bytes, options: &[Bytes]) -> Result<Asked, String> {
-    let cursor =
-        str::from_utf8(cursor).ok().and_then(|word| word.parse().ok()).ok_or("ERR invalid cursor")?;
+    let cursor = str::from_utf8(cursor)
+        .ok()
+        .and_then(|word| word.parse().ok())
+        .ok_or("ERR invalid cursor")?;
     let (options, []) = options.as_chunks() else { return Err("ERR syntax error".into()) };
     let (mut pattern, mut are_there) = (Bytes::from_static(b"*"), true);
     for [name, value] in options {
@@ -222,7 +236,12 @@ mod tests {
     use crate::{program::steps::Steps, values::Values};
 
     fn asked(line: &str) -> Result<Asked, String> {
-        understood(&line.split(' ').map(|word| Bytes::copy_from_slice(word.as_bytes())).collect::<Vec<_>>())
+        understood(
+            &line
+                .split(' ')
+                .map(|word| Bytes::copy_from_slice(word.as_bytes()))
+                .collect::<Vec<_>>(),
+        )
     }
 
     #[test]
@@ -233,9 +252,11 @@ mod tests {
         let set = |only, give_old| step(replace(vec![("k".into(), "v".into())], only, give_old));
         assert_eq!(asked("SET k v"), set(Only::Always, false));
         assert_eq!(asked("SET k v get nx keepttl"), set(Only::New, true));
-        for (line, answer) in
-            [("PING", Answer::Word("PONG")), ("PING a", Answer::text("a")), ("SELECT 0", Answer::OK)]
-        {
+        for (line, answer) in [
+            ("PING", Answer::Word("PONG")),
+            ("PING a", Answer::text("a")),
+            ("SELECT 0", Answer::OK),
+        ] {
             assert_eq!(asked(line), Ok(Asked::Said(answer)));
         }
         assert_eq!(asked("cluster KEYSLOT {a}b"), asked("CLUSTER keyslot a"));
@@ -250,13 +271,17 @@ mod tests {
     fn commands_do_what_those_of_redis_do() {
         let values = &mut Values::default();
         let mut answer = |line: &str| {
-            let Ok(Asked::Data(step, wording)) = asked(line) else { panic!("{line} is about data") };
+            let Ok(Asked::Data(step, wording)) = asked(line) else {
+                panic!("{line} is about data")
+            };
             let answer = Steps { place: String::new(), steps: vec![step] }.carry_out(values);
             wording.of(Answer::read(&mut answer.as_str()).expect("an answer"))
         };
         let (number, text) = (Answer::Number, |text: &str| Answer::text(text));
         let list = |answers: &[Option<&str>]| {
-            Answer::List(answers.iter().map(|answer| Answer::maybe(answer.map(str::to_owned))).collect())
+            Answer::List(
+                answers.iter().map(|answer| Answer::maybe(answer.map(str::to_owned))).collect(),
+            )
         };
         for (line, expected) in [
             ("SET n 10", Answer::OK),
@@ -319,7 +344,10 @@ mod tests {
             (Wording::Kind, Answer::Word("none"), Answer::Word("string")),
             (Wording::Zero, Answer::Number(0), Answer::Number(0)),
         ] {
-            assert_eq!((wording.of(Answer::Number(0)), wording.of(Answer::Number(1))), (none, some));
+            assert_eq!(
+                (wording.of(Answer::Number(0)), wording.of(Answer::Number(1))),
+                (none, some)
+            );
         }
         assert_eq!(Wording::Flag.of(Answer::OK), Answer::Number(1));
         assert_eq!(Wording::Flag.of(Answer::Nothing), Answer::Number(0));

@@ -73,8 +73,9 @@ impl<S: Store> Door<S> {
                 Ok(Some((words, since))) if !client.is_gone => {
                     let bytes = words.iter().map(|word| word.len() + size_of::<Bytes>()).sum();
                     let is_pipelined = !under_way.slots.is_empty();
-                    let (slots, reply) =
-                        work(bytes, || self.begin((&mut client, &turns), &words, since, is_pipelined));
+                    let (slots, reply) = work(bytes, || {
+                        self.begin((&mut client, &turns), &words, since, is_pipelined)
+                    });
                     under_way.add(&mut ear, slots, (reply, client.version)).await?;
                 }
                 // More may have come by then.
@@ -143,9 +144,11 @@ impl<'a, S: Store> UnderWay<'a, S> {
         self.wait(ear).await;
         let mut has_retried = false;
         for (mut reply, version, retry) in mem::take(&mut self.replies) {
-            let is_postponed = Pin::new(&mut reply).output_mut().is_some_and(|answer| answer.is_postponed());
+            let is_postponed =
+                Pin::new(&mut reply).output_mut().is_some_and(|answer| answer.is_postponed());
             // A later read is repeated too, so that it does not return an older value than the retry.
-            if let Some(retry) = retry.filter(|retry| is_postponed || has_retried && retry.is_read) {
+            if let Some(retry) = retry.filter(|retry| is_postponed || has_retried && retry.is_read)
+            {
                 has_retried = true;
                 self.send(ear).await?;
                 reply = maybe_done(retry.command);

@@ -125,7 +125,9 @@ impl<S: Store> Door<S> {
         let asked = (since, client.reads_anywhere);
         match task {
             Task::Say(answer) => (Vec::new(), Reply::Ready(answer)),
-            Task::Survey(survey) => (Vec::new(), Reply::Alone(Box::pin(self.survey(survey, since)))),
+            Task::Survey(survey) => {
+                (Vec::new(), Reply::Alone(Box::pin(self.survey(survey, since))))
+            }
             Task::Data(mut step, wording) if client.is_in_transaction() => {
                 let reply = match self.way(slice::from_mut(&mut step), asked) {
                     Ok(_) => Reply::Ready(client.keep(Part::Data(step, wording))),
@@ -176,10 +178,11 @@ impl<S: Store> Door<S> {
         if !is_pipelined || !is_read && steps.iter().all(|step| step.values_returned() == 0) {
             return self.begin_steps(steps, asked, turns, false, worded);
         }
-        let (mut slots, first) = match self.begin_steps(steps.clone(), asked, turns, true, worded.clone()) {
-            (slots, Reply::Pending(first)) => (slots, first),
-            answered => return answered,
-        };
+        let (mut slots, first) =
+            match self.begin_steps(steps.clone(), asked, turns, true, worded.clone()) {
+                (slots, Reply::Pending(first)) => (slots, first),
+                answered => return answered,
+            };
         if !is_read {
             // Later commands for these slots must wait, or they could overtake the retry.
             slots.iter_mut().for_each(|(_, here)| *here = None);
@@ -187,7 +190,9 @@ impl<S: Store> Door<S> {
         let command = Box::pin(async move {
             match self.begin_steps(steps, (Instant::now(), asked.1), turns, false, worded).1 {
                 Reply::Ready(answer) => answer,
-                Reply::Pending(answer) | Reply::Alone(answer) | Reply::Pipelined(answer, _) => answer.await,
+                Reply::Pending(answer) | Reply::Alone(answer) | Reply::Pipelined(answer, _) => {
+                    answer.await
+                }
             }
         });
         (slots, Reply::Pipelined(first, Retry { command, is_read }))
@@ -224,7 +229,11 @@ impl<S: Store> Door<S> {
         for key in steps.iter_mut().flat_map(Step::keys) {
             *key = self.store.key(mem::take(key), slot);
         }
-        let place = steps.iter_mut().flat_map(Step::keys).next().map_or_else(String::new, |key| key.clone());
+        let place = steps
+            .iter_mut()
+            .flat_map(Step::keys)
+            .next()
+            .map_or_else(String::new, |key| key.clone());
         if is_pipelined || !is_read {
             steps.insert(0, Step::Limits { is_pipelined });
         }
@@ -241,7 +250,9 @@ impl<S: Store> Door<S> {
             }
             let here = since.map(|since| (slot, since, turns));
             match self.clerks.carry_out(&self.store, (S::part(slot), here), command, end).await {
-                Ok(answers) if answers.first().is_some_and(Answer::is_postponed) => Answer::postponed(),
+                Ok(answers) if answers.first().is_some_and(Answer::is_postponed) => {
+                    Answer::postponed()
+                }
                 Ok(answers) => worded(answers.into_iter()),
                 Err(refusal) => refusal,
             }
@@ -253,8 +264,13 @@ impl<S: Store> Door<S> {
     ///
     /// # Errors
     /// What the client hears if it does not.
-    fn way(&self, steps: &mut [Step], (asked, reads_anywhere): (Instant, bool)) -> Result<Way, Reply<'_>> {
-        let slots: Vec<u16> = steps.iter_mut().flat_map(Step::keys).map(|key| map::slot(key)).collect();
+    fn way(
+        &self,
+        steps: &mut [Step],
+        (asked, reads_anywhere): (Instant, bool),
+    ) -> Result<Way, Reply<'_>> {
+        let slots: Vec<u16> =
+            steps.iter_mut().flat_map(Step::keys).map(|key| map::slot(key)).collect();
         let first = slots[0];
         if S::IS_DIVIDED && slots.iter().any(|slot| *slot != first) {
             let words = "CROSSSLOT Keys in request don't hash to the same slot";

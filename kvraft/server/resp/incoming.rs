@@ -30,7 +30,13 @@ pub(super) struct Incoming<R> {
 
 impl<R: AsyncRead + Unpin> Incoming<R> {
     pub(super) fn new(reader: R) -> Self {
-        Incoming { reader, input: Input::default(), come: 0, times: VecDeque::new(), is_over: false }
+        Incoming {
+            reader,
+            input: Input::default(),
+            come: 0,
+            times: VecDeque::new(),
+            is_over: false,
+        }
     }
 
     /// Takes the next command that has come whole, and when that was.
@@ -43,7 +49,8 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
         while self.times.front().is_some_and(|(end, _)| words.is_none() || *end < taken) {
             self.times.pop_front();
         }
-        Ok(words.map(|words| (words, self.times.front().map_or_else(Instant::now, |(_, time)| *time))))
+        Ok(words
+            .map(|words| (words, self.times.front().map_or_else(Instant::now, |(_, time)| *time))))
     }
 
     /// Waits for more. `false`: there will be nothing.
@@ -80,7 +87,8 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
     /// that is closed.
     pub(super) async fn farewell(mut self, longest: Duration) {
         let mut rest = vec![0; 1 << 16];
-        let listen = async { while self.reader.read(&mut rest).await.is_ok_and(|count| count > 0) {} };
+        let listen =
+            async { while self.reader.read(&mut rest).await.is_ok_and(|count| count > 0) {} };
         // It has had its chance either way.
         tokio::time::timeout(longest, listen).await.ok();
     }

@@ -150,7 +150,8 @@ fn master(part: &Part) -> Option<&ServerStatus> {
 /// The master first.
 fn in_order(part: &Part) -> impl Iterator<Item = &ServerStatus> {
     let master = master(part);
-    let is_master = move |server: &&ServerStatus| master.is_some_and(|master| master.name == server.name);
+    let is_master =
+        move |server: &&ServerStatus| master.is_some_and(|master| master.name == server.name);
     master.into_iter().chain(part.servers.iter().filter(move |server| !is_master(server)))
 }
 
@@ -209,12 +210,18 @@ mod tests {
         else {
             panic!("it is text")
         };
-        assert!(answer.contains("b 10.0.0.7:6379@6379 master - 0 0 3 disconnected 0-99\n"), "{answer}");
+        assert!(
+            answer.contains("b 10.0.0.7:6379@6379 master - 0 0 3 disconnected 0-99\n"),
+            "{answer}"
+        );
         let part = part([("a", "follower"), ("b", "leader"), ("c", SILENT)]);
         let answer = format!("{:?}", slots(std::slice::from_ref(&part)));
         let names: Vec<_> =
             ["b", "a", "c"].iter().filter_map(|name| answer.find(&format!("{name:?}"))).collect();
-        assert!(names.len() == 3 && names.is_sorted(), "the first one is taken for the leader: {answer}");
+        assert!(
+            names.len() == 3 && names.is_sorted(),
+            "the first one is taken for the leader: {answer}"
+        );
         let Answer::Text(answer) = nodes(&[part], "a") else { panic!("it is text") };
         let lines = [
             "a 10.0.0.7:6379@6379 myself,slave b 0 0 3 connected",

@@ -39,7 +39,10 @@ pub(super) fn write(answer: &Answer, version: Version, out: &mut BytesMut) {
         Answer::Map(facts) => {
             let (kind, count) = if version == Version::Three { ('%', 1) } else { ('*', 2) };
             line(kind, &(facts.len() * count));
-            facts.iter().flat_map(|(name, fact)| [name, fact]).for_each(|part| write(part, version, out));
+            facts
+                .iter()
+                .flat_map(|(name, fact)| [name, fact])
+                .for_each(|part| write(part, version, out));
         }
     }
 }
@@ -58,7 +61,8 @@ mod tests {
 
     #[test]
     fn each_version_has_its_words() {
-        let said = Answer::map([("ü", Answer::Nothing), ("n", Answer::List(vec![Answer::Number(-1)]))]);
+        let said =
+            Answer::map([("ü", Answer::Nothing), ("n", Answer::List(vec![Answer::Number(-1)]))]);
         for (version, expected) in [
             (Version::Two, "*4\r\n$1\r\n\u{fc}\r\n$-1\r\n$1\r\nn\r\n*1\r\n:-1\r\n"),
             (Version::Three, "%2\r\n$1\r\n\u{fc}\r\n_\r\n$1\r\nn\r\n*1\r\n:-1\r\n"),

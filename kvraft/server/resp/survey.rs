@@ -63,7 +63,8 @@ impl<S: Store> Door<S> {
             wanted.is_empty() || wanted.iter().any(is_it)
         };
         let answer = sections.iter().filter(|(name, _)| is_wanted(name));
-        let answer: Vec<String> = answer.map(|(name, facts)| format!("# {name}\r\n{facts}")).collect();
+        let answer: Vec<String> =
+            answer.map(|(name, facts)| format!("# {name}\r\n{facts}")).collect();
         Answer::Text(answer.join("\r\n"))
     }
 
@@ -88,7 +89,12 @@ impl<S: Store> Door<S> {
         try_join_all(places.map(|place| self.look(place, step.clone(), end))).await
     }
 
-    async fn look(&self, (part, place): (usize, String), step: Step, end: Instant) -> Result<Answer, Answer> {
+    async fn look(
+        &self,
+        (part, place): (usize, String),
+        step: Step,
+        end: Instant,
+    ) -> Result<Answer, Answer> {
         let command = Command::Steps(Steps { place, steps: vec![step] });
         let answers = self.clerks.carry_out(&self.store, (part, None), command, end).await?;
         Ok(answers.into_iter().next().unwrap_or(Answer::Nothing))
@@ -97,7 +103,12 @@ impl<S: Store> Door<S> {
     /// Whether there is no room for so many bytes more with those who keep `place`. They are asked: this server may
     /// not know yet of what was deleted, or written. Of the room of other groups it knows nothing. `None` if nobody
     /// answers.
-    pub(super) async fn is_full(&self, place: &str, new_bytes: usize, end: Instant) -> Option<bool> {
+    pub(super) async fn is_full(
+        &self,
+        place: &str,
+        new_bytes: usize,
+        end: Instant,
+    ) -> Option<bool> {
         self.written.store(new_bytes, Ordering::Relaxed);
         let Some(most) = self.informant.persister.bytes_max() else { return Some(false) };
         if !self.store.places().iter().flatten().any(|ours| place.starts_with(ours)) {
@@ -129,8 +140,11 @@ impl<S: Store> Door<S> {
         let places = self.store.places();
         let (first, slot) = ((cursor >> SLOT_BITS) as usize, cursor as u16);
         // A part that has gone to another group since is passed over.
-        let here =
-            places.into_iter().enumerate().skip(first).find_map(|(number, place)| Some((number, place?)));
+        let here = places
+            .into_iter()
+            .enumerate()
+            .skip(first)
+            .find_map(|(number, place)| Some((number, place?)));
         let Some((number, place)) = here else { return Ok(page(0, Vec::new())) };
         let step = Step::Scan(if number == first { slot } else { 0 });
         let mut keys = match self.look((number, place), step, end).await? {
@@ -201,7 +215,9 @@ mod tests {
             if *is_silent {
                 std::future::pending::<()>().await;
             }
-            let Command::Steps(Steps { place, steps }) = command else { panic!("a door sends steps") };
+            let Command::Steps(Steps { place, steps }) = command else {
+                panic!("a door sends steps")
+            };
             let answer = match (&*place, &steps[0]) {
                 ("a", Step::Scan(0)) => {
                     Answer::List(vec![Answer::Number(5), Answer::text("ak"), Answer::text("ax")])
@@ -250,7 +266,8 @@ mod tests {
     async fn a_scan_goes_through_all_parts() {
         let (door, mut cursor) = (door(0), 0);
         for keys in [vec![Answer::text("k")], Vec::new(), Vec::new(), Vec::new()] {
-            let Answer::List(answer) = door.survey(Survey::Scan(cursor, "k*".into()), Instant::now()).await
+            let Answer::List(answer) =
+                door.survey(Survey::Scan(cursor, "k*".into()), Instant::now()).await
             else {
                 panic!("a list")
             };
@@ -324,7 +341,11 @@ mod tests {
             client.read_u8().await.expect("an answer");
             while client.read_u8().await.expect("an answer") != b'\n' {}
             let steps = door.store.asked.lock().expect("no panic");
-            assert_eq!(steps.iter().filter(|(_, step)| *step == Step::Bytes).count(), asked, "{key}");
+            assert_eq!(
+                steps.iter().filter(|(_, step)| *step == Step::Bytes).count(),
+                asked,
+                "{key}"
+            );
         }
     }
 }

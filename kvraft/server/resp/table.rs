@@ -61,7 +61,12 @@ pub(super) const COMMANDS: &[Known] = &[
     known(("del", -2), (All, Write), "generic", "Deletes keys"),
     known(("discard", 1), (No, Other), "transactions", "Forgets what has come since MULTI"),
     known(("echo", 2), (No, Other), "connection", "Says the same"),
-    known(("exec", 1), (No, Other), "transactions", "Carries out at one time what has come since MULTI"),
+    known(
+        ("exec", 1),
+        (No, Other),
+        "transactions",
+        "Carries out at one time what has come since MULTI",
+    ),
     known(("exists", -2), (All, Read), "generic", "How many of these keys there are"),
     known(("get", 2), (One, Read), "string", "The value of a key"),
     known(("getdel", 2), (One, Write), "string", "Deletes a key, and gives its value"),
@@ -152,7 +157,10 @@ pub(super) fn asked(words: &[Bytes]) -> Result<Answer, String> {
         "info" => {
             let named: Vec<_> = if words.is_empty() { all() } else { named };
             Answer::List(
-                named.into_iter().map(|known| known.map_or(Answer::Nothing, Known::described)).collect(),
+                named
+                    .into_iter()
+                    .map(|known| known.map_or(Answer::Nothing, Known::described))
+                    .collect(),
             )
         }
         "docs" => {
@@ -161,7 +169,9 @@ pub(super) fn asked(words: &[Bytes]) -> Result<Answer, String> {
         }
         "getkeys" => return keys(named.first().copied().flatten(), words),
         part => {
-            return Err(format!("ERR of COMMAND there are COUNT, INFO, DOCS and GETKEYS here, not {part}"));
+            return Err(format!(
+                "ERR of COMMAND there are COUNT, INFO, DOCS and GETKEYS here, not {part}"
+            ));
         }
     })
 }
@@ -185,13 +195,17 @@ mod tests {
 
     fn command(line: &str) -> Result<Answer, String> {
         asked(
-            &line.split_whitespace().map(|word| Bytes::copy_from_slice(word.as_bytes())).collect::<Vec<_>>(),
+            &line
+                .split_whitespace()
+                .map(|word| Bytes::copy_from_slice(word.as_bytes()))
+                .collect::<Vec<_>>(),
         )
     }
 
     #[test]
     fn keys_are_found_where_they_stand() {
-        let keys = |keys: &[&str]| Ok(Answer::List(keys.iter().map(|key| Answer::text(*key)).collect()));
+        let keys =
+            |keys: &[&str]| Ok(Answer::List(keys.iter().map(|key| Answer::text(*key)).collect()));
         assert_eq!(command("getkeys SET k v NX"), keys(&["k"]));
         assert_eq!(command("getkeys mset a 1 b 2"), keys(&["a", "b"]));
         assert_eq!(command("getkeys del a b c"), keys(&["a", "b", "c"]));

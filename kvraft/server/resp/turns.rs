@@ -28,8 +28,10 @@ impl Turns {
     pub(super) async fn come(&self) {
         self.is_waiting.notify_one();
         // `wait_for` polls all commands as soon as one is done.
-        poll_fn(|_| if self.is_first.load(Ordering::Relaxed) { Poll::Ready(()) } else { Poll::Pending })
-            .await;
+        poll_fn(|_| {
+            if self.is_first.load(Ordering::Relaxed) { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
     }
 
     /// Waits for commands that are under way in this order.

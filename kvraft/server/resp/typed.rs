@@ -79,8 +79,9 @@ mod tests {
             (r#""abc"def"#, None),
             ("'abc", None),
         ] {
-            let expected: Option<Vec<Bytes>> =
-                expected.map(|words| words.iter().map(|word| Bytes::from_static(word.as_bytes())).collect());
+            let expected: Option<Vec<Bytes>> = expected.map(|words| {
+                words.iter().map(|word| Bytes::from_static(word.as_bytes())).collect()
+            });
             assert_eq!(words(line.as_bytes()), expected, "{line}");
         }
     }

@@ -45,7 +45,8 @@ impl Input {
                 let words = typed::words(&line);
                 return words.map(Some).ok_or_else(|| problem("unbalanced quotes in request"));
             }
-            let count = text::number(&line[1..]).ok_or_else(|| problem("invalid multibulk length"))?;
+            let count =
+                text::number(&line[1..]).ok_or_else(|| problem("invalid multibulk length"))?;
             self.missing = count.try_into().unwrap_or(0);
             self.size = line.len();
         }
@@ -144,7 +145,10 @@ mod tests {
             [&[b"GET", b"\r\n$1"], &[b"PING"], &[], &[], &[], &[b""], &[b"set", b"a", b"b c"]];
         for size in 1..said.len() {
             let (found, problem) = commands(said, size);
-            assert!(found.iter().eq(&expected) && problem.is_none(), "{size}: {found:?} {problem:?}");
+            assert!(
+                found.iter().eq(&expected) && problem.is_none(),
+                "{size}: {found:?} {problem:?}"
+            );
         }
     }
 
@@ -159,7 +163,10 @@ mod tests {
             ("SET name \"Ada\r\n", "unbalanced quotes"),
         ] {
             let (_, problem) = commands(said.as_bytes(), said.len());
-            assert!(problem.as_ref().is_some_and(|words| words.contains(expected)), "{said:?}: {problem:?}");
+            assert!(
+                problem.as_ref().is_some_and(|words| words.contains(expected)),
+                "{said:?}: {problem:?}"
+            );
         }
     }
 

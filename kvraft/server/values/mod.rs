@@ -37,8 +37,9 @@ pub(crate) struct Values {
 /// FNV-1a. Its last bits say which part a key is in, whatever else there is. The same on every server, for ever: one
 /// may be asked for the parts that another has left out.
 fn hash_of(key: &str) -> u64 {
-    key.bytes()
-        .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+    key.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+    })
 }
 
 impl Values {
@@ -116,15 +117,16 @@ impl Values {
     /// How many bytes a value has for Redis clients.
     pub(crate) fn length(&self, key: &str) -> usize {
         let hash = hash_of(key);
-        self.parts
-            .get(&(hash % PARTS))
-            .map_or(0, |part| part.get(hash, key).map_or(0, |value| value.len() - part.latin(hash, key)))
+        self.parts.get(&(hash % PARTS)).map_or(0, |part| {
+            part.get(hash, key).map_or(0, |value| value.len() - part.latin(hash, key))
+        })
     }
 
     /// How many bytes a snapshot of one part has, at most.
     pub(crate) fn part_bytes(&self, number: u64) -> usize {
-        let bytes =
-            |part: &Arc<Part>| part.iter().map(|(key, value)| key.len() + value.len() + PAIR_BYTES).sum();
+        let bytes = |part: &Arc<Part>| {
+            part.iter().map(|(key, value)| key.len() + value.len() + PAIR_BYTES).sum()
+        };
         self.parts.get(&number).map_or(0, bytes)
     }
 
@@ -132,7 +134,11 @@ impl Values {
     pub(crate) fn some(&self, numbers: Range<u64>) -> Values {
         let bytes = numbers.clone().map(|number| self.part_bytes(number)).sum();
         Values {
-            parts: self.parts.range(numbers).map(|(number, part)| (*number, part.clone())).collect(),
+            parts: self
+                .parts
+                .range(numbers)
+                .map(|(number, part)| (*number, part.clone()))
+                .collect(),
             bytes,
         }
     }
@@ -201,9 +207,15 @@ mod tests {
         values.append("7", "x");
         values.insert("new", "");
         assert_eq!((copy.get("7"), copy.get("new"), copy.len()), (Some("14"), None, 50_000));
-        assert_eq!((values.get("7"), values.get("new"), values.len()), (Some("14x"), Some(""), 50_001));
-        let shared =
-            values.parts.values().zip(copy.parts.values()).filter(|(ours, its)| Arc::ptr_eq(ours, its));
+        assert_eq!(
+            (values.get("7"), values.get("new"), values.len()),
+            (Some("14x"), Some(""), 50_001)
+        );
+        let shared = values
+            .parts
+            .values()
+            .zip(copy.parts.values())
+            .filter(|(ours, its)| Arc::ptr_eq(ours, its));
         assert_eq!(shared.count(), copy.parts.len() - 2);
     }
 

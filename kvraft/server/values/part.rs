@@ -141,7 +141,9 @@ impl Part {
         for (number, pair) in self.pairs.iter().enumerate() {
             let value = start + usize::from(pair.key);
             let end = value + usize::from(pair.value);
-            if pair.hash == (hash >> 32) as u32 && &self.text.as_bytes()[start..value] == key.as_bytes() {
+            if pair.hash == (hash >> 32) as u32
+                && &self.text.as_bytes()[start..value] == key.as_bytes()
+            {
                 return Some((number, value..end));
             }
             start = end;
@@ -165,9 +167,11 @@ impl Part {
 /// Whatever the order.
 impl PartialEq for Part {
     fn eq(&self, other: &Part) -> bool {
-        let pairs =
-            |part: &Part| part.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        let (ours, its): (BTreeMap<String, String>, BTreeMap<String, String>) = (pairs(self), pairs(other));
+        let pairs = |part: &Part| {
+            part.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+        };
+        let (ours, its): (BTreeMap<String, String>, BTreeMap<String, String>) =
+            (pairs(self), pairs(other));
         ours == its
     }
 }
@@ -189,8 +193,8 @@ mod tests {
         for step in 0..20_000 {
             let key = "kä".repeat(rng.random_range(0..9));
             let hash = (key.len() as u64 % 2) << 32;
-            let length =
-                if rng.random_ratio(1, 5) { IN_ROW_BYTES_MAX - 20 } else { 0 } + rng.random_range(0..40);
+            let length = if rng.random_ratio(1, 5) { IN_ROW_BYTES_MAX - 20 } else { 0 }
+                + rng.random_range(0..40);
             let (ours, its) = if rng.random_ratio(1, 3) {
                 (part.remove(hash, &key), map.remove(&key))
             } else if rng.random_ratio(1, 2) && part.append_to_long(&key, "ü") {
@@ -202,7 +206,9 @@ mod tests {
             };
             assert_eq!(ours, its.map(|value| value.len()));
             assert_eq!(part.get(hash, &key), map.get(&key).map(String::as_str));
-            assert!(part.len() == map.len() && part.text.capacity() <= 9 * IN_ROW_BYTES_MAX * 9 / 8);
+            assert!(
+                part.len() == map.len() && part.text.capacity() <= 9 * IN_ROW_BYTES_MAX * 9 / 8
+            );
             if step % 100 == 0 {
                 assert!(part.iter().eq(part.clone().iter()));
                 let all: BTreeMap<String, String> =

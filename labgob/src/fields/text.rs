@@ -83,7 +83,10 @@ impl Reader for Words {
     }
 
     fn end(&mut self) {
-        let Some(Open { is_list, parts, is_hidden: false, is_bare: false }) = self.open.pop() else { return };
+        let Some(Open { is_list, parts, is_hidden: false, is_bare: false }) = self.open.pop()
+        else {
+            return;
+        };
         if is_list && parts > ELEMENTS_MAX {
             write!(self.text, " … {parts} in all").expect("a String takes everything");
         }

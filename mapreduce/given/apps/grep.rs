@@ -11,8 +11,8 @@ struct Grep {
 
 pub(super) fn make(argument: Option<&str>) -> Result<Box<dyn Application>> {
     let expression = argument.context("what shall be searched for? Say grep:EXPRESSION")?;
-    let expression =
-        Regex::new(expression).with_context(|| format!("`{expression}` is no regular expression"))?;
+    let expression = Regex::new(expression)
+        .with_context(|| format!("`{expression}` is no regular expression"))?;
     Ok(Box::new(Grep { expression }))
 }
 
@@ -20,7 +20,9 @@ pub(super) fn make(argument: Option<&str>) -> Result<Box<dyn Application>> {
 /// empty line.
 fn lines(contents: &[u8]) -> impl Iterator<Item = &[u8]> {
     let lines = contents.split_inclusive(|byte| *byte == b'\n');
-    lines.map(|line| line.strip_suffix(b"\n").map_or(line, |line| line.strip_suffix(b"\r").unwrap_or(line)))
+    lines.map(|line| {
+        line.strip_suffix(b"\n").map_or(line, |line| line.strip_suffix(b"\r").unwrap_or(line))
+    })
 }
 
 impl Application for Grep {

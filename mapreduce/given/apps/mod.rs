@@ -20,14 +20,26 @@ pub type Make = fn(argument: Option<&str>) -> Result<Box<dyn Application>>;
 /// The name, description and constructor of every application.
 pub const APPLICATIONS: &[(&str, &str, Make)] = &[
     ("wc", "counts words", |argument| plain(argument, wc::WordCount)),
-    ("indexer", "lists the files in which a word occurs", |argument| plain(argument, indexer::Indexer)),
+    ("indexer", "lists the files in which a word occurs", |argument| {
+        plain(argument, indexer::Indexer)
+    }),
     ("grep", "finds the lines that match; grep:EXPRESSION", grep::make),
     ("mtiming", "test: do maps run in parallel?", |argument| plain(argument, timing::MapTiming)),
-    ("rtiming", "test: do reduces run in parallel?", |argument| plain(argument, timing::ReduceTiming)),
-    ("jobcount", "test: how often do maps run?", |argument| plain(argument, jobcount::JobCount::default())),
-    ("early_exit", "test: does a worker leave too early?", |argument| plain(argument, early_exit::EarlyExit)),
-    ("stop", "test: counts words, and stops a worker on request", |argument| plain(argument, stop::Stop)),
-    ("crash", "test: dies or delays at random", |argument| plain(argument, crash::Crash { may_crash: true })),
+    ("rtiming", "test: do reduces run in parallel?", |argument| {
+        plain(argument, timing::ReduceTiming)
+    }),
+    ("jobcount", "test: how often do maps run?", |argument| {
+        plain(argument, jobcount::JobCount::default())
+    }),
+    ("early_exit", "test: does a worker leave too early?", |argument| {
+        plain(argument, early_exit::EarlyExit)
+    }),
+    ("stop", "test: counts words, and stops a worker on request", |argument| {
+        plain(argument, stop::Stop)
+    }),
+    ("crash", "test: dies or delays at random", |argument| {
+        plain(argument, crash::Crash { may_crash: true })
+    }),
     ("nocrash", "test: as crash, without harm", |argument| {
         plain(argument, crash::Crash { may_crash: false })
     }),

@@ -10,8 +10,11 @@ pub(super) fn running_now(phase: &str) -> usize {
     let prefix = format!("mr-worker-{phase}-");
     let own = format!("{prefix}{}", std::process::id());
     fs::write(&own, "x").unwrap_or_else(|error| panic!("cannot write {own}: {error}"));
-    let count =
-        names().iter().filter_map(|name| name.strip_prefix(&prefix)).filter(|pid| is_alive(pid)).count();
+    let count = names()
+        .iter()
+        .filter_map(|name| name.strip_prefix(&prefix))
+        .filter(|pid| is_alive(pid))
+        .count();
     thread::sleep(Duration::from_secs(1));
     fs::remove_file(&own).unwrap_or_else(|error| panic!("cannot remove {own}: {error}"));
     count
@@ -36,7 +39,8 @@ mod tests {
     /// has exited, and this process.
     #[test]
     fn the_dead_do_not_run() {
-        let mut ended = std::process::Command::new("true").spawn().expect("a program that every system has");
+        let mut ended =
+            std::process::Command::new("true").spawn().expect("a program that every system has");
         ended.wait().expect("it ends");
         let found = [std::process::id().to_string(), ended.id().to_string(), "tmp".into()];
         assert_eq!(found.map(|pid| is_alive(&pid)), [true, false, false]);

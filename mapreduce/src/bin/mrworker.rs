@@ -41,6 +41,10 @@ fn main() -> ExitCode {
             combine: !arguments.no_combine,
             die_before_rename: arguments.die_before_rename,
         };
-        command::runtime()?.block_on(worker::run_named(&arguments.app.to_string_lossy(), app, options))
+        command::runtime()?.block_on(worker::run_named(
+            &arguments.app.to_string_lossy(),
+            app,
+            options,
+        ))
     })
 }

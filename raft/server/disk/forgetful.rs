@@ -101,7 +101,13 @@ impl Folder for ForgetfulFolder {
         self.names.insert(name.to_owned(), durable);
         let rng = SmallRng::seed_from_u64(self.rng.random());
         let fault = self.path.join("fault");
-        Ok(Box::new(ForgetfulFile { file, unsynced: Vec::new(), fault, rng, power: self.power.clone() }))
+        Ok(Box::new(ForgetfulFile {
+            file,
+            unsynced: Vec::new(),
+            fault,
+            rng,
+            power: self.power.clone(),
+        }))
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
@@ -124,7 +130,8 @@ impl Folder for ForgetfulFolder {
         }
         for entry in fs::read_dir(&self.path)? {
             let name = entry?.file_name().to_string_lossy().into_owned();
-            if (name.starts_with("log-") || name.starts_with("snapshot-")) && !self.names.contains_key(&name)
+            if (name.starts_with("log-") || name.starts_with("snapshot-"))
+                && !self.names.contains_key(&name)
             {
                 fs::remove_file(self.path.join(name))?;
             }

@@ -44,8 +44,8 @@ pub(super) fn is_newer(file: &[u8]) -> bool {
     let version = file
         .strip_prefix(b"raft log v")
         .map(|rest| rest.iter().take(9).take_while(|byte| byte.is_ascii_digit()));
-    let version =
-        version.map(|digits| digits.fold(0_u64, |number, digit| number * 10 + u64::from(digit - b'0')));
+    let version = version
+        .map(|digits| digits.fold(0_u64, |number, digit| number * 10 + u64::from(digit - b'0')));
     version.is_some_and(|version| version > FORMAT.into())
 }
 
@@ -146,8 +146,10 @@ pub(super) fn read(file: &Bytes) -> Result<Contents, Damage> {
         let end = at + FRAME_BYTES + content.len();
         has_head |= content.is_empty();
         while content.has_remaining() {
-            changes
-                .push(get_change(&mut content).map_err(|_| damage(at, "is not what this program writes"))?);
+            changes.push(
+                get_change(&mut content)
+                    .map_err(|_| damage(at, "is not what this program writes"))?,
+            );
         }
         at = end;
     }

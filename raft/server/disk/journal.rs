@@ -76,31 +76,51 @@ pub(super) struct Found {
 pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Found, Reason> {
     let names = folder.names().map_err(|source| Reason::io("read the folder", source))?;
     let Some(number) = names.iter().filter_map(|name| number_of(name, "log")).max() else {
-        if let Some(name) = names.iter().find(|name| number_of(name, "snapshot").is_some() || *name == NOTE) {
-            return Err(Reason::Damaged { file: name.clone(), offset: 0, what: "has lost its log" });
+        if let Some(name) =
+            names.iter().find(|name| number_of(name, "snapshot").is_some() || *name == NOTE)
+        {
+            return Err(Reason::Damaged {
+                file: name.clone(),
+                offset: 0,
+                what: "has lost its log",
+            });
         }
-        return Ok(Found { label: Label { owner: owner.to_owned(), snapshot: None }, ..Found::default() });
+        return Ok(Found {
+            label: Label { owner: owner.to_owned(), snapshot: None },
+            ..Found::default()
+        });
     };
     let log = log_name(number);
-    let damaged =
-        |Damage { offset, what }| Reason::Damaged { file: log.clone(), offset: offset as u64, what };
+    let damaged = |Damage { offset, what }| Reason::Damaged {
+        file: log.clone(),
+        offset: offset as u64,
+        what,
+    };
     let bytes = read_file(folder, &log)?;
     if frame::is_newer(&bytes) {
-        let why = "a newer version of this program has written it, and only that one can go on with it";
-        return Err(Reason::io(format!("read {log}"), io::Error::new(io::ErrorKind::Unsupported, why)));
+        let why =
+            "a newer version of this program has written it, and only that one can go on with it";
+        return Err(Reason::io(
+            format!("read {log}"),
+            io::Error::new(io::ErrorKind::Unsupported, why),
+        ));
     }
     let Contents { label, changes, torn, length } = frame::read(&bytes).map_err(damaged)?;
     if label.owner != owner {
         return Err(Reason::Foreign { owner: label.owner, expected: owner.to_owned() });
     }
-    let snapshot = label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
+    let snapshot =
+        label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
     let (position, note) = read_note(folder, &names)?;
     let is_shortened = (number, length as u64) < position;
     Ok(Found { changes, snapshot, note, torn, is_shortened, label, number })
 }
 
 /// Reads the note, which is empty if there is none, and the position that was saved with it.
-pub(super) fn read_note(folder: &dyn Folder, names: &[String]) -> Result<(Position, Bytes), Reason> {
+pub(super) fn read_note(
+    folder: &dyn Folder,
+    names: &[String],
+) -> Result<(Position, Bytes), Reason> {
     if !names.iter().any(|name| name == NOTE) {
         return Ok(Default::default());
     }
@@ -318,7 +338,12 @@ fn pieces(state: &RaftState) -> impl Iterator<Item = Change> {
         let append = records.range(start..next).cloned().collect();
         // Without records there is one piece all the same, with the head.
         next = next.max(1);
-        Some(Change { head: state.head.clone(), keep: first..first + start as u64, append, snapshot: None })
+        Some(Change {
+            head: state.head.clone(),
+            keep: first..first + start as u64,
+            append,
+            snapshot: None,
+        })
     })
 }
 

@@ -45,7 +45,9 @@ pub enum Reason {
     },
     /// A file is not as it was written. What a crash can leave behind is never this: the disk, or somebody, has
     /// changed the file. To go on without the rest would be to forget what was promised.
-    #[error("{file} {what} at byte {offset}: restore the folder, or replace this server by a new one")]
+    #[error(
+        "{file} {what} at byte {offset}: restore the folder, or replace this server by a new one"
+    )]
     Damaged {
         /// Which file.
         file: String,
@@ -96,7 +98,9 @@ fn real_folder(path: &Path) -> Box<dyn Folder> {
     #[cfg(feature = "faults")]
     if let Some(seed) = std::env::var("FORGETFUL_DISK").ok().and_then(|seed| seed.parse().ok()) {
         let power = forgetful::Power::lasting(u64::MAX);
-        return Box::new(forgetful::ForgetfulFolder::open(path, seed, power).expect("a folder for tests"));
+        return Box::new(
+            forgetful::ForgetfulFolder::open(path, seed, power).expect("a folder for tests"),
+        );
     }
     Box::new(RealFolder::new(path))
 }
@@ -136,7 +140,8 @@ fn make_durable(folder: &Path) -> io::Result<()> {
     if folder.is_dir() {
         return Ok(());
     }
-    let parent = folder.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let parent =
+        folder.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     make_durable(parent)?;
     // Another server may have made it meanwhile.
     fs::create_dir(folder).or_else(|error| if folder.is_dir() { Ok(()) } else { Err(error) })?;

@@ -71,7 +71,9 @@ impl Surface {
                 let names = &self.names;
                 self.files.retain(|file, _| names.values().any(|named| named == file));
             }
-            Step::Create { .. } | Step::Rename { .. } | Step::Remove { .. } => self.unsynced.push(step),
+            Step::Create { .. } | Step::Rename { .. } | Step::Remove { .. } => {
+                self.unsynced.push(step)
+            }
         }
     }
 
@@ -137,8 +139,10 @@ impl Machine {
     /// How long that takes.
     fn time(&self) -> Duration {
         let mut inner = self.lock();
-        let syncs =
-            inner.under_way.iter().filter(|step| matches!(step, Step::SyncFile { .. } | Step::SyncFolder));
+        let syncs = inner
+            .under_way
+            .iter()
+            .filter(|step| matches!(step, Step::SyncFile { .. } | Step::SyncFolder));
         let syncs = syncs.count();
         let mut one = || {
             if inner.rng.random_ratio(1, 100) {
@@ -185,7 +189,13 @@ impl Folder for SimulatedFolder {
 
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         let file = self.number(name)?;
-        Ok(self.machine.lock().surface.files.get(&file).map_or_else(Vec::new, |file| file.bytes.clone()))
+        Ok(self
+            .machine
+            .lock()
+            .surface
+            .files
+            .get(&file)
+            .map_or_else(Vec::new, |file| file.bytes.clone()))
     }
 
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>> {
@@ -255,12 +265,13 @@ impl Persister {
 
 /// Opens what is on this disk.
 fn on(surface: Surface, seed: u64) -> Persister {
-    let (names, files) = (surface.names.clone(), surface.files.keys().next_back().copied().unwrap_or(0));
+    let (names, files) =
+        (surface.names.clone(), surface.files.keys().next_back().copied().unwrap_or(0));
     let rng = SmallRng::seed_from_u64(seed);
     let machine = Arc::new(Machine(Mutex::new(Inner { surface, under_way: Vec::new(), rng })));
     let folder = SimulatedFolder { machine: machine.clone(), names, files };
-    let (mut disk, stored, writer) =
-        open_in(Box::new(folder), OWNER).unwrap_or_else(|reason| panic!("after a power failure: {reason}"));
+    let (mut disk, stored, writer) = open_in(Box::new(folder), OWNER)
+        .unwrap_or_else(|reason| panic!("after a power failure: {reason}"));
     machine.finish();
     disk.machine = Some(machine.clone());
     tokio::spawn(write(writer, machine));
@@ -298,7 +309,8 @@ mod tests {
         let machine = Machine(Mutex::new(Inner { surface, under_way: Vec::new(), rng }));
         let left = |_| {
             let (surface, _) = machine.after_power_failure();
-            let length = |(name, file): (&String, &u64)| (name.clone(), surface.files[file].bytes.len());
+            let length =
+                |(name, file): (&String, &u64)| (name.clone(), surface.files[file].bytes.len());
             surface.names.iter().map(length).collect()
         };
         (0..100).map(left).collect()
@@ -321,7 +333,10 @@ mod tests {
         let renamed = Step::Rename { from: "a".into(), to: "b".into(), file: 1 };
         let renamed = [&synced[..], &[renamed]].concat();
         assert_eq!(left(&renamed), BTreeSet::from([file("a", 2), file("b", 2)]));
-        assert_eq!(left(&[&renamed[..], &[Step::SyncFolder]].concat()), BTreeSet::from([file("b", 2)]));
+        assert_eq!(
+            left(&[&renamed[..], &[Step::SyncFolder]].concat()),
+            BTreeSet::from([file("b", 2)])
+        );
         let nameless = [create, write(), Step::SyncFile { file: 1 }];
         assert_eq!(left(&nameless), BTreeSet::from([vec![], file("a", 2)]));
     }

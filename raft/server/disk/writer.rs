@@ -184,7 +184,8 @@ impl Disk {
 
     /// Waits until the first `saves` saves are durable.
     async fn durable(&self, saves: u64) {
-        let is_durable = |progress: &Progress| progress.as_ref().is_ok_and(|durable| *durable >= saves);
+        let is_durable =
+            |progress: &Progress| progress.as_ref().is_ok_and(|durable| *durable >= saves);
         if self.progress.clone().wait_for(is_durable).await.is_err() {
             std::future::pending::<()>().await;
         }
@@ -301,7 +302,11 @@ impl Writer {
             self.snapshot_done = Some(done);
         }
         let is_last = self.journal.write_slice()?;
-        Ok(if is_last { self.snapshot_done.take().zip(self.journal.sliced_snapshot()) } else { None })
+        Ok(if is_last {
+            self.snapshot_done.take().zip(self.journal.sliced_snapshot())
+        } else {
+            None
+        })
     }
 
     /// Begins a new log with what is stored now. That has all changes in it that wait by now: nothing is put while we
@@ -310,7 +315,12 @@ impl Writer {
         let (state, snapshot, more, saves) = {
             let stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
             let mut waiting = self.queue.lock();
-            (stored.state.clone(), stored.snapshot.clone(), mem::take(&mut waiting.changes), waiting.saves)
+            (
+                stored.state.clone(),
+                stored.snapshot.clone(),
+                mem::take(&mut waiting.changes),
+                waiting.saves,
+            )
         };
         let is_new = changes.iter().chain(&more).any(|change| change.snapshot.is_some());
         self.journal.begin(&state, is_new.then_some::<&Bytes>(&snapshot))?;

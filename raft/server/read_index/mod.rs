@@ -34,7 +34,8 @@ impl Raft {
     pub async fn read_index(&self) -> Option<Index> {
         let (answer_to, answer) = oneshot::channel();
         let has_round = {
-            let mut waiting = self.shared.server.reads.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut waiting =
+                self.shared.server.reads.0.lock().unwrap_or_else(PoisonError::into_inner);
             waiting.reads.push(answer_to);
             mem::replace(&mut waiting.has_round, true)
         };
@@ -50,7 +51,8 @@ impl Shared {
     async fn confirm_reads(self: Arc<Self>) {
         loop {
             let reads = {
-                let mut waiting = self.server.reads.0.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut waiting =
+                    self.server.reads.0.lock().unwrap_or_else(PoisonError::into_inner);
                 waiting.has_round = !waiting.reads.is_empty();
                 mem::take(&mut waiting.reads)
             };
@@ -58,8 +60,10 @@ impl Shared {
                 return;
             }
             // Who hears of no majority for so long is probably not the leader any more.
-            let index =
-                tokio::time::timeout(ELECTION_TIMEOUT.end, self.clone().confirm()).await.ok().flatten();
+            let index = tokio::time::timeout(ELECTION_TIMEOUT.end, self.clone().confirm())
+                .await
+                .ok()
+                .flatten();
             // Who has gone away does not miss the answer.
             for read in reads {
                 read.send(index).ok();
@@ -76,7 +80,8 @@ impl Shared {
         let (term, index) = (heartbeat.term, heartbeat.leader_commit);
         let (confirmed_by, mut confirmed) = mpsc::unbounded_channel();
         for peer in (0..self.peers.len()).filter(|&peer| peer != me) {
-            let (shared, heartbeat, confirmed_by) = (self.clone(), heartbeat.clone(), confirmed_by.clone());
+            let (shared, heartbeat, confirmed_by) =
+                (self.clone(), heartbeat.clone(), confirmed_by.clone());
             tokio::spawn(async move {
                 let reply = shared.peers[peer].append_entries(context::current(), heartbeat).await;
                 if reply.is_ok_and(|reply| reply.term == term) {

@@ -41,12 +41,24 @@ impl RaftService for Peer {
         RequestVoteReply { term, vote_granted: term == args.term }
     }
 
-    async fn append_entries(self, _: context::Context, args: AppendEntriesArgs) -> AppendEntriesReply {
+    async fn append_entries(
+        self,
+        _: context::Context,
+        args: AppendEntriesArgs,
+    ) -> AppendEntriesReply {
         let term = self.answer(args.term).await;
-        AppendEntriesReply { term, success: term == args.term && !args.entries.is_empty(), conflict: None }
+        AppendEntriesReply {
+            term,
+            success: term == args.term && !args.entries.is_empty(),
+            conflict: None,
+        }
     }
 
-    async fn install_snapshot(self, _: context::Context, args: InstallSnapshotArgs) -> InstallSnapshotReply {
+    async fn install_snapshot(
+        self,
+        _: context::Context,
+        args: InstallSnapshotArgs,
+    ) -> InstallSnapshotReply {
         InstallSnapshotReply { term: self.answer(args.term).await }
     }
 }
@@ -65,8 +77,9 @@ impl Scene {
         let (net, peers) = (Network::new(1, Latency::None), Peer::default());
         for name in ["1", "2"] {
             let peer = peers.clone();
-            let service =
-                Service::new("RaftService", move |ctx, request| peer.clone().serve().serve(ctx, request));
+            let service = Service::new("RaftService", move |ctx, request| {
+                peer.clone().serve().serve(ctx, request)
+            });
             net.add_server(name, Server::new().with(service));
         }
         let end = |name: &str| -> crate::RaftEnd {
@@ -148,7 +161,9 @@ async fn who_comes_during_a_round_is_not_answered_by_it() {
 #[tokio::test(start_paused = true)]
 async fn a_reader_that_has_gone_keeps_no_other_waiting() {
     let scene = Scene::with_leader().await;
-    tokio::time::timeout(WAY_BACK / 2, scene.raft.read_index()).await.expect_err("that takes longer");
+    tokio::time::timeout(WAY_BACK / 2, scene.raft.read_index())
+        .await
+        .expect_err("that takes longer");
     let answer = tokio::time::timeout(ELECTION_TIMEOUT.end, scene.raft.read_index()).await;
     assert_eq!(answer, Ok(Some(1)));
 }
@@ -173,7 +188,10 @@ async fn a_leader_that_is_cut_off_answers_nobody() {
     let asked = tokio::time::Instant::now();
     assert_eq!(scene.raft.read_index().await, None);
     assert!(asked.elapsed() <= ELECTION_TIMEOUT.end, "it took {:?} to find out", asked.elapsed());
-    assert!(scene.raft.get_state().1, "it still believes that it leads, or this test shows nothing");
+    assert!(
+        scene.raft.get_state().1,
+        "it still believes that it leads, or this test shows nothing"
+    );
 }
 
 /// A follower knows no better than its leader until when that leads, though it has committed an entry of this term.
@@ -184,8 +202,14 @@ async fn a_follower_answers_nobody() {
     let term = scene.raft.get_state().0 + 1;
     let entries = vec![Entry { term, command: "x".into() }];
     let (prev_log_index, prev_log_term, leader_commit) = (1, term - 1, 2);
-    let args =
-        AppendEntriesArgs { term, leader_id: 1, prev_log_index, prev_log_term, entries, leader_commit };
+    let args = AppendEntriesArgs {
+        term,
+        leader_id: 1,
+        prev_log_index,
+        prev_log_term,
+        entries,
+        leader_commit,
+    };
     assert!(scene.raft.clone().append_entries(context::current(), args).await.success);
     assert_eq!(scene.raft.status().expect("it is not busy").commit_index, 2);
     assert_eq!(scene.raft.read_index().await, None);

@@ -149,8 +149,10 @@ impl Record {
 
     /// Whether the two servers cannot belong to the same group. A founder's id is not final.
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
-        let final_id = |record: &Record| record.identity.group.filter(|_| record.standing.has_begun());
-        let ids_differ = final_id(self).zip(final_id(other)).is_some_and(|(own, other)| own != other);
+        let final_id =
+            |record: &Record| record.identity.group.filter(|_| record.standing.has_begun());
+        let ids_differ =
+            final_id(self).zip(final_id(other)).is_some_and(|(own, other)| own != other);
         ids_differ || self.identity.servers != other.identity.servers
     }
 }

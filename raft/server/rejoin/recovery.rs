@@ -129,7 +129,12 @@ pub(super) struct Recovery {
 
 impl Recovery {
     /// Starts with the record from the disk. `proposal` is a random number.
-    pub(super) fn new(me: ServerId, mut record: Record, proposal: GroupId, accepts_loss: bool) -> Recovery {
+    pub(super) fn new(
+        me: ServerId,
+        mut record: Record,
+        proposal: GroupId,
+        accepts_loss: bool,
+    ) -> Recovery {
         if record.standing == Standing::Empty && me == 0 {
             record.identity.group = Some(proposal);
         }
@@ -198,8 +203,8 @@ impl Recovery {
     /// The servers to ask: those that have not answered in the current round.
     pub(super) fn unanswered(&self) -> Vec<ServerId> {
         // A founder that misses a peer asks the others again, because one may have become a member.
-        let asks_all =
-            self.record.standing == Standing::Founder && self.others().any(|(_, peer)| peer.is_silent);
+        let asks_all = self.record.standing == Standing::Founder
+            && self.others().any(|(_, peer)| peer.is_silent);
         self.others()
             .filter(|(_, peer)| asks_all || peer.answer.is_none())
             .map(|(server, _)| server)
@@ -224,7 +229,12 @@ impl Recovery {
             let index = progress.match_index;
             acknowledged = Some((core.log.term(index).unwrap_or(0), index));
         }
-        Answer { record: self.record, term: core.current_term, log_end: core.log_end(), acknowledged }
+        Answer {
+            record: self.record,
+            term: core.current_term,
+            log_end: core.log_end(),
+            acknowledged,
+        }
     }
 
     /// Notes that a call to `server` has failed or is overdue.
@@ -233,7 +243,14 @@ impl Recovery {
     }
 
     /// Takes the answer to a question that was sent in `round`.
-    pub(super) fn receive(&mut self, round: u64, from: ServerId, answer: Answer, core: &mut Core, now: Time) {
+    pub(super) fn receive(
+        &mut self,
+        round: u64,
+        from: ServerId,
+        answer: Answer,
+        core: &mut Core,
+        now: Time,
+    ) {
         let is_foreign = self.record.conflicts_with(&answer.record);
         let peer = &mut self.peers[from];
         peer.foreign = is_foreign.then_some(answer.record.identity);
@@ -252,7 +269,9 @@ impl Recovery {
                 self.record.identity.group = None;
                 self.begin_recovery(core, now);
             }
-            Standing::Member if core.lacks_acknowledged_entry(&answer) => self.begin_recovery(core, now),
+            Standing::Member if core.lacks_acknowledged_entry(&answer) => {
+                self.begin_recovery(core, now)
+            }
             _ => {}
         }
     }
@@ -288,8 +307,10 @@ impl Recovery {
         if !self.has_reached_floor && self.floor.is_some_and(|floor| core.log_end() >= floor) {
             (self.has_reached_floor, self.is_lost) = (true, false);
             if self.record.standing == Standing::Recovering {
-                self.unsaved =
-                    Some(Record { standing: Standing::Member, ..self.unsaved.unwrap_or(self.record) });
+                self.unsaved = Some(Record {
+                    standing: Standing::Member,
+                    ..self.unsaved.unwrap_or(self.record)
+                });
             }
         }
     }
@@ -339,7 +360,8 @@ impl Recovery {
         }
         let answers = || first.iter().chain(second);
         let term = answers().map(|answer| answer.term).max().unwrap_or(0);
-        let leader = second.iter().find(|answer| answer.acknowledged.is_some() && answer.term == term);
+        let leader =
+            second.iter().find(|answer| answer.acknowledged.is_some() && answer.term == term);
         let is_recovering = self.record.standing == Standing::Recovering;
         let forgetful =
             1 + second.iter().filter(|answer| answer.record.standing.may_have_forgotten()).count();
@@ -352,7 +374,8 @@ impl Recovery {
             core.give_up_vote(term, now);
         }
         // A recovering peer may be waiting for a dead one, so an ordinary restart ignores its log.
-        let logs = answers().filter(|answer| is_recovering || answer.record.standing == Standing::Member);
+        let logs =
+            answers().filter(|answer| is_recovering || answer.record.standing == Standing::Member);
         let longest = logs.map(|answer| answer.log_end).max().unwrap_or_default();
         let floor = leader.map_or(longest, |leader| leader.log_end);
         self.floor = Some(self.floor.map_or(floor, |earlier| earlier.min(floor)));
@@ -380,11 +403,15 @@ impl Recovery {
     fn become_founder(&mut self) {
         let first_server = self.peers[0].answer;
         let answers = self.next_round();
-        let empty = 1 + answers.iter().filter(|answer| answer.record.standing == Standing::Empty).count();
+        let empty =
+            1 + answers.iter().filter(|answer| answer.record.standing == Standing::Empty).count();
         let group = match first_server {
             Some(answer) => answer.record.identity.group,
             // This is server 0. It may have drawn an id before a crash or on an earlier disk.
-            None => answers.iter().find_map(|answer| answer.record.saved_group()).or(Some(self.proposal)),
+            None => answers
+                .iter()
+                .find_map(|answer| answer.record.saved_group())
+                .or(Some(self.proposal)),
         };
         let is_second_round = self.previous.replace(answers).is_some();
         if is_second_round || empty >= self.majority() {

@@ -29,7 +29,10 @@ fn survives_disk_faults(servers: usize) {
     let Counts { emptied, restored, undeclared, cut, committed } = counts;
     assert!(committed > 5 * seeds());
     // A lone server has no peer to recover from, so it only crashes.
-    assert!(servers == 1 || [emptied, restored, undeclared, cut].iter().all(|count| *count > seeds() / 10));
+    assert!(
+        servers == 1
+            || [emptied, restored, undeclared, cut].iter().all(|count| *count > seeds() / 10)
+    );
 }
 
 #[test]

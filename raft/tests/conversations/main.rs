@@ -62,8 +62,13 @@ impl Group {
         self.step(first, &mut messages, event);
         while let Some((from, Message { to, seq, request })) = messages.pop_front() {
             let is_lost = self.cut_off.contains(&from) || self.cut_off.contains(&to);
-            writeln!(self.text, "{from} → {to}: {}{}", said(&request), if is_lost { " (lost)" } else { "" })
-                .unwrap();
+            writeln!(
+                self.text,
+                "{from} → {to}: {}{}",
+                said(&request),
+                if is_lost { " (lost)" } else { "" }
+            )
+            .unwrap();
             if is_lost {
                 // The sender waits for a reply, and goes on with its next heartbeat.
                 continue;
@@ -81,7 +86,9 @@ impl Group {
                     let sent = args.sent(seq);
                     let reply = self.step(to, &mut messages, |core| core.append_entries(args, now));
                     writeln!(self.text, "{from} ← {to}: {}", answered(reply)).unwrap();
-                    self.step(from, &mut messages, |core| core.append_entries_reply(to, sent, reply, now));
+                    self.step(from, &mut messages, |core| {
+                        core.append_entries_reply(to, sent, reply, now)
+                    });
                 }
                 Request::InstallSnapshot(_) => panic!("nobody has a snapshot"),
             }
@@ -98,7 +105,9 @@ impl Group {
         let core = &mut self.servers[server];
         let before = core.status();
         let result = event(core);
-        messages.extend(core.take_ready(self.now).messages.into_iter().map(|message| (server, message)));
+        messages.extend(
+            core.take_ready(self.now).messages.into_iter().map(|message| (server, message)),
+        );
         let after = core.status();
         if (before.role, before.term) != (after.role, after.term) {
             writeln!(self.text, "  {server} is {} in term {}", after.role, after.term).unwrap();
@@ -119,10 +128,19 @@ fn text(command: &[u8]) -> String {
 fn said(request: &Request) -> String {
     match request {
         Request::RequestVote(RequestVoteArgs { term, last_log_index, last_log_term, .. }) => {
-            format!("vote for me in term {term}, my log ends with {last_log_index} of term {last_log_term}")
+            format!(
+                "vote for me in term {term}, my log ends with {last_log_index} of term {last_log_term}"
+            )
         }
         Request::AppendEntries(args) => {
-            let AppendEntriesArgs { term, prev_log_index, prev_log_term, entries, leader_commit, .. } = args;
+            let AppendEntriesArgs {
+                term,
+                prev_log_index,
+                prev_log_term,
+                entries,
+                leader_commit,
+                ..
+            } = args;
             let new: Vec<String> = entries.iter().map(|entry| text(&entry.command)).collect();
             let new = if new.is_empty() { "nothing new".into() } else { new.join(", ") };
             format!(
@@ -139,7 +157,9 @@ fn voted(RequestVoteReply { term, vote_granted }: RequestVoteReply) -> String {
 
 fn answered(reply: AppendEntriesReply) -> String {
     match reply.conflict {
-        Some(at) => format!("no, we agree up to {} of term {} at most", at.conflict_index, at.conflict_term),
+        Some(at) => {
+            format!("no, we agree up to {} of term {} at most", at.conflict_index, at.conflict_term)
+        }
         None if reply.success => "yes".into(),
         None => format!("no, it is term {}", reply.term),
     }

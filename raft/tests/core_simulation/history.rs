@@ -57,7 +57,8 @@ impl History {
             log_matching(core.log(), other.log());
         }
         if news {
-            let leaders = servers.iter().filter_map(Server::up).filter(|(_, status)| status.role == "leader");
+            let leaders =
+                servers.iter().filter_map(Server::up).filter(|(_, status)| status.role == "leader");
             leaders.for_each(|(core, status)| self.leader_completeness(core.log(), status.term));
         }
     }
@@ -75,15 +76,23 @@ impl History {
     fn note_committed(&mut self, core: &Core, me: ServerId, incarnation: u32) -> bool {
         let status = core.status();
         let (seen_in, seen) = self.seen[me];
-        assert!(seen_in != incarnation || status.commit_index >= seen, "the commit index goes back");
+        assert!(
+            seen_in != incarnation || status.commit_index >= seen,
+            "the commit index goes back"
+        );
         self.seen[me] = (incarnation, status.commit_index);
         let known = self.committed.len() as Index;
         for index in status.first_index..=status.commit_index.min(known) {
             let entry = core.log().entry(index).expect("a committed entry in the log");
-            assert_eq!(entry, &self.committed[index as usize - 1].0, "State Machine Safety at {index}");
+            assert_eq!(
+                entry,
+                &self.committed[index as usize - 1].0,
+                "State Machine Safety at {index}"
+            );
         }
         for index in known + 1..=status.commit_index {
-            let entry = core.log().entry(index).expect("only what was committed can be in a snapshot");
+            let entry =
+                core.log().entry(index).expect("only what was committed can be in a snapshot");
             self.commands.extend_from_slice(&entry.command);
             self.committed.push((entry.clone(), status.term));
             self.count.commits += 1;
@@ -115,7 +124,8 @@ impl History {
 fn log_matching(one: &Log, other: &Log) {
     let first = one.last_included_index().max(other.last_included_index()) + 1;
     let last = one.last_index().min(other.last_index());
-    let Some(meeting) = (first..=last).rev().find(|&index| one.term(index) == other.term(index)) else {
+    let Some(meeting) = (first..=last).rev().find(|&index| one.term(index) == other.term(index))
+    else {
         return;
     };
     for index in first..=meeting {

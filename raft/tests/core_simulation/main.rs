@@ -76,7 +76,11 @@ fn without_faults_one_leader_stays() {
         simulation.run(&Faults::NONE, Duration::from_secs(3));
         let elections = simulation.count().elections;
         simulation.run(&Faults::NONE, Duration::from_secs(10));
-        assert_eq!(simulation.count().elections, elections, "a leader that all can hear was deposed");
+        assert_eq!(
+            simulation.count().elections,
+            elections,
+            "a leader that all can hear was deposed"
+        );
         simulation.run_without_faults_until_all_agree();
     }
 }

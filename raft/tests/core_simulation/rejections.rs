@@ -28,7 +28,8 @@ fn server(me: usize, term: Term, log: &[Term], dropped: usize) -> Core {
         last_included_index: dropped as Index,
         last_included_term,
     };
-    let entry = |(index, &term)| Entry { term, command: Bytes::from(format!("{index} of term {term}")) };
+    let entry =
+        |(index, &term)| Entry { term, command: Bytes::from(format!("{index} of term {term}")) };
     let entries = log.iter().enumerate().skip(dropped).map(entry).collect();
     Core::new(me, 3, Saved { head, entries, snapshot: Bytes::new() }, 1, Time::ZERO)
 }
@@ -76,8 +77,14 @@ fn rejections(leader: &mut Core, follower: &mut Core) -> usize {
         requests += 1;
         assert!(requests < 10_000, "the leader comes no further");
     }
-    assert_eq!(follower.log().last_index(), leader.log().last_index(), "the follower has caught up");
-    for index in follower.status().first_index.max(leader.status().first_index)..=leader.log().last_index() {
+    assert_eq!(
+        follower.log().last_index(),
+        leader.log().last_index(),
+        "the follower has caught up"
+    );
+    for index in
+        follower.status().first_index.max(leader.status().first_index)..=leader.log().last_index()
+    {
         assert_eq!(follower.log().entry(index), leader.log().entry(index), "entry {index}");
     }
     rejected
@@ -128,8 +135,8 @@ fn the_followers_of_figure_7() {
 /// The worst case: terms take turns between the two logs, and each rejection rules out one on either side.
 #[test]
 fn terms_that_take_turns() {
-    let [odd, even] =
-        [1, 2].map(|first| (first..=40).step_by(2).flat_map(|term| [term; 50]).collect::<Vec<Term>>());
+    let [odd, even] = [1, 2]
+        .map(|first| (first..=40).step_by(2).flat_map(|term| [term; 50]).collect::<Vec<Term>>());
     let rejected = rejections(&mut leader(41, &even, 0), &mut server(FOLLOWER, 40, &odd, 0));
     assert_eq!(rejected, 20);
 }
@@ -143,7 +150,8 @@ fn at_most_one_rejection_per_conflicting_term() {
     for seed in 0..2000 {
         let mut rng = SmallRng::seed_from_u64(seed);
         let (common, [ours, theirs]) = divergent_logs(&mut rng);
-        let most = conflicting_terms(&ours, common.len()).min(conflicting_terms(&theirs, common.len()) + 1);
+        let most = conflicting_terms(&ours, common.len())
+            .min(conflicting_terms(&theirs, common.len()) + 1);
         let term = 1 + ours.iter().chain(&theirs).max().copied().unwrap_or(1);
         let mut dropped = || if rng.random() { 0 } else { rng.random_range(0..=common.len()) };
         let (mut leader, mut follower) =

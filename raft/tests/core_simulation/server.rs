@@ -80,7 +80,11 @@ impl Server {
     fn assert_saved(&self) {
         let Some((core, status)) = self.up() else { return };
         let (head, log) = (&self.disk.head, core.log());
-        assert_eq!((head.current_term, head.voted_for), (status.term, status.voted_for), "not on disk");
+        assert_eq!(
+            (head.current_term, head.voted_for),
+            (status.term, status.voted_for),
+            "not on disk"
+        );
         assert_eq!(head.last_included_index, log.last_included_index(), "not on disk");
         assert_eq!(head.last_included_term, log.last_included_term(), "not on disk");
         assert_eq!(
@@ -105,7 +109,10 @@ impl Server {
                     self.state.extend_from_slice(&command);
                 }
                 ApplyMsg::Snapshot { index, snapshot, .. } => {
-                    assert!(index >= expected, "the service is set back from {expected} to {index}");
+                    assert!(
+                        index >= expected,
+                        "the service is set back from {expected} to {index}"
+                    );
                     assert_eq!(
                         snapshot.len(),
                         index as usize * COMMAND_BYTES,
@@ -134,9 +141,15 @@ fn save(disk: &mut Saved, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     let kept = head.last_included_index + 1..from;
     let numbered = (disk.head.last_included_index + 1..).zip(std::mem::take(&mut disk.entries));
-    disk.entries =
-        numbered.filter(|(index, _)| kept.contains(index)).map(|(_, entry): (_, Entry)| entry).collect();
-    assert_eq!(disk.entries.len() as Index, kept.end - kept.start, "stored entries are missing in {kept:?}");
+    disk.entries = numbered
+        .filter(|(index, _)| kept.contains(index))
+        .map(|(_, entry): (_, Entry)| entry)
+        .collect();
+    assert_eq!(
+        disk.entries.len() as Index,
+        kept.end - kept.start,
+        "stored entries are missing in {kept:?}"
+    );
     disk.entries.extend(entries);
     disk.head = head;
     disk.snapshot = snapshot.unwrap_or(std::mem::take(&mut disk.snapshot));

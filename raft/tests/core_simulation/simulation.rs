@@ -180,7 +180,8 @@ impl Simulation {
 
     /// The next thing to happen: the next event, or a timer that runs out before it.
     fn next_event(&mut self, faults: &Faults) {
-        let deadline = |(me, server): (ServerId, &Server)| Some((server.core.as_ref()?.next_deadline(), me));
+        let deadline =
+            |(me, server): (ServerId, &Server)| Some((server.core.as_ref()?.next_deadline(), me));
         let timer = self.servers.iter().enumerate().filter_map(deadline).min();
         let event_at = self.events.keys().next().map(|&(at, _)| at);
         match timer {
@@ -198,7 +199,9 @@ impl Simulation {
 
     fn happen(&mut self, event: Event, faults: &Faults) {
         match event {
-            Event::Request { from, incarnation, message } => self.request(from, incarnation, message, faults),
+            Event::Request { from, incarnation, message } => {
+                self.request(from, incarnation, message, faults)
+            }
             Event::Reply { to, incarnation, message, reply } => {
                 self.reply(to, incarnation, &message, reply, faults);
             }
@@ -269,9 +272,14 @@ impl Simulation {
     /// A message sets out. It may arrive, late or twice; or be lost, and then its sender may learn of it.
     fn travel(&mut self, faults: &Faults, event: Event) {
         if self.happens(faults.lost) {
-            if let (true, Event::Request { from, incarnation, message }) = (self.rng.random(), event) {
+            if let (true, Event::Request { from, incarnation, message }) =
+                (self.rng.random(), event)
+            {
                 let after = Duration::from_millis(self.rng.random_range(0..500));
-                self.schedule(after, Event::Reply { to: from, incarnation, message, reply: Reply::None });
+                self.schedule(
+                    after,
+                    Event::Reply { to: from, incarnation, message, reply: Reply::None },
+                );
             }
             return;
         }
@@ -298,7 +306,14 @@ impl Simulation {
         }
     }
 
-    fn reply(&mut self, me: ServerId, incarnation: u32, message: &Message, reply: Reply, faults: &Faults) {
+    fn reply(
+        &mut self,
+        me: ServerId,
+        incarnation: u32,
+        message: &Message,
+        reply: Reply,
+        faults: &Faults,
+    ) {
         let (from, seq) = (message.to, message.seq);
         if self.servers[me].incarnation != incarnation || self.side[from] != self.side[me] {
             return;

@@ -14,7 +14,8 @@ fn receive(server: &mut Core, args: AppendEntriesArgs) -> AppendEntriesReply {
 
 /// Returns the conflict that the server's refusal reports, as (index, term).
 fn conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
-    let Conflict { conflict_index, conflict_term } = receive(server, args).conflict.expect("a refusal");
+    let Conflict { conflict_index, conflict_term } =
+        receive(server, args).conflict.expect("a refusal");
     (conflict_index, conflict_term)
 }
 
@@ -109,7 +110,10 @@ fn step_2_what_is_in_the_snapshot_agrees() {
 fn step_2_a_request_inside_the_snapshot_changes_nothing() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
     assert!(receive(&mut server, append(5, (1, 1), &[1], 3)).success);
-    assert_eq!((log(&server), server.status().commit_index, server.status().last_index), (vec![3], 3, 4));
+    assert_eq!(
+        (log(&server), server.status().commit_index, server.status().last_index),
+        (vec![3], 3, 4)
+    );
 }
 
 /// §5.3, step 3: an entry that conflicts with a new one is deleted, with all that follow it.

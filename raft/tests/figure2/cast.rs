@@ -29,7 +29,10 @@ pub(crate) fn command(index: Index, term: Term) -> Bytes {
 
 /// Returns entries with these terms, starting at index `from`.
 pub(crate) fn entries(from: Index, terms: &[Term]) -> Vec<Entry> {
-    (from..).zip(terms).map(|(index, &term)| Entry { term, command: command(index, term) }).collect()
+    (from..)
+        .zip(terms)
+        .map(|(index, &term)| Entry { term, command: command(index, term) })
+        .collect()
 }
 
 /// A follower in `term` that has not voted, with a log of these terms.
@@ -50,7 +53,13 @@ pub(crate) fn follower_with_snapshot(
         last_included_term: snapshot_term,
     };
     let snapshot = if index == 0 { Bytes::new() } else { state_at(index) };
-    Core::new(ME, SERVERS, Saved { head, entries: entries(index + 1, log), snapshot }, 1, Time::ZERO)
+    Core::new(
+        ME,
+        SERVERS,
+        Saved { head, entries: entries(index + 1, log), snapshot },
+        1,
+        Time::ZERO,
+    )
 }
 
 /// The service's state once it has applied everything up to `index`.
@@ -121,7 +130,11 @@ pub(crate) fn append(
 }
 
 /// Leader 1 of `term` sends a heartbeat after `prev`.
-pub(crate) fn heartbeat(term: Term, prev: (Index, Term), leader_commit: Index) -> AppendEntriesArgs {
+pub(crate) fn heartbeat(
+    term: Term,
+    prev: (Index, Term),
+    leader_commit: Index,
+) -> AppendEntriesArgs {
     append(term, prev, &[], leader_commit)
 }
 
@@ -151,14 +164,21 @@ pub(crate) fn no_vote(term: Term) -> RequestVoteReply {
 /// Delivers the peer's successful reply to this request at `now`.
 pub(crate) fn accept(server: &mut Core, message: &Message, now: Time) {
     match &message.request {
-        Request::RequestVote(args) => server.request_vote_reply(message.to, args.term, vote(args.term), now),
+        Request::RequestVote(args) => {
+            server.request_vote_reply(message.to, args.term, vote(args.term), now)
+        }
         Request::AppendEntries(args) => {
             let reply = AppendEntriesReply { term: args.term, success: true, conflict: None };
             server.append_entries_reply(message.to, args.sent(message.seq), reply, now);
         }
         Request::InstallSnapshot(args) => {
             let sent = sent(args, message.seq);
-            server.install_snapshot_reply(message.to, sent, InstallSnapshotReply { term: args.term }, now);
+            server.install_snapshot_reply(
+                message.to,
+                sent,
+                InstallSnapshotReply { term: args.term },
+                now,
+            );
         }
     }
 }
@@ -186,7 +206,8 @@ pub(crate) fn send(server: &mut Core, now: Time) -> Vec<Message> {
 
 /// Returns the request that the server sends to `peer` now. There must be exactly one.
 pub(crate) fn send_to(server: &mut Core, peer: ServerId, now: Time) -> Message {
-    let mut messages: Vec<_> = send(server, now).into_iter().filter(|message| message.to == peer).collect();
+    let mut messages: Vec<_> =
+        send(server, now).into_iter().filter(|message| message.to == peer).collect();
     assert_eq!(messages.len(), 1, "requests to {peer}: {messages:?}");
     messages.remove(0)
 }
@@ -225,7 +246,9 @@ pub(crate) fn install_of(message: &Message) -> &InstallSnapshotArgs {
 /// Returns the terms of the server's log entries after the snapshot.
 pub(crate) fn log(server: &Core) -> Vec<Term> {
     let log = server.log();
-    (log.last_included_index() + 1..=log.last_index()).map(|index| log.term(index).unwrap()).collect()
+    (log.last_included_index() + 1..=log.last_index())
+        .map(|index| log.term(index).unwrap())
+        .collect()
 }
 
 /// The peers that these messages go to, in order.
@@ -238,7 +261,11 @@ pub(crate) fn receivers(messages: &[Message]) -> Vec<ServerId> {
 /// Returns the server after its leader has announced that its whole log is committed.
 pub(crate) fn with_all_committed(mut server: Core) -> Core {
     let Status { term, last_index, last_term, .. } = server.status();
-    assert!(server.append_entries(heartbeat(term, (last_index, last_term), last_index), Time::ZERO).success);
+    assert!(
+        server
+            .append_entries(heartbeat(term, (last_index, last_term), last_index), Time::ZERO)
+            .success
+    );
     server
 }
 
@@ -246,5 +273,11 @@ pub(crate) fn with_all_committed(mut server: Core) -> Core {
 /// server's first start.
 pub(crate) fn restart(saved: Persist) -> Core {
     let Persist { head, entries, snapshot, .. } = saved;
-    Core::new(ME, SERVERS, Saved { head, entries, snapshot: snapshot.unwrap_or_default() }, 1, Time::ZERO)
+    Core::new(
+        ME,
+        SERVERS,
+        Saved { head, entries, snapshot: snapshot.unwrap_or_default() },
+        1,
+        Time::ZERO,
+    )
 }

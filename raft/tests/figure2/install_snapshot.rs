@@ -55,7 +55,8 @@ fn step_5_the_snapshot_is_saved_with_the_log() {
     let mut server = follower(5, &[1, 1, 2]);
     receive(&mut server, install(5, (2, 1)));
     let saved = save(&mut server).unwrap();
-    let head = Head { current_term: 5, voted_for: None, last_included_index: 2, last_included_term: 1 };
+    let head =
+        Head { current_term: 5, voted_for: None, last_included_index: 2, last_included_term: 1 };
     assert_eq!((saved.head, saved.snapshot), (head, Some(state_at(2))));
 }
 
@@ -76,7 +77,11 @@ fn step_5_a_late_snapshot_is_ignored() {
     server.append_entries(heartbeat(5, (6, 3), 6), Time::ZERO);
     for last in [(2, 1), (4, 2), (5, 3), (6, 3)] {
         receive(&mut server, install(5, last));
-        assert_eq!((log(&server), server.status().commit_index), (vec![3, 3, 3], 6), "snapshot {last:?}");
+        assert_eq!(
+            (log(&server), server.status().commit_index),
+            (vec![3, 3, 3], 6),
+            "snapshot {last:?}"
+        );
         assert_eq!(save(&mut server), None, "snapshot {last:?}");
     }
     assert_eq!(apply(&mut server), [applied(5, 3), applied(6, 3)]);
@@ -107,7 +112,10 @@ fn step_6_snapshots_follow_each_other() {
 fn step_7_a_log_that_differs_is_discarded() {
     let mut server = follower(5, &[1, 1, 2, 3]);
     receive(&mut server, install(5, (2, 4)));
-    assert_eq!((log(&server), server.status().first_index, server.status().last_index), (vec![], 3, 2));
+    assert_eq!(
+        (log(&server), server.status().first_index, server.status().last_index),
+        (vec![], 3, 2)
+    );
     let saved = save(&mut server).unwrap();
     assert_eq!((saved.from, saved.entries), (3, vec![]));
 }
@@ -117,7 +125,10 @@ fn step_7_a_log_that_differs_is_discarded() {
 fn step_7_a_log_that_is_too_short_is_discarded() {
     let mut server = follower(5, &[1, 1, 2, 3]);
     receive(&mut server, install(5, (7, 4)));
-    assert_eq!((log(&server), server.status().first_index, server.status().last_index), (vec![], 8, 7));
+    assert_eq!(
+        (log(&server), server.status().first_index, server.status().last_index),
+        (vec![], 8, 7)
+    );
     assert_eq!(server.status().last_term, 4);
 }
 
@@ -186,7 +197,8 @@ fn the_snapshot_is_saved_with_what_is_left_of_the_log() {
     apply(&mut server);
     server.snapshot(2, state_at(2));
     let saved = save(&mut server).unwrap();
-    let head = Head { current_term: 5, voted_for: None, last_included_index: 2, last_included_term: 2 };
+    let head =
+        Head { current_term: 5, voted_for: None, last_included_index: 2, last_included_term: 2 };
     assert_eq!((saved.head, saved.snapshot), (head, Some(state_at(2))));
     assert_eq!((saved.from, saved.entries), (4, vec![]), "entry 3 is in storage already");
 }
@@ -197,7 +209,10 @@ fn a_snapshot_of_the_whole_log_leaves_its_end() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
     apply(&mut server);
     server.snapshot(3, state_at(3));
-    assert_eq!((log(&server), server.status().last_index, server.status().last_term), (vec![], 3, 3));
+    assert_eq!(
+        (log(&server), server.status().last_index, server.status().last_term),
+        (vec![], 3, 3)
+    );
     assert!(server.append_entries(append(5, (3, 3), &[5], 4), Time::ZERO).success);
     assert_eq!(apply(&mut server), [applied(4, 5)]);
 }

@@ -62,7 +62,8 @@ fn after_the_snapshot_the_entries_follow() {
 #[test]
 fn the_snapshot_is_sent_again_as_a_heartbeat() {
     let (mut leader, request) = leader_and_request((0, 0));
-    let later: Vec<_> = send(&mut leader, NOON).into_iter().filter(|message| message.to == 1).collect();
+    let later: Vec<_> =
+        send(&mut leader, NOON).into_iter().filter(|message| message.to == 1).collect();
     assert!(later.is_empty(), "{later:?}");
     assert_eq!(send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL).request, request.request);
 }
@@ -80,13 +81,18 @@ fn a_lost_snapshot_is_sent_again() {
 fn the_reply_is_about_the_snapshot_that_was_sent() {
     let (mut leader, request) = leader_and_request((0, 0));
     leader.start(command(7, 5));
-    for message in send(&mut leader, NOON + HEARTBEAT_INTERVAL).iter().filter(|message| message.to != 1) {
+    for message in
+        send(&mut leader, NOON + HEARTBEAT_INTERVAL).iter().filter(|message| message.to != 1)
+    {
         accept(&mut leader, message, NOON);
     }
     assert_eq!(apply(&mut leader).len(), 3);
     leader.snapshot(6, state_at(6));
     accept(&mut leader, &request, NOON);
-    assert_eq!(install_of(&send_to(&mut leader, 1, NOON + 2 * HEARTBEAT_INTERVAL)).last_included_index, 6);
+    assert_eq!(
+        install_of(&send_to(&mut leader, 1, NOON + 2 * HEARTBEAT_INTERVAL)).last_included_index,
+        6
+    );
 }
 
 /// §7: a late reply does not undo the progress of a follower that has moved on.
@@ -113,7 +119,11 @@ fn a_reply_to_an_older_term_is_ignored() {
     assert_eq!(install_of(&send_to(&mut server, 1, EVENING)).term, 7);
     accept(&mut server, &request, EVENING);
     let again = send_to(&mut server, 1, EVENING + HEARTBEAT_INTERVAL);
-    assert_eq!(install_of(&again).last_included_index, 4, "server 1 has not answered the request of term 7");
+    assert_eq!(
+        install_of(&again).last_included_index,
+        4,
+        "server 1 has not answered the request of term 7"
+    );
 }
 
 /// §7: servers take snapshots independently, so a leader that takes one keeps each follower's

@@ -148,7 +148,12 @@ fn success_moves_a_follower_on() {
     for message in send(&mut leader, EVENING) {
         let args = append_of(&message);
         let prev = if message.to == 2 { 1 } else { 0 };
-        assert_eq!((args.prev_log_index, args.entries.len() as u64), (prev, 2 - prev), "to {}", message.to);
+        assert_eq!(
+            (args.prev_log_index, args.entries.len() as u64),
+            (prev, 2 - prev),
+            "to {}",
+            message.to
+        );
     }
 }
 

@@ -13,7 +13,8 @@ use super::cast::*;
 fn accepted_by(term: Term, log: &[Term], followers: &[usize]) -> Core {
     let mut leader = leader_in_peace(term, log);
     leader.start(command(log.len() as u64 + 1, term));
-    for message in send(&mut leader, NOON).iter().filter(|message| followers.contains(&message.to)) {
+    for message in send(&mut leader, NOON).iter().filter(|message| followers.contains(&message.to))
+    {
         accept(&mut leader, message, NOON);
     }
     leader

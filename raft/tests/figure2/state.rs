@@ -127,7 +127,10 @@ fn a_save_covers_all_changes_since_the_last_one() {
     server.append_entries(append(3, (1, 1), &[3, 3], 0), Time::ZERO);
     server.append_entries(append(3, (3, 3), &[3], 0), Time::ZERO);
     let saved = save(&mut server).unwrap();
-    assert_eq!((saved.head.current_term, saved.from, saved.entries), (3, 2, entries(2, &[3, 3, 3])));
+    assert_eq!(
+        (saved.head.current_term, saved.from, saved.entries),
+        (3, 2, entries(2, &[3, 3, 3]))
+    );
 }
 
 /// Persistent state: what has not changed is not saved again.
@@ -273,7 +276,9 @@ fn a_follower_of_unknown_log_is_probed_with_few_entries() {
 /// §7: the status shows which entries the log holds.
 #[test]
 fn a_report_shows_where_the_log_begins_and_ends() {
-    for (log, shown) in [(&[][..], "log empty after 5 "), (&[2], "log 6..=6 "), (&[2, 2], "log 6..=7 ")] {
+    for (log, shown) in
+        [(&[][..], "log empty after 5 "), (&[2], "log 6..=6 "), (&[2, 2], "log 6..=7 ")]
+    {
         let status = follower_with_snapshot(2, (5, 1), log).status().to_string();
         assert!(status.contains(shown), "{status}");
     }

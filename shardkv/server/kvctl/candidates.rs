@@ -51,7 +51,8 @@ fn wrong(gid: Gid, servers: &[String], found: &[Found]) -> Option<String> {
     servers.iter().zip(found).find_map(|(address, found)| match found {
         Ok(name) => {
             // As shardserver calls itself.
-            let is_ours = name.strip_prefix(&format!("group-{gid}-")).is_some_and(|id| !id.contains('-'));
+            let is_ours =
+                name.strip_prefix(&format!("group-{gid}-")).is_some_and(|id| !id.contains('-'));
             if !is_ours {
                 return Some(format!("{address} is {name}, no server of group {gid}"));
             }

@@ -13,7 +13,8 @@ use clap::Args;
 use kvraft::program;
 use labrpc::tcp::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE};
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair,
+    KeyUsagePurpose,
 };
 
 /// Where the authority's own key is kept. No server needs it.
@@ -71,7 +72,8 @@ fn make_authority(folder: &Path) -> anyhow::Result<KeyPair> {
     authority.distinguished_name = called("the labs' cluster");
     let file = folder.join(AUTHORITY_FILE);
     // The servers may trust one whose key is kept elsewhere.
-    let file = fs::File::create_new(&file).with_context(|| format!("{} without its key", file.display()));
+    let file =
+        fs::File::create_new(&file).with_context(|| format!("{} without its key", file.display()));
     file?.write_all(authority.self_signed(&key)?.pem().as_bytes())?;
     write_secret(&folder.join(AUTHORITY_KEY_FILE), &key.serialize_pem())?;
     Ok(key)
@@ -86,7 +88,8 @@ fn called(name: &str) -> DistinguishedName {
 
 /// For its owner only, from the first byte on.
 fn write_secret(path: &Path, text: &str) -> anyhow::Result<()> {
-    let mut file = fs::OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(path)?;
+    let mut file =
+        fs::OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(path)?;
     Ok(file.write_all(text.as_bytes())?)
 }
 

@@ -110,7 +110,12 @@ impl Group {
             command.args(["--redis", &format!("{host}:{}", port + id)]);
         }
         if let Some(gid) = self.gid {
-            command.args(["--gid", &gid.to_string(), "--controller", &LAB_4[0].addresses(host).join(",")]);
+            command.args([
+                "--gid",
+                &gid.to_string(),
+                "--controller",
+                &LAB_4[0].addresses(host).join(","),
+            ]);
         }
         Ok(command)
     }
@@ -125,8 +130,10 @@ pub(crate) async fn run(arguments: Arguments, whom: Whom) -> anyhow::Result<()> 
     let mut tasks = JoinSet::new();
     for group in groups {
         for id in 0..SERVERS {
-            let name =
-                Style::new().color256(group.colour).apply_to(format!("{}-{id}", group.name)).to_string();
+            let name = Style::new()
+                .color256(group.colour)
+                .apply_to(format!("{}-{id}", group.name))
+                .to_string();
             tasks.spawn(follow(name, group.command(id, &arguments, &whom)?, end.clone()));
         }
     }
@@ -157,10 +164,14 @@ pub(crate) async fn run(arguments: Arguments, whom: Whom) -> anyhow::Result<()> 
 }
 
 /// Starts a server, and passes on what it says, until it ends. Returns whether it ended well.
-async fn follow(name: String, mut command: Command, end: CancellationToken) -> anyhow::Result<bool> {
+async fn follow(
+    name: String,
+    mut command: Command,
+    end: CancellationToken,
+) -> anyhow::Result<bool> {
     let server = command.stdin(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true).spawn();
-    let mut server =
-        server.with_context(|| format!("{:?} cannot be started", command.as_std().get_program()))?;
+    let mut server = server
+        .with_context(|| format!("{:?} cannot be started", command.as_std().get_program()))?;
     let pid = Pid::from_raw(server.id().context("it has just been started")?.cast_signed());
     let mut lines = BufReader::new(server.stderr.take().context("it is piped")?).lines();
     let mut is_signalled = false;
@@ -215,7 +226,8 @@ fn what_next(arguments: &Arguments, whom: &Whom, groups: &[Group]) -> String {
     if let Some(folder) = &whom.tls {
         kvctl += &format!(" --tls {}", folder.display());
         let file = |name| folder.join(name).display().to_string();
-        let (authority, certificate, key) = (file(AUTHORITY_FILE), file(CERTIFICATE_FILE), file(KEY_FILE));
+        let (authority, certificate, key) =
+            (file(AUTHORITY_FILE), file(CERTIFICATE_FILE), file(KEY_FILE));
         redis += &format!(" --tls --cacert {authority} --cert {certificate} --key {key}");
     }
     format!(

@@ -40,7 +40,10 @@ pub(crate) async fn run(whom: &Whom, command: Command) -> anyhow::Result<()> {
     let Command::Get { key } = command else { return Ok(()) };
     let value = text::to_bytes(&answer);
     if whom.json {
-        println!("{}", json!({ "key": key.to_string_lossy(), "value": String::from_utf8_lossy(&value) }));
+        println!(
+            "{}",
+            json!({ "key": key.to_string_lossy(), "value": String::from_utf8_lossy(&value) })
+        );
     } else {
         let mut out = io::stdout().lock();
         out.write_all(&value)?;

@@ -43,7 +43,8 @@ pub(crate) async fn run(whom: &Whom, command: Command) -> anyhow::Result<()> {
     let config = match command {
         Command::Join { gid, addresses } => {
             candidates::ask(&whom.party()?, gid, &addresses, whom.patience()).await?;
-            whom.in_time(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) }).await?
+            whom.in_time(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) })
+                .await?
         }
         Command::Leave { gids, abandon } => leave(whom, clerk, &gids, abandon).await?,
         Command::Move { shard, gid } => {
@@ -59,25 +60,37 @@ pub(crate) async fn run(whom: &Whom, command: Command) -> anyhow::Result<()> {
 }
 
 /// Asks the groups that are about to get shards.
-async fn ask_destinations(whom: &Whom, config: &Config, gets: impl Fn(Gid) -> bool) -> anyhow::Result<()> {
+async fn ask_destinations(
+    whom: &Whom,
+    config: &Config,
+    gets: impl Fn(Gid) -> bool,
+) -> anyhow::Result<()> {
     for (&gid, servers) in config.groups.iter().filter(|(gid, _)| gets(**gid)) {
         candidates::ask(&whom.party()?, gid, servers, whom.patience()).await?;
     }
     Ok(())
 }
 
-async fn leave(whom: &Whom, mut clerk: Clerk, gids: &[Gid], abandon: bool) -> anyhow::Result<Config> {
+async fn leave(
+    whom: &Whom,
+    mut clerk: Clerk,
+    gids: &[Gid],
+    abandon: bool,
+) -> anyhow::Result<Config> {
     let party = whom.party()?;
     let mut config = whom.in_time(async { Ok(clerk.newest().await) }).await?;
     ask_destinations(whom, &config, |destination| !gids.contains(&destination)).await?;
     let mut history = History::new(Clerk::new(&whom.controller()?));
     let (mut gone, mut silent) = (Vec::new(), Vec::new());
     for &gid in gids {
-        let servers = whom.in_time(async { Ok(last_servers(&mut history, &config, gid).await) }).await?;
+        let servers =
+            whom.in_time(async { Ok(last_servers(&mut history, &config, gid).await) }).await?;
         let answers = reach::visit(&party, &servers).await.iter().any(Result::is_ok);
         anyhow::ensure!(
             !(abandon && answers),
-            Usage(format!("group {gid} answers, and gives its shards away by itself: leave out --abandon"))
+            Usage(format!(
+                "group {gid} answers, and gives its shards away by itself: leave out --abandon"
+            ))
         );
         if abandon || is_nowhere(&servers) {
             gone.push(gid);
@@ -93,7 +106,8 @@ async fn leave(whom: &Whom, mut clerk: Clerk, gids: &[Gid], abandon: bool) -> an
     }
     let directory = Directory::new(party);
     for gid in gone {
-        let work = async { Ok(recover::bring_back(&mut history, &directory, gid, config.num).await) };
+        let work =
+            async { Ok(recover::bring_back(&mut history, &directory, gid, config.num).await) };
         whom.in_time(work).await?.iter().for_each(|line| eprintln!("{line}"));
     }
     for gid in silent {
@@ -125,7 +139,11 @@ fn worded(config: &Config) -> String {
     for (gid, servers) in &config.groups {
         let shards = config.shards.iter().enumerate().filter(|(_, owner)| *owner == gid);
         let shards: Vec<String> = shards.map(|(shard, _)| shard.to_string()).collect();
-        lines.push(format!("group {gid}  shards {}  servers {}", shards.join(" "), servers.join(",")));
+        lines.push(format!(
+            "group {gid}  shards {}  servers {}",
+            shards.join(" "),
+            servers.join(",")
+        ));
     }
     lines.join("\n")
 }
@@ -137,9 +155,12 @@ mod tests {
     /// Goal: no group is given up, with all that it has, for a typo in one of its addresses.
     #[test]
     fn a_group_with_one_address_is_somewhere() {
-        let is_nowhere =
-            |servers: &[&str]| is_nowhere(&servers.iter().map(ToString::to_string).collect::<Vec<_>>());
-        assert!(is_nowhere(&["nonsense", "a"]) && !is_nowhere(&["nonsense", "a:1"]) && !is_nowhere(&[]));
+        let is_nowhere = |servers: &[&str]| {
+            is_nowhere(&servers.iter().map(ToString::to_string).collect::<Vec<_>>())
+        };
+        assert!(
+            is_nowhere(&["nonsense", "a"]) && !is_nowhere(&["nonsense", "a:1"]) && !is_nowhere(&[])
+        );
     }
 
     /// Goal: a group that has come back cannot be given up. Method: it has moved to other machines meanwhile, and has

@@ -134,7 +134,9 @@ impl Whom {
     fn party(&self) -> anyhow::Result<Party> {
         let party = Party::new(&self.cluster, "kvctl").map_err(|error| Usage(error.to_string()))?;
         Ok(match &self.tls {
-            Some(folder) => party.with_tls(Tls::load(folder).map_err(|error| Usage(error.to_string()))?),
+            Some(folder) => {
+                party.with_tls(Tls::load(folder).map_err(|error| Usage(error.to_string()))?)
+            }
             None => party,
         })
     }

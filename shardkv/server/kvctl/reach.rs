@@ -61,6 +61,8 @@ mod tests {
         let addresses = ["nonsense".to_owned(), busy.local_addr().expect("bound").to_string()];
         let why = hopeless(&party, &addresses[..1]).await;
         assert!(why.contains("nonsense"), "{why}");
-        timeout(10 * ANSWER_MAX, hopeless(&party, &addresses)).await.expect_err("it may answer yet");
+        timeout(10 * ANSWER_MAX, hopeless(&party, &addresses))
+            .await
+            .expect_err("it may answer yet");
     }
 }

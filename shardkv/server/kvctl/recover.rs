@@ -6,7 +6,8 @@ use shardctrler::{ConfigNum, Gid, N_SHARDS};
 use shardkv::{
     HandOver, Refusal, SHARD, ServerEnd, Shard, ShardKvServiceClient,
     program::{
-        Directory, ShardPieceEnd, ShardPieceServiceClient, TransferEnd, TransferServiceClient, next_piece,
+        Directory, ShardPieceEnd, ShardPieceServiceClient, TransferEnd, TransferServiceClient,
+        next_piece,
     },
 };
 use tarpc::{client::RpcError, context};
@@ -76,16 +77,23 @@ impl Servers {
         let ends = config.groups[&held.by].iter().map(|address| directory.end(address));
         let ends: Vec<_> = ends.collect();
         Servers {
-            transfers: Group::new(ends.iter().map(|end| TransferServiceClient::from(end.client())).collect()),
-            pieces: Group::new(ends.iter().map(|end| ShardPieceServiceClient::from(end.client())).collect()),
-            shards: Group::new(ends.iter().map(|end| ShardKvServiceClient::from(end.client())).collect()),
+            transfers: Group::new(
+                ends.iter().map(|end| TransferServiceClient::from(end.client())).collect(),
+            ),
+            pieces: Group::new(
+                ends.iter().map(|end| ShardPieceServiceClient::from(end.client())).collect(),
+            ),
+            shards: Group::new(
+                ends.iter().map(|end| ShardKvServiceClient::from(end.client())).collect(),
+            ),
         }
     }
 
     /// Whether they have to get this shard, and have not.
     async fn wait_for(&self, id: HandOver) -> bool {
-        let ask =
-            async |server: TransferServiceClient<TransferEnd>| server.awaits(context::current(), id).await;
+        let ask = async |server: TransferServiceClient<TransferEnd>| {
+            server.awaits(context::current(), id).await
+        };
         until(&self.transfers, ask).await
     }
 
@@ -117,7 +125,9 @@ impl Servers {
     }
 
     async fn delete(&self, id: HandOver) {
-        let ask = async |server: ShardKvServiceClient<ServerEnd>| server.delete(context::current(), id).await;
+        let ask = async |server: ShardKvServiceClient<ServerEnd>| {
+            server.delete(context::current(), id).await
+        };
         until(&self.shards, ask).await;
     }
 }
@@ -128,7 +138,8 @@ async fn until<E: Clone, T>(
 ) -> T {
     let (mut servers, ask) = (servers.clone(), &ask);
     loop {
-        if let Some(answer) = servers.ask_all(|server| async { Ok(ask(server).await?.ok()) }).await {
+        if let Some(answer) = servers.ask_all(|server| async { Ok(ask(server).await?.ok()) }).await
+        {
             return answer;
         }
         tokio::time::sleep(ROUND_PAUSE).await;

@@ -55,7 +55,8 @@ pub(crate) async fn run(whom: &Whom, watch: bool) -> anyhow::Result<()> {
         let (lines, waiting) = look(whom, &directory).await?;
         // What changes with every command is no news.
         let news = |lines: &[Line]| -> Vec<_> {
-            let role = |line: &Line| line.status.as_ref().map(|status| (status.role.clone(), status.term));
+            let role =
+                |line: &Line| line.status.as_ref().map(|status| (status.role.clone(), status.term));
             lines.iter().map(|line| (role(line), line.waiting.len())).collect()
         };
         if news(&lines) != news(&before) || !watch {
@@ -74,7 +75,8 @@ pub(crate) async fn run(whom: &Whom, watch: bool) -> anyhow::Result<()> {
                 anyhow::bail!("nobody leads{}", reach::worded(asked, &found));
             }
             let problems = join_all(lines.iter().map(|line| problem(&directory, line))).await;
-            let problems = problems.into_iter().flatten().chain(waiting.iter().filter_map(Waiting::problem));
+            let problems =
+                problems.into_iter().flatten().chain(waiting.iter().filter_map(Waiting::problem));
             let problems: Vec<String> = problems.collect();
             anyhow::ensure!(problems.is_empty(), problems.join("; "));
             return Ok(());
@@ -178,7 +180,9 @@ fn worded(Line { address, status, .. }: &Line) -> String {
     let redis = server.redis.as_ref().map_or(String::new(), |redis| format!("  redis {redis}"));
     let full = if server.is_full { "  full" } else { "" };
     let Status { name, pid, role, term, applied, .. } = server;
-    format!("{address:22} {name:14} {role:9} term {term}  applied {applied}{lag}{redis}  pid {pid}{full}")
+    format!(
+        "{address:22} {name:14} {role:9} term {term}  applied {applied}{lag}{redis}  pid {pid}{full}"
+    )
 }
 
 #[cfg(test)]
@@ -201,7 +205,8 @@ mod tests {
             is_full: false,
             redis: None,
         };
-        let lags = [Some(10), Some(3), None].map(|committed| described(server.clone(), committed).lag);
+        let lags =
+            [Some(10), Some(3), None].map(|committed| described(server.clone(), committed).lag);
         assert_eq!(lags, [Some(6), Some(0), None]);
     }
 }

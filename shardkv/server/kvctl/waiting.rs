@@ -55,7 +55,8 @@ pub(crate) async fn find(
     newest: &Config,
     leading: &BTreeSet<Gid>,
 ) -> Vec<Waiting> {
-    let servers: Vec<End> = newest.groups.values().flatten().map(|address| directory.end(address)).collect();
+    let servers: Vec<End> =
+        newest.groups.values().flatten().map(|address| directory.end(address)).collect();
     let transfers = transfers(&servers).await;
     let mut waiting = Vec::new();
     for shard in 0..N_SHARDS {
@@ -68,7 +69,13 @@ pub(crate) async fn find(
             None if newest.num == 0 || leading.contains(&owner) => continue,
             None => (owner, false),
         };
-        waiting.push(Waiting { shard, owner, cause, answers, seconds: first.map(|(_, seconds)| *seconds) });
+        waiting.push(Waiting {
+            shard,
+            owner,
+            cause,
+            answers,
+            seconds: first.map(|(_, seconds)| *seconds),
+        });
     }
     waiting
 }
@@ -77,7 +84,10 @@ pub(crate) async fn find(
 async fn transfers(servers: &[End]) -> BTreeMap<HandOver, u64> {
     let ask = async |server: &End| {
         let client = TransferServiceClient::from(server.client());
-        tokio::time::timeout(reach::ANSWER_MAX, client.transfers(context::current())).await.ok()?.ok()
+        tokio::time::timeout(reach::ANSWER_MAX, client.transfers(context::current()))
+            .await
+            .ok()?
+            .ok()
     };
     let mut longest = BTreeMap::new();
     for transfer in join_all(servers.iter().map(ask)).await.into_iter().flatten().flatten() {
@@ -96,16 +106,24 @@ async fn cause(
 ) -> (Gid, bool) {
     let destination = history.at(id.num).await.shards[id.shard];
     let source = history.before(id.shard, id.num).await;
-    for (gid, num) in
-        [Some((destination, id.num)), source.map(|held| (held.by, held.since))].into_iter().flatten()
+    for (gid, num) in [Some((destination, id.num)), source.map(|held| (held.by, held.since))]
+        .into_iter()
+        .flatten()
     {
         if leading.contains(&gid) {
             continue;
         }
         let config = history.at(num).await;
-        let ends: Vec<End> =
-            config.groups.get(&gid).into_iter().flatten().map(|address| directory.end(address)).collect();
-        if status::leader(status::ask_within(&ends, reach::ANSWER_MAX).await.iter().flatten()).is_none() {
+        let ends: Vec<End> = config
+            .groups
+            .get(&gid)
+            .into_iter()
+            .flatten()
+            .map(|address| directory.end(address))
+            .collect();
+        if status::leader(status::ask_within(&ends, reach::ANSWER_MAX).await.iter().flatten())
+            .is_none()
+        {
             return (gid, false);
         }
     }

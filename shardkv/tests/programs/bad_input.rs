@@ -21,7 +21,10 @@ fn a_missing_address_is_named() {
     ] {
         let output = kvctl(arguments);
         let text = String::from_utf8_lossy(&output.stderr);
-        assert!(text.contains(words) && output.status.code() == Some(code), "{arguments:?}: {text}");
+        assert!(
+            text.contains(words) && output.status.code() == Some(code),
+            "{arguments:?}: {text}"
+        );
     }
 }
 
@@ -39,7 +42,11 @@ fn the_reason_for_no_answer_is_named() {
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(text.contains(words) && output.status.code() == Some(1), "{asked:?}: {text}");
     };
-    ask(&plain.addresses(), &["--cluster", "other"], "kv-0 belongs to cluster lab, and this is other");
+    ask(
+        &plain.addresses(),
+        &["--cluster", "other"],
+        "kv-0 belongs to cluster lab, and this is other",
+    );
     ask(&plain.redis(0), &[], "it speaks Redis's protocol");
     ask(&plain.addresses(), &["--tls", &ours], "it has no certificate");
     ask(&secure.addresses(), &[], "it speaks TLS");
@@ -53,7 +60,8 @@ fn the_reason_for_no_answer_is_named() {
 #[test]
 fn a_cluster_that_cannot_start_is_a_failure() {
     let host = host();
-    let taken = [7100, 7101, 7102].map(|port| TcpListener::bind((&*host, port)).expect("it is free"));
+    let taken =
+        [7100, 7101, 7102].map(|port| TcpListener::bind((&*host, port)).expect("it is free"));
     let folder = tempfile::tempdir().expect("a folder");
     let output = kvctl(&["cluster", "--host", &host, "--data", &folder.path().to_string_lossy()]);
     let text = String::from_utf8_lossy(&output.stderr);
@@ -90,8 +98,8 @@ fn a_store_that_is_full_says_so_and_can_be_read() {
     let client = redis::Client::open(format!("redis://{}", group.redis(0))).expect("an address");
     let mut connection = client.get_connection().expect("it is there");
     let value = "v".repeat(1000);
-    let refused =
-        (0..100).find_map(|key| connection.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
+    let refused = (0..100)
+        .find_map(|key| connection.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
     let (count, error) = refused.expect("a store of 20 kB has no room for 100");
     // 19 fit. A follower hears of the last writes a moment later than their client, and may let one more pass.
     assert!(count >= 19 && error.to_string().contains("OOM"), "{count}: {error}");

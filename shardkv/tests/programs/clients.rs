@@ -48,8 +48,11 @@ struct Program {
 
 impl Program {
     fn start(name: &str, reports_losses: bool, command: &mut Command) -> Program {
-        let mut child =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it was there before");
+        let mut child = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("it was there before");
         let (held, stdout) =
             (child.stdin.take().expect("it is piped"), child.stdout.take().expect("it is piped"));
         let (sender, lines) = mpsc::channel();
@@ -72,13 +75,20 @@ impl Program {
             let mut count = 0;
             while is_held.try_recv() != Err(mpsc::TryRecvError::Disconnected) {
                 let answer = append(&format!("list-{name}"), format!("{count},"));
-                let line = answer.map_or_else(|error| format!("? {count}: {error}"), |()| count.to_string());
+                let line = answer
+                    .map_or_else(|error| format!("? {count}: {error}"), |()| count.to_string());
                 sender.send((Instant::now(), line)).ok();
                 count += 1;
             }
             sender.send((Instant::now(), "end".into())).ok();
         });
-        Program { name: name.into(), reports_losses: true, lines, said: Vec::new(), held: Box::new(held) }
+        Program {
+            name: name.into(),
+            reports_losses: true,
+            lines,
+            said: Vec::new(),
+            held: Box::new(held),
+        }
     }
 
     /// Waits until it has appended some more, or has ended.
@@ -94,10 +104,18 @@ impl Program {
         let Program { name, reports_losses, lines, mut said, held } = self;
         drop(held);
         said.extend(lines);
-        assert_eq!(said.pop().map(|line| line.1).as_deref(), Some("end"), "{name}: {:?}", said.last());
+        assert_eq!(
+            said.pop().map(|line| line.1).as_deref(),
+            Some("end"),
+            "{name}: {:?}",
+            said.last()
+        );
         let numbers: Vec<usize> =
             list().split_terminator(',').map(|number| number.parse().expect("a number")).collect();
-        assert!(numbers.is_sorted(), "{name}: out of order, or what was uncertain came later: {numbers:?}");
+        assert!(
+            numbers.is_sorted(),
+            "{name}: out of order, or what was uncertain came later: {numbers:?}"
+        );
         let mut found = HashMap::new();
         numbers.iter().for_each(|number| *found.entry(*number).or_insert(0) += 1);
         let (mut twice, mut errors, mut wrong) = (0, BTreeMap::new(), Vec::new());
@@ -136,7 +154,11 @@ fn programs(mode: &str, addresses: &[String]) -> Vec<Program> {
     let programs = languages::programs().into_iter();
     programs
         .map(|(client, reports_losses, mut command)| {
-            Program::start(&format!("{client}-{mode}"), reports_losses, command.arg(mode).args(addresses))
+            Program::start(
+                &format!("{client}-{mode}"),
+                reports_losses,
+                command.arg(mode).args(addresses),
+            )
         })
         .collect()
 }

@@ -47,12 +47,15 @@ fn a_cluster_can_be_ended_and_started_again() {
     let (host, folder) = (host(), tempfile::tempdir().expect("a folder"));
     let data = folder.path().to_string_lossy();
     let controller = format!("{host}:7200,{host}:7201,{host}:7202");
-    let ask = |words: &[&str]| printed(&[&["--controller", &controller, "--timeout", "60"], words].concat());
+    let ask = |words: &[&str]| {
+        printed(&[&["--controller", &controller, "--timeout", "60"], words].concat())
+    };
     let mut cluster = Cluster::start(&host, &data, &[]);
     ask(&["put", "k", "v"]);
     // The put needed only one of the groups; the other may still be electing its first leader.
     wait_until_healthy(&["--controller", &controller]);
-    let servers: Vec<Value> = serde_json::from_str(&ask(&["--json", "status"])).expect("it is JSON");
+    let servers: Vec<Value> =
+        serde_json::from_str(&ask(&["--json", "status"])).expect("it is JSON");
     signal("KILL", servers.iter().find_map(|server| server["pid"].as_u64()).expect("one answers"));
     ask(&["append", "k", "w"]);
     assert!(cluster.ends());
@@ -65,7 +68,8 @@ fn a_cluster_can_be_ended_and_started_again() {
 #[test]
 fn a_cluster_can_have_certificates_and_a_name() {
     let (host, folder) = (host(), tempfile::tempdir().expect("a folder"));
-    let ([keys, _], controller) = (certificates(&host), format!("{host}:7200,{host}:7201,{host}:7202"));
+    let ([keys, _], controller) =
+        (certificates(&host), format!("{host}:7200,{host}:7201,{host}:7202"));
     let own = of(&keys, &host);
     let flags = ["--tls", &own, "--cluster", "mine"];
     let mut cluster = Cluster::start(&host, &folder.path().to_string_lossy(), &flags);

@@ -46,7 +46,11 @@ fn answers(address: &str, conversation: &str) -> Vec<String> {
     let mut answers = String::new();
     wire.read_to_string(&mut answers).expect("the server hangs up");
     let code = |line: &str| {
-        if line.starts_with('-') { line.split(' ').next().unwrap_or(line).into() } else { line.into() }
+        if line.starts_with('-') {
+            line.split(' ').next().unwrap_or(line).into()
+        } else {
+            line.into()
+        }
     };
     answers.split("\r\n").map(code).collect()
 }
@@ -61,8 +65,8 @@ fn answers_are_those_of_redis() {
     let group = Group::start("kvserver", &host, 7000, &[]);
     for conversation in CONVERSATIONS.split("\n\n") {
         let conversation = format!("{}\n", conversation.trim_end_matches('\n'));
-        let [expected, found] =
-            [format!("{host}:6379"), group.redis(0)].map(|address| answers(&address, &conversation));
+        let [expected, found] = [format!("{host}:6379"), group.redis(0)]
+            .map(|address| answers(&address, &conversation));
         assert_eq!(found, expected, "{conversation}");
     }
 }

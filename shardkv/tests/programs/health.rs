@@ -33,10 +33,14 @@ fn a_server_that_is_dead_or_stays_behind_is_a_failure() {
     group.servers[id].kill();
     let address = addresses.split(',').nth(id).expect("three of them");
     let (_, problem, code) = status(&asked);
-    assert!(problem.contains(&format!("{address} does not answer")) && code == Some(1), "{problem}");
+    assert!(
+        problem.contains(&format!("{address} does not answer")) && code == Some(1),
+        "{problem}"
+    );
 
-    let peers =
-        (0..3).map(|peer| if peer == id { address.into() } else { format!("{}:{}", group.host, 1 + peer) });
+    let peers = (0..3).map(|peer| {
+        if peer == id { address.into() } else { format!("{}:{}", group.host, 1 + peer) }
+    });
     let mut alone = program("kvserver");
     alone.args(["--id", &id.to_string(), "--peers", &peers.collect::<Vec<String>>().join(",")]);
     let _alone = Server::start(&mut alone);
@@ -55,11 +59,15 @@ fn shards_that_nobody_serves_are_named() {
     controller.wait_until_healthy();
     let (before, _, code) = status(&asked);
     assert!(!before.contains("shard ") && code == Some(0), "there are none yet: {before}");
-    let group = Group::start("shardserver", &host, 7100, &["--gid", "1", "--controller", &addresses]);
+    let group =
+        Group::start("shardserver", &host, 7100, &["--gid", "1", "--controller", &addresses]);
     printed(&[&asked[..], &["join", "1", &group.addresses()]].concat());
     printed(&[&asked[..], &["leave", "1"]].concat());
     let (after, ..) = status(&asked);
-    assert!((0..10).all(|shard| after.contains(&format!("shard {shard} is served by nobody"))), "{after}");
+    assert!(
+        (0..10).all(|shard| after.contains(&format!("shard {shard} is served by nobody"))),
+        "{after}"
+    );
 }
 
 /// Goal: Prometheus learns how full a store is, and finds nothing to complain of. Method: its own tool, if it is
@@ -69,20 +77,33 @@ fn metrics_tell_how_full_a_store_is() {
     let (host, size) = (host(), 1_000_000);
     let metrics = format!("{host}:9000");
     let mut server = program("kvserver");
-    server.args(["--id", "0", "--peers", &format!("{host}:7000"), "--redis", &format!("{host}:8000")]);
-    let _server = Server::start(server.args(["--metrics", &metrics, "--store-bytes-max", &size.to_string()]));
-    let client =
-        redis::Client::open(format!("redis://{host}:8000")).and_then(|client| client.get_connection());
+    server.args([
+        "--id",
+        "0",
+        "--peers",
+        &format!("{host}:7000"),
+        "--redis",
+        &format!("{host}:8000"),
+    ]);
+    let _server =
+        Server::start(server.args(["--metrics", &metrics, "--store-bytes-max", &size.to_string()]));
+    let client = redis::Client::open(format!("redis://{host}:8000"))
+        .and_then(|client| client.get_connection());
     let () = client.expect("it is there").set("k", "v".repeat(size / 2)).expect("there is room");
     let (mut stream, mut page) = (TcpStream::connect(&metrics).expect("it listens"), String::new());
     stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").expect("it listens");
     stream.read_to_string(&mut page).expect("it answers");
     let (_, page) = page.split_once("\r\n\r\n").expect("a head");
-    let figure = |name: &str| page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());
-    assert!(figure("store_bytes ").is_some_and(|bytes: usize| (size / 2..size).contains(&bytes)), "{page}");
+    let figure =
+        |name: &str| page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());
+    assert!(
+        figure("store_bytes ").is_some_and(|bytes: usize| (size / 2..size).contains(&bytes)),
+        "{page}"
+    );
     assert_eq!(figure("store_bytes_max "), Some(size));
     assert!(figure("raft_last_applied ").is_some_and(|applied| applied > 0), "{page}");
-    let counters = page.lines().filter(|line| line.starts_with("# TYPE") && line.ends_with(" counter"));
+    let counters =
+        page.lines().filter(|line| line.starts_with("# TYPE") && line.ends_with(" counter"));
     assert!(counters.into_iter().all(|line| line.contains("_total ")), "{page}");
 
     let mut tool = Command::new("promtool");
@@ -100,8 +121,9 @@ fn certificates_fit_addresses_and_have_names() {
     let [folder, _] = certificates("[::1]");
     let own = of(&folder, "[::1]");
     for (file, name) in [("ca.pem", "the labs' cluster"), ("cert.pem", "::1")] {
-        let certificate =
-            tokio_rustls::rustls::pki_types::pem::PemObject::from_pem_file(Path::new(&own).join(file));
+        let certificate = tokio_rustls::rustls::pki_types::pem::PemObject::from_pem_file(
+            Path::new(&own).join(file),
+        );
         let certificate: tokio_rustls::rustls::pki_types::CertificateDer<'_> =
             certificate.expect("a certificate");
         let has = |text: &str| certificate.windows(text.len()).any(|part| part == text.as_bytes());
@@ -112,7 +134,8 @@ fn certificates_fit_addresses_and_have_names() {
     };
     let address = free.local_addr().expect("it is bound").to_string();
     drop(free);
-    let _server = Server::start(program("kvserver").args(["--id", "0", "--peers", &address, "--tls", &own]));
+    let _server =
+        Server::start(program("kvserver").args(["--id", "0", "--peers", &address, "--tls", &own]));
     let ask = |words: &[&str]| printed(&[&["--servers", &address, "--tls", &own], words].concat());
     ask(&["put", "k", "v"]);
     assert_eq!(ask(&["get", "k"]), "v");
@@ -126,12 +149,17 @@ fn the_unit_for_systemd_starts_a_server() {
     let [folder, _] = certificates(&host);
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples/cluster");
     let unit = fs::read_to_string(examples.join("kvserver.service")).expect("an example");
-    let line = unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/local/bin/kvserver "));
-    let line = line.expect("it starts one").replace("${CREDENTIALS_DIRECTORY}", &of(&folder, &host));
+    let line =
+        unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/local/bin/kvserver "));
+    let line =
+        line.expect("it starts one").replace("${CREDENTIALS_DIRECTORY}", &of(&folder, &host));
     let line = line.replace("/etc/kvserver", &examples.to_string_lossy());
     let (data, address) = (tempfile::tempdir().expect("a folder"), format!("{host}:7000"));
     let mut server = program("kvserver");
-    server.args(line.split(' ')).args(["--peers", &address, "--listen", &address, "--data"]).arg(data.path());
+    server
+        .args(line.split(' '))
+        .args(["--peers", &address, "--listen", &address, "--data"])
+        .arg(data.path());
     server.args(["--redis", &format!("{host}:8000"), "--metrics", &format!("{host}:9000")]);
     drop(Server::start(&mut server));
 }

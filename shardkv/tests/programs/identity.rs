@@ -32,7 +32,8 @@ fn is_refused(peers: &str, directory: &Path, words: &str) {
     // A server that misses the mismatch then fails to listen, instead of running for ever.
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("any port");
     let mut server = server_0(peers, directory);
-    let output = server.args(["--listen", &taken.local_addr().expect("bound").to_string()]).output();
+    let output =
+        server.args(["--listen", &taken.local_addr().expect("bound").to_string()]).output();
     let output = output.expect("it can be started");
     let message = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && message.contains(words), "{message}");
@@ -66,7 +67,8 @@ fn a_group_that_has_lost_all_its_directories_serves_nothing() {
     let host = host();
     let controller = Group::start("ctrlerd", &host, 7200, &[]);
     let addresses = controller.addresses();
-    let mut group = Group::start("shardserver", &host, 7210, &["--gid", "1", "--controller", &addresses]);
+    let mut group =
+        Group::start("shardserver", &host, 7210, &["--gid", "1", "--controller", &addresses]);
     printed(&["--controller", &addresses, "join", "1", &group.addresses()]);
     printed(&["--controller", &addresses, "put", "key", "value"]);
     let directories =
@@ -81,7 +83,9 @@ fn a_group_that_has_lost_all_its_directories_serves_nothing() {
     assert!(!kvctl(&["--controller", &addresses, "status"]).status.success());
     group.servers.iter_mut().for_each(Server::kill);
     for (directory, away) in &directories {
-        fs::remove_dir_all(directory).and_then(|()| fs::rename(away, directory)).expect("both are there");
+        fs::remove_dir_all(directory)
+            .and_then(|()| fs::rename(away, directory))
+            .expect("both are there");
     }
     (0..3).for_each(|id| group.restart(id));
     assert_eq!(printed(&["--controller", &addresses, "get", "key"]), "value");

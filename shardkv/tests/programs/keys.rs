@@ -52,8 +52,13 @@ fn redis_clients_get_what_they_expect() {
         }
         let answer: RedisResult<(String,)> = many.get("order").query(&mut client);
         assert_eq!(answer, Ok((numbers.collect::<String>().repeat(usize::from(id) + 1),)));
-        let refused =
-            cmd("SET").arg("k").arg("v").arg("EX").arg(10).exec(&mut client).expect_err("no such option");
+        let refused = cmd("SET")
+            .arg("k")
+            .arg("v")
+            .arg("EX")
+            .arg(10)
+            .exec(&mut client)
+            .expect_err("no such option");
         assert!(refused.to_string().contains("do not expire"), "{refused}");
     }
 }
@@ -84,8 +89,11 @@ fn the_last_master_stays_named_until_there_is_another_one() {
     let mut client = connect(&group.redis(left as u16));
     let mut masters = || {
         let nodes: String = cmd("CLUSTER").arg("NODES").query(&mut client).expect("it has a map");
-        let masters = nodes.lines().filter(|line| line.contains("master") && line.ends_with(" 0-16383"));
-        masters.map(|line| line.split([' ', '@']).nth(1).expect("an address").to_owned()).collect::<Vec<_>>()
+        let masters =
+            nodes.lines().filter(|line| line.contains("master") && line.ends_with(" 0-16383"));
+        masters
+            .map(|line| line.split([' ', '@']).nth(1).expect("an address").to_owned())
+            .collect::<Vec<_>>()
     };
     assert_eq!(masters(), [address.as_str()]);
     for id in [(leader + 2) % 3, leader] {
@@ -135,7 +143,8 @@ fn a_transaction_is_done_whole_or_not_at_all() {
         .mget(&["a", "b"])
         .query(&mut client);
     assert_eq!(answer, Ok((2, 13, ["x".to_owned(), "13".to_owned()])));
-    let refused = redis::pipe().atomic().set("a", "y").cmd("LPUSH").arg("b").arg("1").exec(&mut client);
+    let refused =
+        redis::pipe().atomic().set("a", "y").cmd("LPUSH").arg("b").arg("1").exec(&mut client);
     assert!(refused.is_err_and(|error| error.to_string().contains("unknown command")));
     assert_eq!(client.get("a"), Ok("x".to_owned()));
     let failed = redis::pipe().atomic().incr("a", 1).set("b", "z").exec(&mut client);
@@ -149,8 +158,10 @@ fn a_transaction_is_done_whole_or_not_at_all() {
 fn a_server_that_is_asked_to_end_answers_what_it_has_begun() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
     for id in 0..3 {
-        let (mut client, mut other) = (connect(&group.redis(id)), connect(&group.redis((id + 1) % 3)));
-        let mut append = move |number| client.append::<_, _, ()>("k", format!("{number},")).is_err();
+        let (mut client, mut other) =
+            (connect(&group.redis(id)), connect(&group.redis((id + 1) % 3)));
+        let mut append =
+            move |number| client.append::<_, _, ()>("k", format!("{number},")).is_err();
         let appends = thread::spawn(move || (0..).find(|number| append(*number)));
         while other.strlen("k").is_ok_and(|length: usize| length < 100) {}
         group.servers[usize::from(id)].signal("TERM");

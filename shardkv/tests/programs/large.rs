@@ -59,7 +59,10 @@ fn a_large_value_is_one_entry_and_costs_no_leader() {
     });
     assert_eq!(term(&group), before);
     let (bytes, once) = (log_bytes(&group), 3 * value.len() as u64);
-    assert!((once..once + value.len() as u64).contains(&bytes), "{bytes} bytes for {once} of large values");
+    assert!(
+        (once..once + value.len() as u64).contains(&bytes),
+        "{bytes} bytes for {once} of large values"
+    );
 }
 
 /// Goal: a command that arrives slowly is carried out whole, and other clients are served meanwhile. Method: a long `MSET`
@@ -97,7 +100,8 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
     for _ in 0..200 {
         let () = client.set("k", &value).expect("there is room");
     }
-    let refused = (0..).find_map(|key| client.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
+    let refused =
+        (0..).find_map(|key| client.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
     let (count, error) = refused.expect("it has an end");
     assert!(count == 18 && error.to_string().contains("OOM"), "{count}: {error}");
     group.servers.iter_mut().for_each(Server::kill);
@@ -132,9 +136,11 @@ fn short_commands_cannot_ask_for_unlimited_memory() {
     }
     let refusal = transaction.query::<Vec<String>>(&mut client).expect_err("it is too much");
     assert!(refusal.to_string().contains("reply would exceed"), "{refusal}");
-    let values: Vec<String> = pipeline.getset("k", "new").get("k").query(&mut client).expect("each one fits");
+    let values: Vec<String> =
+        pipeline.getset("k", "new").get("k").query(&mut client).expect("each one fits");
     assert!(values[..=READS].iter().all(|found| *found == value) && values[READS + 1] == "new");
-    if let Ok(status) = fs::read_to_string(format!("/proc/{}/status", group.servers[leader].pid())) {
+    if let Ok(status) = fs::read_to_string(format!("/proc/{}/status", group.servers[leader].pid()))
+    {
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
         let kilobytes: usize = peak.expect("Linux reports it").trim().parse().expect("a number");
         assert!(kilobytes << 10 < READS * value.len(), "{kilobytes} kB");

@@ -19,9 +19,14 @@ use crate::rig::{Group, host, printed, program};
 const RELEASES: [&str; 3] = ["", "c895a2b-", "1494174-"];
 
 /// An archive of a release, and where its servers' folders are.
-fn unpacked(release: &str, name: &str) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
-    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/real-servers/compatibility/data");
-    let archive = File::open(released.join(format!("{release}{name}.tar.gz"))).expect("it is in the project");
+fn unpacked(
+    release: &str,
+    name: &str,
+) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
+    let released =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/real-servers/compatibility/data");
+    let archive =
+        File::open(released.join(format!("{release}{name}.tar.gz"))).expect("it is in the project");
     let folder = tempfile::tempdir().expect("a folder");
     tar::Archive::new(GzDecoder::new(archive)).unpack(folder.path()).expect("it can be unpacked");
     let servers = folder.path().join(name).to_string_lossy().into_owned();
@@ -47,7 +52,8 @@ fn written(release: &str) -> BTreeMap<String, String> {
 }
 
 fn read_all(release: &str, make_clerk: impl FnOnce(&Party) -> AnyClerk) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
         let mut clerk = make_clerk(&Party::new("lab", "reader").expect("names"));
         for (key, value) in written(release) {
@@ -64,7 +70,8 @@ fn data_of_lab_3_is_opened_whole() {
         let (_folder, folders) = unpacked(release, "lab-3");
         let group = Group::on("kvserver", &host(), 7000, &[], folders("kv"));
         read_all(release, |party| {
-            let ends: Vec<End> = group.addresses().split(',').map(|address| party.end(address)).collect();
+            let ends: Vec<End> =
+                group.addresses().split(',').map(|address| party.end(address)).collect();
             AnyClerk::Lab3(KvClerk::new(&ends))
         });
     }
@@ -76,7 +83,10 @@ fn data_of_lab_3_is_opened_whole() {
 fn data_of_lab_4_is_opened_whole() {
     let config = lab_4_of("");
     assert!(config.starts_with("configuration 7\n"), "{config}");
-    assert!(config.contains("group 1  shards 1 2 3 4  ") && config.contains("group 2  shards 0 5 6 7 8 9  "));
+    assert!(
+        config.contains("group 1  shards 1 2 3 4  ")
+            && config.contains("group 2  shards 0 5 6 7 8 9  ")
+    );
     lab_4_of("c895a2b-");
     assert!(lab_4_of("1494174-").starts_with("configuration 7\n"));
 }
@@ -91,7 +101,8 @@ fn lab_4_of(release: &str) -> String {
     };
     let _groups = [start("1", 7210), start("2", 7220)];
     read_all(release, |party| {
-        let ends: Vec<End> = controller.addresses().split(',').map(|address| party.end(address)).collect();
+        let ends: Vec<End> =
+            controller.addresses().split(',').map(|address| party.end(address)).collect();
         let directory = Directory::new(party.clone());
         let make_end = move |address: &str| directory.end(&address.replace("127.0.0.1", &host));
         AnyClerk::Lab4(Box::new(shardkv::Clerk::new(&ends, std::sync::Arc::new(make_end))))
@@ -113,7 +124,10 @@ fn data_of_a_newer_version_is_refused_in_words() {
     let output = server.args(["--id", "0", "--peers", "127.0.0.1:0", "--data", &folder]).output();
     let output = output.expect("it can be started");
     let words = String::from_utf8_lossy(&output.stderr);
-    assert!(words.contains("log-00000007: a newer version") && output.status.code() == Some(1), "{words}");
+    assert!(
+        words.contains("log-00000007: a newer version") && output.status.code() == Some(1),
+        "{words}"
+    );
     assert!(fs::read(&log).is_ok_and(|found| found == bytes));
 }
 
@@ -121,11 +135,15 @@ fn data_of_a_newer_version_is_refused_in_words() {
 /// certificates are missing, and it says so.
 #[test]
 fn a_configuration_file_is_read() {
-    let file =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/real-servers/compatibility/data/kvserver.toml");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../tests/real-servers/compatibility/data/kvserver.toml");
     let mut server = program("kvserver");
-    let output = server.arg("--config").arg(&file).stdin(Stdio::null()).output().expect("it can be started");
+    let output =
+        server.arg("--config").arg(&file).stdin(Stdio::null()).output().expect("it can be started");
     let words = String::from_utf8_lossy(&output.stderr);
-    assert!(words.contains("/etc/kvserver/tls/ca.pem") && output.status.code() == Some(2), "{words}");
+    assert!(
+        words.contains("/etc/kvserver/tls/ca.pem") && output.status.code() == Some(2),
+        "{words}"
+    );
     assert!(fs::exists(file).expect("it can be looked at"));
 }

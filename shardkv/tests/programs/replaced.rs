@@ -23,7 +23,8 @@ fn a_server_with_another_disk_catches_up() {
     let (follower, backup) = ((group.leader() + 1) % 3, tempfile::tempdir().expect("a folder"));
     let folder = group.folder(follower).to_owned();
     copy(&folder, backup.path());
-    for (is_empty, words) in [(true, "has lost its data"), (false, "may be older than what this server had")]
+    for (is_empty, words) in
+        [(true, "has lost its data"), (false, "may be older than what this server had")]
     {
         (0..20).for_each(|key| drop(put(&key.to_string())));
         group.servers[follower].kill();
@@ -78,12 +79,15 @@ fn what_is_left_is_used_when_the_operator_accepts_the_loss() {
         fs::remove_dir_all(group.folder(server)).expect("it is there");
     }
     forgetful.into_iter().for_each(|server| group.restart(server));
-    forgetful
-        .into_iter()
-        .for_each(|server| group.servers[server].says("restart all servers of the group with --accept-loss"));
+    forgetful.into_iter().for_each(|server| {
+        group.servers[server].says("restart all servers of the group with --accept-loss")
+    });
     let status = kvctl(&["--servers", &addresses, "status"]);
     let said = String::from_utf8_lossy(&status.stderr);
-    assert!(!status.status.success() && said.contains("most servers of its group have lost data"), "{said}");
+    assert!(
+        !status.status.success() && said.contains("most servers of its group have lost data"),
+        "{said}"
+    );
     assert!(!kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]).status.success());
     group.arguments.push("--accept-loss".into());
     (0..3).for_each(|server| group.servers[server].kill());
@@ -115,10 +119,14 @@ fn a_restored_copy_and_a_shortened_log_wait_for_all_other_servers() {
         } else {
             let log = folder.join("log-00000001");
             let bytes = fs::read(&log).expect("it is there");
-            let value = bytes.windows(12).position(|window| window == b"acknowledged").expect("it was saved");
+            let value = bytes
+                .windows(12)
+                .position(|window| window == b"acknowledged")
+                .expect("it was saved");
             fs::write(&log, &bytes[..value]).expect("room");
         }
-        group.servers[0] = Server::start(group.command(0).args(is_restored.then_some("--restored")));
+        group.servers[0] =
+            Server::start(group.command(0).args(is_restored.then_some("--restored")));
         group.restart(2);
         let answer = kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]);
         assert!(!answer.status.success(), "{}", String::from_utf8_lossy(&answer.stdout));

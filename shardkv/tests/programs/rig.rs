@@ -40,7 +40,9 @@ impl Server {
         let mut child = command.stderr(Stdio::piped()).spawn().expect("it can be started");
         let (sender, lines) = mpsc::channel();
         let stderr = BufReader::new(child.stderr.take().expect("it is piped"));
-        thread::spawn(move || stderr.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
+        thread::spawn(move || {
+            stderr.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
         let mut server = Server { child, lines, said: Vec::new() };
         server.says("listens at");
         server
@@ -50,7 +52,9 @@ impl Server {
     #[track_caller]
     pub(crate) fn says(&mut self, words: &str) {
         loop {
-            let Ok(line) = self.lines.recv() else { panic!("it never says {words:?}: {:#?}", self.said) };
+            let Ok(line) = self.lines.recv() else {
+                panic!("it never says {words:?}: {:#?}", self.said)
+            };
             self.said.push(line);
             if self.said.last().is_some_and(|line| line.contains(words)) {
                 return;
@@ -64,7 +68,8 @@ impl Server {
 
     /// `STOP` has it stand still until `CONT`.
     pub(crate) fn signal(&self, signal: &str) {
-        let status = Command::new("kill").args([&format!("-{signal}"), &self.pid().to_string()]).status();
+        let status =
+            Command::new("kill").args([&format!("-{signal}"), &self.pid().to_string()]).status();
         assert!(status.is_ok_and(|status| status.success()), "{signal}");
     }
 
@@ -106,15 +111,26 @@ const REDIS: u16 = 1000;
 
 impl Group {
     /// On a busy machine, Redis clients have to wait: here they may.
-    pub(crate) fn start(program: &'static str, host: &str, first_port: u16, arguments: &[&str]) -> Group {
+    pub(crate) fn start(
+        program: &'static str,
+        host: &str,
+        first_port: u16,
+        arguments: &[&str],
+    ) -> Group {
         let arguments = [arguments, &["--answer-ms-max", "60000"]].concat();
         Group::in_time(program, host, first_port, &arguments)
     }
 
     /// The same with the usual limit for answers.
-    pub(crate) fn in_time(program: &'static str, host: &str, first_port: u16, arguments: &[&str]) -> Group {
+    pub(crate) fn in_time(
+        program: &'static str,
+        host: &str,
+        first_port: u16,
+        arguments: &[&str],
+    ) -> Group {
         let folder = tempfile::tempdir().expect("a folder");
-        let folders = [0, 1, 2].map(|id| folder.path().join(id.to_string()).to_string_lossy().into_owned());
+        let folders =
+            [0, 1, 2].map(|id| folder.path().join(id.to_string()).to_string_lossy().into_owned());
         Group { _folder: Some(folder), ..Group::on(program, host, first_port, arguments, folders) }
     }
 
@@ -128,13 +144,17 @@ impl Group {
     ) -> Group {
         let arguments = arguments.iter().map(|&argument| argument.to_owned()).collect();
         let (host, servers) = (host.into(), Vec::new());
-        let mut group = Group { program, arguments, host, first_port, folders, _folder: None, servers };
+        let mut group =
+            Group { program, arguments, host, first_port, folders, _folder: None, servers };
         group.servers = (0..3).map(|id| Server::start(&mut group.command(id))).collect();
         group
     }
 
     pub(crate) fn addresses(&self) -> String {
-        (0..3).map(|id| format!("{}:{}", self.host, self.first_port + id)).collect::<Vec<_>>().join(",")
+        (0..3)
+            .map(|id| format!("{}:{}", self.host, self.first_port + id))
+            .collect::<Vec<_>>()
+            .join(",")
     }
 
     pub(crate) fn command(&self, id: u16) -> Command {
@@ -161,7 +181,9 @@ impl Group {
     /// Whether a server has saved a snapshot.
     pub(crate) fn has_snapshot(&self, id: usize) -> bool {
         let mut files = fs::read_dir(&self.folders[id]).expect("it has data");
-        files.any(|file| file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("snapshot-")))
+        files.any(|file| {
+            file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("snapshot-"))
+        })
     }
 
     /// Waits until all servers take part and have caught up.
@@ -228,8 +250,12 @@ pub(crate) fn of(folder: &TempDir, host: &str) -> String {
 }
 
 /// Changes the configuration unasked, as any program can.
-pub(crate) fn unasked(controller: &str, change: impl AsyncFnOnce(&mut Clerk) -> Result<Config, Refusal>) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+pub(crate) fn unasked(
+    controller: &str,
+    change: impl AsyncFnOnce(&mut Clerk) -> Result<Config, Refusal>,
+) {
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let party = Party::new("lab", "test").expect("names");
     let ends: Vec<_> = controller.split(',').map(|address| party.end(address)).collect();
     runtime.block_on(change(&mut Clerk::new(&ends))).expect("the controller takes it");

@@ -13,7 +13,12 @@ fn several_keys_have_one_slot() {
     let host = host();
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let start = |gid: &str, port| {
-        Group::start("shardserver", &host, port, &["--gid", gid, "--controller", &controller.addresses()])
+        Group::start(
+            "shardserver",
+            &host,
+            port,
+            &["--gid", gid, "--controller", &controller.addresses()],
+        )
     };
     let groups = [start("1", 7100), start("2", 7200)];
     for (gid, group) in ["1", "2"].iter().zip(&groups) {
@@ -21,7 +26,9 @@ fn several_keys_have_one_slot() {
     }
     let urls = groups.each_ref().map(|group| format!("redis://{}", group.redis(0)));
     let connect = |url: &String| {
-        redis::Client::open(url.as_str()).and_then(|client| client.get_connection()).expect("it is there")
+        redis::Client::open(url.as_str())
+            .and_then(|client| client.get_connection())
+            .expect("it is there")
     };
     for mut client in urls.iter().map(connect) {
         let mut is_ready = || -> redis::RedisResult<bool> {

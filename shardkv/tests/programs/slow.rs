@@ -33,15 +33,20 @@ impl Wire {
     fn to(&self, group: &Group) -> String {
         let addresses = group.addresses();
         let through = addresses.split(',').map(|address| {
-            let (door, address, wire) =
-                (TcpListener::bind("127.0.0.1:0").expect("any port"), address.to_owned(), self.clone());
+            let (door, address, wire) = (
+                TcpListener::bind("127.0.0.1:0").expect("any port"),
+                address.to_owned(),
+                self.clone(),
+            );
             let outside = door.local_addr().expect("it is bound").to_string();
             thread::spawn(move || {
                 for near in door.incoming().map_while(Result::ok) {
                     let Ok(far) = TcpStream::connect(&address) else { continue };
                     for (from, to) in [(&near, &far), (&far, &near)] {
-                        let ends =
-                            (from.try_clone().expect("a file more"), to.try_clone().expect("a file more"));
+                        let ends = (
+                            from.try_clone().expect("a file more"),
+                            to.try_clone().expect("a file more"),
+                        );
                         let wire = wire.clone();
                         thread::spawn(move || wire.carry(ends));
                     }
@@ -86,7 +91,12 @@ impl Lab4 {
         let host = host();
         let controller = Group::start("ctrlerd", &host, 7000, &[]);
         let start = |gid: &str, port| {
-            Group::start("shardserver", &host, port, &["--gid", gid, "--controller", &controller.addresses()])
+            Group::start(
+                "shardserver",
+                &host,
+                port,
+                &["--gid", gid, "--controller", &controller.addresses()],
+            )
         };
         let [first, second] = [start("1", 7100), start("2", 7200)];
         let to_first = wire.to(&first);
@@ -94,7 +104,9 @@ impl Lab4 {
     }
 
     fn ask(&self, words: &[&str]) -> String {
-        printed(&[&["--controller", &self.controller.addresses(), "--timeout", "60"], words].concat())
+        printed(
+            &[&["--controller", &self.controller.addresses(), "--timeout", "60"], words].concat(),
+        )
     }
 
     /// Ten keys of one shard, with a megabyte each.
@@ -103,7 +115,8 @@ impl Lab4 {
         let client = redis::Client::open(node).and_then(|client| client.get_connection());
         let mut client = client.expect("it is there");
         for number in 0..10 {
-            let () = client.set(format!("{{one}}{number}"), "v".repeat(MEGABYTE)).expect("it is kept");
+            let () =
+                client.set(format!("{{one}}{number}"), "v".repeat(MEGABYTE)).expect("it is kept");
         }
     }
 
@@ -150,7 +163,8 @@ fn a_large_shard_comes_back_over_a_slow_network() {
 fn a_large_value_takes_its_time() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
     let addresses = Wire::new(16).to(&group);
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
         let party = Party::new("lab", "test").expect("names");
         let ends: Vec<End> = addresses.split(',').map(|address| party.end(address)).collect();

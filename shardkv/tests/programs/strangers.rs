@@ -77,7 +77,8 @@ fn idle_clients_leave_files_for_the_storage() {
         stranger.read_to_string(&mut why).expect("the server hangs up");
         assert!(why.starts_with("-ERR Protocol error"), "{why}");
     }
-    let idle: Vec<TcpStream> = (0..300).map(|_| TcpStream::connect(&redis).expect("it listens")).collect();
+    let idle: Vec<TcpStream> =
+        (0..300).map(|_| TcpStream::connect(&redis).expect("it listens")).collect();
     server.says("others are there");
     let mut refused = idle.last().expect("it was the last");
     let mut why = Vec::new();
@@ -91,16 +92,25 @@ fn idle_clients_leave_files_for_the_storage() {
 
 /// What is answered over TLS, until the other side hangs up. `folder` has the authority's certificate, and the
 /// client's own.
-fn heard_over_tls(address: &str, host: &str, folder: &str, has_certificate: bool, said: &[u8]) -> Vec<u8> {
+fn heard_over_tls(
+    address: &str,
+    host: &str,
+    folder: &str,
+    has_certificate: bool,
+    said: &[u8],
+) -> Vec<u8> {
     let folder = Path::new(folder);
-    let certificate = |file: &str| CertificateDer::from_pem_file(folder.join(file)).expect("a certificate");
+    let certificate =
+        |file: &str| CertificateDer::from_pem_file(folder.join(file)).expect("a certificate");
     let mut roots = RootCertStore::empty();
     roots.add(certificate(AUTHORITY_FILE)).expect("an authority");
     #[expect(deprecated, reason = "there is one provider: the servers'")]
     let client = ClientConfig::builder().with_root_certificates(roots);
     let client = if has_certificate {
         let key = PrivateKeyDer::from_pem_file(folder.join(KEY_FILE)).expect("a key");
-        client.with_client_auth_cert(vec![certificate(CERTIFICATE_FILE)], key).expect("they fit together")
+        client
+            .with_client_auth_cert(vec![certificate(CERTIFICATE_FILE)], key)
+            .expect("they fit together")
     } else {
         client.with_no_client_auth()
     };
@@ -147,7 +157,16 @@ fn metrics_on_this_machine_need_no_certificate() {
     let [folder, _] = certificates(&host);
     let (address, metrics) = (format!("{host}:7000"), format!("{host}:7180"));
     let mut server = program("kvserver");
-    server.args(["--id", "0", "--peers", &address, "--metrics", &metrics, "--tls", &of(&folder, &host)]);
+    server.args([
+        "--id",
+        "0",
+        "--peers",
+        &address,
+        "--metrics",
+        &metrics,
+        "--tls",
+        &of(&folder, &host),
+    ]);
     let _server = Server::start(&mut server);
     let mut prometheus = TcpStream::connect(&metrics).expect("it listens");
     let question = b"GET /metrics?x=1 HTTP/1.1\r\n\r\n";
@@ -177,7 +196,8 @@ fn another_cluster_is_refused() {
     let host = host();
     let address = format!("{host}:7000");
     let mut server = Server::start(program("kvserver").args(["--id", "0", "--peers", &address]));
-    let output = kvctl(&["--servers", &address, "--cluster", "other", "--timeout", "1", "get", "k"]);
+    let output =
+        kvctl(&["--servers", &address, "--cluster", "other", "--timeout", "1", "get", "k"]);
     assert_eq!(output.status.code(), Some(1));
     server.says("belongs to cluster other");
 }
@@ -190,8 +210,9 @@ fn several_authorities_can_be_trusted() {
     let [old, new] = certificates(&host);
     let folders = [&new, &old].map(|folder| of(folder, &host));
     let group = Group::start("kvserver", &host, 7000, &["--tls", &folders[1]]);
-    let both =
-        folders.each_ref().map(|folder| fs::read_to_string(format!("{folder}/ca.pem")).expect("a file"));
+    let both = folders
+        .each_ref()
+        .map(|folder| fs::read_to_string(format!("{folder}/ca.pem")).expect("a file"));
     fs::write(format!("{}/ca.pem", folders[1]), both.concat()).expect("room");
     let asked = ["put", "k", "v", "--servers", &group.addresses(), "--tls", &folders[1]];
     assert_eq!(printed(&asked), "");

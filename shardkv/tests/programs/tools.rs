@@ -18,7 +18,8 @@ fn tool(name: &str, arguments: &[&str]) -> Option<Output> {
 }
 
 fn words(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stdout).replace('\r', "\n") + &String::from_utf8_lossy(&output.stderr)
+    String::from_utf8_lossy(&output.stdout).replace('\r', "\n")
+        + &String::from_utf8_lossy(&output.stderr)
 }
 
 /// Goal: the tools that everybody has work as they are. Method: a session by `redis-cli`, a run of `redis-benchmark`.
@@ -32,14 +33,16 @@ fn the_tools_of_redis_work() {
     assert_eq!(ask(&["GET", "greeting"]).map(|output| words(&output)), Some("hello\n".into()));
     assert!(ask(&["INFO"]).is_some_and(|output| words(&output).contains("raft_term:")));
     let load = ["-n", "500", "-c", "20", "-P", "4", "-q"];
-    let output = tool("redis-benchmark", &[&server[..], &load].concat()).expect("they come together");
+    let output =
+        tool("redis-benchmark", &[&server[..], &load].concat()).expect("they come together");
     let text = words(&output);
     // It measures what there is, and ends at the first command that there is not.
     assert!(
         ["SET:", "GET:", "INCR:", "unknown command 'lpush'"].iter().all(|test| text.contains(test)),
         "{text}"
     );
-    let output = tool("redis-benchmark", &[&server[..], &load, &["-t", "ping,set,get,incr,mset"]].concat());
+    let output =
+        tool("redis-benchmark", &[&server[..], &load, &["-t", "ping,set,get,incr,mset"]].concat());
     let text = words(&output.expect("it was there before"));
     assert!(
         text.contains("MSET (10 keys):") && !text.contains("WARNING") && !text.contains("rror"),
@@ -71,7 +74,9 @@ fn redis_cli_knows_the_commands_and_the_cluster() {
     let mut sees = |words: &str| {
         let mut seen = Vec::new();
         while !seen.ends_with(words.as_bytes()) {
-            seen.push(screen.next().unwrap_or_else(|| panic!("no {words:?}: {}", seen.escape_ascii())));
+            seen.push(
+                screen.next().unwrap_or_else(|| panic!("no {words:?}: {}", seen.escape_ascii())),
+            );
         }
     };
     for (line, answer) in

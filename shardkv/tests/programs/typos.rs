@@ -34,7 +34,12 @@ impl Lab4 {
     }
 
     fn group(controller: &Group, host: &str, gid: &str, port: u16) -> Group {
-        Group::start("shardserver", host, port, &["--gid", gid, "--controller", &controller.addresses()])
+        Group::start(
+            "shardserver",
+            host,
+            port,
+            &["--gid", gid, "--controller", &controller.addresses()],
+        )
     }
 
     fn ask(&self, words: &[&str]) -> String {
@@ -77,11 +82,16 @@ fn only_a_group_that_answers_gets_shards() {
     lab.refuses(&["join", "3", "nonsense"], 2, "nonsense");
     lab.refuses(&["join", "3", &first], 2, "group-1-0, no server of group 3");
     lab.refuses(&["join", "3", &controller], 2, "controller-0, no server of group 3");
-    lab.refuses(&["join", "3", &nobody, "--timeout", "1"], 1, &format!("{nobody}: Connection refused"));
+    lab.refuses(
+        &["join", "3", &nobody, "--timeout", "1"],
+        1,
+        &format!("{nobody}: Connection refused"),
+    );
     assert!(lab.ask(&["query"]).starts_with("configuration 1\n"));
     let second = format!("{0}:7200,{0}:7201,{0}:7202", lab.host);
     let mut join = program("kvctl");
-    join.args(["join", "2", &second, "--timeout", "60", "--controller", &controller]).stdout(Stdio::null());
+    join.args(["join", "2", &second, "--timeout", "60", "--controller", &controller])
+        .stdout(Stdio::null());
     let mut join = join.spawn().expect("it can be started");
     let mut second = Lab4::group(&lab.controller, &lab.host, "2", 7200);
     assert!(join.wait().is_ok_and(|status| status.success()));
@@ -130,7 +140,8 @@ fn what_only_a_lost_group_had_begins_empty() {
     drop(second);
     lab.ask(&["leave", "2", "--abandon"]);
     let values = (0..KEYS).map(|key| (key.to_string(), lab.ask(&["get", &format!("key-{key}")])));
-    let lost: Vec<String> = values.filter(|(put, value)| put != value).map(|(_, value)| value).collect();
+    let lost: Vec<String> =
+        values.filter(|(put, value)| put != value).map(|(_, value)| value).collect();
     assert!((1..KEYS).contains(&lost.len()) && lost.iter().all(String::is_empty), "{lost:?}");
     lab.put_all_keys();
     lab.has_all_keys();

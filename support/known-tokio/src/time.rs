@@ -24,8 +24,10 @@ thread_local! {
 
 /// Returns how much longer a timer lasts that is due exactly now.
 fn extension(now: Instant) -> Duration {
-    let earlier =
-        ZERO_LENGTH_TIMERS.get().filter(|(instant, _)| *instant == now).map_or(0, |(_, count)| count);
+    let earlier = ZERO_LENGTH_TIMERS
+        .get()
+        .filter(|(instant, _)| *instant == now)
+        .map_or(0, |(_, count)| count);
     ZERO_LENGTH_TIMERS.set(Some((now, earlier.saturating_add(1))));
     if earlier < ZERO_LENGTH_TIMERS_MAX { Duration::ZERO } else { Duration::from_millis(1) }
 }
@@ -134,7 +136,8 @@ mod tests {
 
     #[test]
     fn a_loop_that_waits_until_a_deadline_has_passed_ends() {
-        let runtime = real::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let runtime =
+            real::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         runtime.expect("a runtime can be built").block_on(async {
             for way in 0..5 {
                 let deadline = Instant::now() + Duration::from_millis(300);

@@ -37,14 +37,20 @@ impl Encoding {
 pub fn other_kind(first: &[u8]) -> Option<&'static str> {
     Some(match first {
         [0x1F, 0x8B, 8, ..] => "compressed; unpack it first, with gunzip",
-        [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', ..] => "compressed; unpack it first, with bunzip2",
+        [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', ..] => {
+            "compressed; unpack it first, with bunzip2"
+        }
         [0xFD, b'7', b'z', b'X', b'Z', 0, ..] => "compressed; unpack it first, with unxz",
         [0x28, 0xB5, 0x2F, 0xFD, ..] => "compressed; unpack it first, with unzstd",
         [b'P', b'K', 3, 4, ..] | [b'7', b'z', 0xBC, 0xAF, ..] | [0xD0, 0xCF, 0x11, 0xE0, ..] => {
             "an archive or an office document; unpack it, or save it as text"
         }
-        [b'%', b'P', b'D', b'F', b'-', ..] => "a PDF document; take the text out first, with pdftotext",
-        [0x89, b'P', b'N', b'G', ..] | [0xFF, 0xD8, 0xFF, ..] | [b'G', b'I', b'F', b'8', ..] => "a picture",
+        [b'%', b'P', b'D', b'F', b'-', ..] => {
+            "a PDF document; take the text out first, with pdftotext"
+        }
+        [0x89, b'P', b'N', b'G', ..] | [0xFF, 0xD8, 0xFF, ..] | [b'G', b'I', b'F', b'8', ..] => {
+            "a picture"
+        }
         [0x7F, b'E', b'L', b'F', ..] => "a program",
         _ if first.starts_with(b"SQLite format 3\0") => "a database",
         _ => return None,
@@ -95,7 +101,8 @@ pub fn decode_part(encoding: Encoding, bytes: &[u8]) -> Result<Cow<'_, str>, Not
 }
 
 fn utf8(bytes: &[u8]) -> Result<&str, NotText> {
-    let is_wide = || bytes.iter().take(100).filter(|byte| **byte == 0).count() * 3 > bytes.len().min(100);
+    let is_wide =
+        || bytes.iter().take(100).filter(|byte| **byte == 0).count() * 3 > bytes.len().min(100);
     let text = std::str::from_utf8(bytes).map_err(|error| {
         let at = error.valid_up_to();
         let line = 1 + bytes[..at].iter().filter(|byte| **byte == b'\n').count();
@@ -103,7 +110,8 @@ fn utf8(bytes: &[u8]) -> Result<&str, NotText> {
         NotText { line, why }
     })?;
     if is_wide() {
-        let why = "every other byte is 0, as in UTF-16 without a byte order mark; save the file as UTF-8";
+        let why =
+            "every other byte is 0, as in UTF-16 without a byte order mark; save the file as UTF-8";
         return Err(NotText { line: 1, why: why.to_owned() });
     }
     Ok(text)
@@ -117,7 +125,8 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
         match character {
             Ok(character) => text.push(character),
             Err(half) => {
-                let why = format!("0x{:04X} is half a character of UTF-16", half.unpaired_surrogate());
+                let why =
+                    format!("0x{:04X} is half a character of UTF-16", half.unpaired_surrogate());
                 return Err(NotText { line: line(&text), why });
             }
         }
@@ -215,9 +224,12 @@ mod tests {
     #[test]
     fn the_mark_says_how_to_read() {
         let marked = ["\u{FEFF}".as_bytes(), TEXT.as_bytes()].concat();
-        for bytes in
-            [TEXT.as_bytes().to_vec(), marked, wide(TEXT, u16::to_le_bytes), wide(TEXT, u16::to_be_bytes)]
-        {
+        for bytes in [
+            TEXT.as_bytes().to_vec(),
+            marked,
+            wide(TEXT, u16::to_le_bytes),
+            wide(TEXT, u16::to_be_bytes),
+        ] {
             assert_eq!(decode(&bytes).unwrap(), TEXT, "{bytes:?}");
             assert_eq!(read_from(&bytes[..], 100).unwrap(), TEXT);
         }

@@ -13,8 +13,11 @@ fn browser() -> Option<PathBuf> {
     let named = std::env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
     let starts = |program: &PathBuf| {
-        let quiet =
-            Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
+        let quiet = Command::new(program)
+            .arg("--version")
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .status();
         quiet.is_ok_and(|status| status.success())
     };
     named.into_iter().chain(usual).find(starts)
@@ -76,7 +79,8 @@ pub fn load(page: &Path, directory: &Path, more: &[&str]) -> Option<(String, Str
         }
         std::thread::sleep(Duration::from_millis(20));
     };
-    let read = |path| String::from_utf8_lossy(&std::fs::read(path).expect("written above")).into_owned();
+    let read =
+        |path| String::from_utf8_lossy(&std::fs::read(path).expect("written above")).into_owned();
     let (dom, log) = (read(&dom), read(&log));
     assert!(status.success(), "{status} after {:?}: {log}", begin.elapsed());
     Some((dom, log))

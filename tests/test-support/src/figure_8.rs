@@ -18,7 +18,8 @@ pub fn figure_8(stage: &mut Stage) -> String {
         stage.visit.wait_for(&format!("serverLanes().length === {size}"));
     }
     let s1 = stage.leader();
-    let others: Vec<String> = (0..5).map(|server| server.to_string()).filter(|name| *name != s1).collect();
+    let others: Vec<String> =
+        (0..5).map(|server| server.to_string()).filter(|name| *name != s1).collect();
     let (s2, rest) = others.split_first().expect("there are four");
     // (a)
     rest.iter().for_each(|server| stage.server(server, ": crash"));

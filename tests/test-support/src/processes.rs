@@ -12,7 +12,9 @@ const PATIENCE: Duration = Duration::from_secs(30);
 pub fn descendants(process: u32) -> Vec<u32> {
     let (living, mut found, mut next) = (living(), vec![process], 0);
     while let Some(&parent) = found.get(next) {
-        found.extend(living.iter().filter(|(_, started_by)| *started_by == parent).map(|(one, _)| one));
+        found.extend(
+            living.iter().filter(|(_, started_by)| *started_by == parent).map(|(one, _)| one),
+        );
         next += 1;
     }
     found.split_off(1)
@@ -47,7 +49,9 @@ pub fn eventually<T>(what: &str, find: impl Fn() -> Option<T>) -> T {
 /// All living processes, each with the one that has started it.
 fn living() -> Vec<(u32, u32)> {
     let table = fs::read_dir("/proc").expect("there is a process table").flatten();
-    table.filter_map(|entry| entry_of(&fs::read_to_string(entry.path().join("stat")).ok()?)).collect()
+    table
+        .filter_map(|entry| entry_of(&fs::read_to_string(entry.path().join("stat")).ok()?))
+        .collect()
 }
 
 /// The name of a program may contain anything, so the fields are counted from the parenthesis after it.

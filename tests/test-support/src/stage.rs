@@ -116,7 +116,8 @@ impl Stage {
     /// The text of the first element of this kind.
     #[track_caller]
     pub fn text(&mut self, selector: &str) -> String {
-        let text = self.visit.ask(&format!("document.querySelector({}).textContent", json!(selector)));
+        let text =
+            self.visit.ask(&format!("document.querySelector({}).textContent", json!(selector)));
         text.as_str().expect("an element has a text").to_owned()
     }
 
@@ -167,7 +168,8 @@ impl Stage {
 
     /// Who leads by what is seen; nobody: an empty text.
     pub fn leader(&mut self) -> String {
-        let leader = self.visit.ask("document.querySelector('.server.leader')?.dataset.server ?? ''");
+        let leader =
+            self.visit.ask("document.querySelector('.server.leader')?.dataset.server ?? ''");
         leader.as_str().unwrap_or_default().to_owned()
     }
 }

@@ -51,14 +51,19 @@ impl Visit {
         };
         let (orders, answers) = (pipe("orders"), pipe("answers"));
         // For both directions, because to open one end alone waits for the other.
-        let open =
-            |place: &Path| OpenOptions::new().read(true).write(true).open(place).expect("a pipe of our own");
+        let open = |place: &Path| {
+            OpenOptions::new().read(true).write(true).open(place).expect("a pipe of our own")
+        };
         let (to, from) = (open(&orders), open(&answers));
         let browser = Command::new("sh")
             .args(["-c", WITH_PIPES, "sh"])
             .arg(program)
             .args(arguments(folder.path()))
-            .args(["--remote-debugging-pipe", &format!("--window-size={width},{height}"), "about:blank"])
+            .args([
+                "--remote-debugging-pipe",
+                &format!("--window-size={width},{height}"),
+                "about:blank",
+            ])
             .env("ORDERS", &orders)
             .env("ANSWERS", &answers)
             .env("TMPDIR", folder.path())
@@ -141,16 +146,14 @@ impl Visit {
 
     /// From now on the browser says that its reader prefers this: `("color-scheme", "dark")`, `("reduced-motion", "reduce")`.
     pub fn prefers(&mut self, wishes: &[(&str, &str)]) {
-        let wish =
-            |(name, value): &(&str, &str)| json!({ "name": format!("prefers-{name}"), "value": value });
+        let wish = |(name, value): &(&str, &str)| json!({ "name": format!("prefers-{name}"), "value": value });
         let features: Vec<Value> = wishes.iter().map(wish).collect();
         self.order("Emulation.setEmulatedMedia", json!({ "features": features }));
     }
 
     /// From now on there is no network, or the processor is so many times slower.
     pub fn suffers(&mut self, is_offline: bool, slower: u32) {
-        let none =
-            json!({ "offline": is_offline, "latency": 0, "downloadThroughput": -1, "uploadThroughput": -1 });
+        let none = json!({ "offline": is_offline, "latency": 0, "downloadThroughput": -1, "uploadThroughput": -1 });
         self.order("Network.emulateNetworkConditions", none);
         self.order("Emulation.setCPUThrottlingRate", json!({ "rate": slower }));
     }
@@ -169,7 +172,8 @@ impl Visit {
         };
         for kind in ["keyDown", "keyUp"] {
             let text = if kind == "keyDown" { text } else { "" };
-            let how = json!({ "type": kind, "key": key, "text": text, "windowsVirtualKeyCode": code });
+            let how =
+                json!({ "type": kind, "key": key, "text": text, "windowsVirtualKeyCode": code });
             self.order("Input.dispatchKeyEvent", how);
         }
     }
@@ -182,8 +186,7 @@ impl Visit {
     /// Takes hold of what is at one place of the window, and lets go of it at another one.
     pub fn drag(&mut self, from: (f64, f64), to: (f64, f64)) {
         for (kind, (x, y)) in [("mousePressed", from), ("mouseMoved", to), ("mouseReleased", to)] {
-            let how =
-                json!({ "type": kind, "x": x, "y": y, "button": "left", "buttons": 1, "clickCount": 1 });
+            let how = json!({ "type": kind, "x": x, "y": y, "button": "left", "buttons": 1, "clickCount": 1 });
             self.order("Input.dispatchMouseEvent", how);
         }
     }
@@ -210,7 +213,11 @@ impl Visit {
     pub fn ask(&mut self, expression: &str) -> Value {
         let how = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
         let answer = self.order("Runtime.evaluate", how);
-        assert!(answer["exceptionDetails"].is_null(), "{expression}: {}", answer["exceptionDetails"]);
+        assert!(
+            answer["exceptionDetails"].is_null(),
+            "{expression}: {}",
+            answer["exceptionDetails"]
+        );
         answer["result"]["value"].clone()
     }
 

@@ -45,8 +45,9 @@ fn history<W: Words>(
     let (mut history, mut numbers, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for line in lines {
         let line = line?;
-        let parsed =
-            words.operation(&line).map_err(|complaint| format!("line {}: {complaint}", line.number))?;
+        let parsed = words
+            .operation(&line)
+            .map_err(|complaint| format!("line {}: {complaint}", line.number))?;
         if let Some(operation) = parsed {
             history.push(operation);
             numbers.push(line.number);
@@ -100,7 +101,8 @@ fn reason<W: Words>(
     lines: &[usize],
     report: &Report,
 ) -> Vec<String> {
-    let Some((part, bad)) = report.illegal_part().and_then(|part| Some((part, part.first_bad?))) else {
+    let Some((part, bad)) = report.illegal_part().and_then(|part| Some((part, part.first_bad?)))
+    else {
         return Vec::new();
     };
     let Operation { client, input, output, call, ret } = &history[bad];
@@ -112,7 +114,8 @@ fn reason<W: Words>(
         format!("  the {seen} operations on this key that returned before it can be explained"),
     ];
     let mut others = part.operations.iter().map(|&index| &history[index]);
-    let follows_write = others.any(|other| other.call <= *ret && model.forgets(&other.input, &other.output));
+    let follows_write =
+        others.any(|other| other.call <= *ret && model.forgets(&other.input, &other.output));
     reason.extend(W::hint(output, follows_write).map(|hint| format!("  {hint}")));
     reason
 }
@@ -138,7 +141,12 @@ impl<M: Model> Model for Noted<'_, M> {
         self.0.init()
     }
 
-    fn step(&self, state: &M::State, (input, _): &Self::Input, output: &M::Output) -> Option<M::State> {
+    fn step(
+        &self,
+        state: &M::State,
+        (input, _): &Self::Input,
+        output: &M::Output,
+    ) -> Option<M::State> {
         self.0.step(state, input, output)
     }
 

@@ -27,11 +27,13 @@ impl Words for Bank {
     type Model = BankModel;
 
     fn model(&self) -> BankModel {
-        let mut names: Vec<_> = self.numbers.iter().map(|(name, &number)| (number, name.clone())).collect();
+        let mut names: Vec<_> =
+            self.numbers.iter().map(|(name, &number)| (number, name.clone())).collect();
         names.sort_unstable();
         let (read, transfer) = (self.first_read.as_ref(), self.first_transfer.unwrap_or(u64::MAX));
         // A read that returned before any transfer was called shows the opening balances.
-        let opening = read.filter(|(returned, _)| *returned < transfer).map(|(_, seen)| seen.clone());
+        let opening =
+            read.filter(|(returned, _)| *returned < transfer).map(|(_, seen)| seen.clone());
         let opening = self.initial.clone().or(opening);
         BankModel { names: names.into_iter().map(|(_, name)| name).collect(), opening }
     }
@@ -47,7 +49,8 @@ impl Words for Bank {
         if line.says_nothing()? {
             return Ok(None);
         }
-        let (input, output) = if request == "read" { self.read(line)? } else { self.transfer(line)? };
+        let (input, output) =
+            if request == "read" { self.read(line)? } else { self.transfer(line)? };
         Ok(Some(operation(line, input, output)))
     }
 }
@@ -58,7 +61,8 @@ impl Bank {
         let mut bank = Self::default();
         if let Some(initial) = initial {
             let balances = bank.balances(initial);
-            bank.initial = Some(balances.ok_or_else(|| format!("--initial of a bank is {BALANCES}"))?);
+            bank.initial =
+                Some(balances.ok_or_else(|| format!("--initial of a bank is {BALANCES}"))?);
         }
         Ok(bank)
     }
@@ -102,7 +106,8 @@ impl Bank {
         };
         let (from, to) = (account("from")?, account("to")?);
         let amount = fields.get("amount").and_then(Json::whole).ok_or_else(wrong)?;
-        self.first_transfer = Some(self.first_transfer.map_or(line.call, |first| first.min(line.call)));
+        self.first_transfer =
+            Some(self.first_transfer.map_or(line.call, |first| first.min(line.call)));
         Ok((BankInput::Transfer { from, to, amount }, None))
     }
 }

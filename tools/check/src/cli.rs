@@ -66,7 +66,9 @@ impl fmt::Display for Kind {
 }
 
 fn parse_json(text: &str) -> Result<Json, String> {
-    Json::read(serde_json::from_str(text).map_err(|_| r#"expected JSON, such as 0, null or '"text"'"#)?)
+    Json::read(
+        serde_json::from_str(text).map_err(|_| r#"expected JSON, such as 0, null or '"text"'"#)?,
+    )
 }
 
 /// Parses the command line, or prints clap's message and exits with status 0 for help or 2 for bad

@@ -15,7 +15,8 @@ const EVENT_BYTES_MAX: usize = 4_000_000;
 /// Returns `text` without leading white space, commas and comments.
 pub(crate) fn skip_blanks(mut text: &str) -> &str {
     loop {
-        text = text.trim_start_matches(|character: char| character.is_whitespace() || character == ',');
+        text = text
+            .trim_start_matches(|character: char| character.is_whitespace() || character == ',');
         if !text.starts_with(';') {
             return text;
         }
@@ -49,7 +50,9 @@ pub(crate) fn for_each_value(
             Some(closer) if rest.starts_with(closer) => {
                 return match skip_blanks(&rest[1..]) {
                     "" => Ok(()),
-                    _ => Err(format!("line {line}: the file continues after the closing `{closer}`")),
+                    _ => {
+                        Err(format!("line {line}: the file continues after the closing `{closer}`"))
+                    }
                 };
             }
             _ => {}

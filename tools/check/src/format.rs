@@ -48,9 +48,14 @@ pub(crate) fn detect(text: &str) -> Result<Format, String> {
 
 /// Returns whether `text` starts like `{:type …` or `#jepsen.history.Op{:type …`.
 fn is_edn_map(text: &str) -> bool {
-    let is_tag_character = |character: char| character.is_alphanumeric() || "./-_".contains(character);
-    let untagged = text.strip_prefix('#').map_or(text, |tag| tag.trim_start_matches(is_tag_character));
-    untagged.trim_start().strip_prefix('{').is_some_and(|map| edn::skip_blanks(map).starts_with(':'))
+    let is_tag_character =
+        |character: char| character.is_alphanumeric() || "./-_".contains(character);
+    let untagged =
+        text.strip_prefix('#').map_or(text, |tag| tag.trim_start_matches(is_tag_character));
+    untagged
+        .trim_start()
+        .strip_prefix('{')
+        .is_some_and(|map| edn::skip_blanks(map).starts_with(':'))
 }
 
 /// Returns whether the JSON object at the start of `text` is a Jepsen event, or `None` if it is
@@ -76,8 +81,13 @@ pub(crate) fn describe_unreadable(path: &Path, error: &io::Error) -> String {
 
 fn describe_unsupported(text: &str) -> String {
     let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
-    if lines.clone().take(1000).any(|(_, line)| line.split_whitespace().any(|word| word == ":invoke")) {
-        return "this looks like Jepsen's log or history.txt; use the history.edn of the same run".to_owned();
+    if lines
+        .clone()
+        .take(1000)
+        .any(|(_, line)| line.split_whitespace().any(|word| word == ":invoke"))
+    {
+        return "this looks like Jepsen's log or history.txt; use the history.edn of the same run"
+            .to_owned();
     }
     let (number, line) = lines.next().unwrap_or_default();
     let line = line.trim();

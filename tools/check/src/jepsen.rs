@@ -68,7 +68,9 @@ struct Event(BTreeMap<String, Json>);
 impl Event {
     fn new(value: Json) -> Result<Self, String> {
         let Json::Object(fields) = value else {
-            return Err("an event is a map with the fields `type`, `f`, `process` and `value`".to_owned());
+            return Err(
+                "an event is a map with the fields `type`, `f`, `process` and `value`".to_owned()
+            );
         };
         Ok(Self(fields.into_iter().map(|(name, value)| (normalized(&name), value)).collect()))
     }
@@ -139,7 +141,9 @@ impl History {
             return match outcome {
                 // Clients may log such events at any time.
                 Outcome::Unknown => Ok(()),
-                _ => Err(format!("process {process} completes an operation that it has not invoked")),
+                _ => {
+                    Err(format!("process {process} completes an operation that it has not invoked"))
+                }
             };
         };
         let Call { line, result } = &mut self.calls[index];
@@ -157,7 +161,8 @@ impl History {
         line.ret = (outcome != Outcome::Unknown).then_some(position);
         if self.options.keep_extra_fields {
             event.take("key");
-            line.further = event.0.into_iter().map(|(name, value)| (name, value.to_string())).collect();
+            line.further =
+                event.0.into_iter().map(|(name, value)| (name, value.to_string())).collect();
         }
         Ok(())
     }
@@ -172,7 +177,13 @@ impl History {
         }
     }
 
-    fn invoke(&mut self, number: usize, call: u64, process: usize, mut event: Event) -> Result<(), String> {
+    fn invoke(
+        &mut self,
+        number: usize,
+        call: u64,
+        process: usize,
+        mut event: Event,
+    ) -> Result<(), String> {
         if let Some(earlier) = self.running.insert(process, self.calls.len()) {
             return Err(format!(
                 "process {process} invokes an operation before it has completed the one in line {}",
@@ -181,10 +192,15 @@ impl History {
         }
         let op = event.keyword("f")?;
         if op == "txn" {
-            return Err("no model supports transactions (`txn`); Elle checks such histories".to_owned());
+            return Err(
+                "no model supports transactions (`txn`); Elle checks such histories".to_owned()
+            );
         }
         if !OPERATIONS.contains(&op.as_str()) {
-            return Err(format!("no model supports the operation `{op}`, only {}", OPERATIONS.join(", ")));
+            return Err(format!(
+                "no model supports the operation `{op}`, only {}",
+                OPERATIONS.join(", ")
+            ));
         }
         let key = event.take("key").map(Json::into_name);
         self.has_key_field |= key.is_some();
@@ -208,10 +224,13 @@ impl History {
             note("note: the history contains no client operations");
         }
         let independent = self.options.independent.unwrap_or_else(|| {
-            let detected =
-                !self.has_key_field && !self.calls.is_empty() && self.calls.iter().all(Call::has_key);
+            let detected = !self.has_key_field
+                && !self.calls.is_empty()
+                && self.calls.iter().all(Call::has_key);
             if detected {
-                note("note: reading each value as [key value]; `--independent=false` turns this off");
+                note(
+                    "note: reading each value as [key value]; `--independent=false` turns this off",
+                );
             }
             detected
         });
@@ -236,9 +255,15 @@ impl Call {
         if independent {
             let (key, argument) = split_key(line.value.take().unwrap_or(Json::Null))?;
             // The completion of a write may have any value, unless the invocation has none.
-            result = match result.filter(|_| is_read || argument == Json::Null).map(split_key).transpose()? {
+            result = match result
+                .filter(|_| is_read || argument == Json::Null)
+                .map(split_key)
+                .transpose()?
+            {
                 Some((other, _)) if other != key => {
-                    return Err(format!("the invocation has the key {key}, but its completion has {other}"));
+                    return Err(format!(
+                        "the invocation has the key {key}, but its completion has {other}"
+                    ));
                 }
                 result => result.map(|(_, value)| value),
             };

@@ -129,7 +129,8 @@ impl Number {
             return Ok(Number { is_negative: false, digits: String::new(), exponent: 0 });
         }
         let moved = digits.len() as i64 - trimmed.len() as i64 - fraction.len() as i64;
-        let exponent = exponent.parse::<i64>().ok().and_then(|exponent| exponent.checked_add(moved));
+        let exponent =
+            exponent.parse::<i64>().ok().and_then(|exponent| exponent.checked_add(moved));
         let exponent = exponent.ok_or_else(|| format!("the exponent of {text} is too large"))?;
         Ok(Number { is_negative, digits: trimmed.to_owned(), exponent })
     }
@@ -161,7 +162,9 @@ impl fmt::Display for Number {
                 let (whole, fraction) = digits.split_at(whole as usize);
                 write!(f, "{whole}.{fraction}")
             }
-            _ if *exponent < 0 && whole > -ZEROS_MAX => write!(f, "0.{:0<1$}{digits}", "", -whole as usize),
+            _ if *exponent < 0 && whole > -ZEROS_MAX => {
+                write!(f, "0.{:0<1$}{digits}", "", -whole as usize)
+            }
             _ => write!(f, "{digits}e{exponent}"),
         }
     }
@@ -214,12 +217,22 @@ mod tests {
             &[r#"{"a":1,"b":[2]}"#, r#"{ "b": [2.0], "a": 1 }"#],
             &["null"],
         ];
-        let all =
-            || kinds.iter().enumerate().flat_map(|(kind, texts)| texts.iter().map(move |text| (kind, *text)));
-        for ((one, first), (other, second)) in all().flat_map(|one| all().map(move |other| (one, other))) {
+        let all = || {
+            kinds
+                .iter()
+                .enumerate()
+                .flat_map(|(kind, texts)| texts.iter().map(move |text| (kind, *text)))
+        };
+        for ((one, first), (other, second)) in
+            all().flat_map(|one| all().map(move |other| (one, other)))
+        {
             let (first, second) = (read(first).expect("a value"), read(second).expect("a value"));
             assert_eq!(first == second, one == other, "{first} and {second}");
-            assert_eq!(first.to_string() == second.to_string(), one == other, "{first} and {second}");
+            assert_eq!(
+                first.to_string() == second.to_string(),
+                one == other,
+                "{first} and {second}"
+            );
         }
         for same in ["0", "-12.5", "0.001", "1e31", "1200", r#"{"a":[null,true,"é\n"]}"#] {
             assert_eq!(read(same).expect("a value").to_string(), same);

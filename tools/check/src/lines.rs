@@ -65,8 +65,9 @@ fn read_line(number: usize, text: &str) -> Result<Line, String> {
         // The parser sees only one line, so its line number is meaningless.
         error.to_string().replace(" at line 1 column ", ", at column ")
     })?;
-    let client =
-        fields.whole("client")?.ok_or("missing field `client`; `lab check --help` describes the formats")?;
+    let client = fields
+        .whole("client")?
+        .ok_or("missing field `client`; `lab check --help` describes the formats")?;
     let op = fields.text("op")?.ok_or("missing field `op`")?.trim().to_lowercase();
     let key = fields.text("key")?.unwrap_or_default();
     let value = fields.take("value")?.map(Json::read).transpose()?;
@@ -77,12 +78,15 @@ fn read_line(number: usize, text: &str) -> Result<Line, String> {
     let ret = if returned.get() == "null" { None } else { Some(whole("return", returned)?) };
     match ret {
         Some(u64::MAX) => return Err(format!("`return` is at most {}", u64::MAX - 1)),
-        Some(ret) if ret < call => return Err(format!("it returned at {ret}, before its call at {call}")),
+        Some(ret) if ret < call => {
+            return Err(format!("it returned at {ret}, before its call at {call}"));
+        }
         _ => {}
     }
     let outcome = outcome(&mut fields, ret.is_some())?;
     let ret = ret.filter(|_| outcome != Outcome::Unknown);
-    let further = fields.0.into_iter().map(|(name, value)| (name, value.get().to_owned())).collect();
+    let further =
+        fields.0.into_iter().map(|(name, value)| (name, value.get().to_owned())).collect();
     Ok(Line { number, client, op, key, value, outcome, call, ret, further })
 }
 
@@ -131,7 +135,8 @@ impl<'a> Fields<'a> {
 
     fn text(&mut self, name: &str) -> Result<Option<String>, String> {
         let text = |value: &RawValue| {
-            serde_json::from_str(value.get()).map_err(|_| format!("`{name}` is a text, not {value}"))
+            serde_json::from_str(value.get())
+                .map_err(|_| format!("`{name}` is a text, not {value}"))
         };
         self.take(name)?.map(text).transpose()
     }
@@ -139,7 +144,8 @@ impl<'a> Fields<'a> {
     /// Returns the outcome that the field `type` states in Jepsen's terms. With any other value,
     /// `type` is treated as an ordinary extra field.
     fn jepsen_type(&self) -> Result<Option<Outcome>, String> {
-        let Some((_, value)) = self.0.iter().find(|(name, _)| name.eq_ignore_ascii_case("type")) else {
+        let Some((_, value)) = self.0.iter().find(|(name, _)| name.eq_ignore_ascii_case("type"))
+        else {
             return Ok(None);
         };
         let word = value.get().trim_matches(['"', ':', ' ']).to_lowercase();
@@ -149,7 +155,8 @@ impl<'a> Fields<'a> {
             "info" => Some(Outcome::Unknown),
             "invoke" => {
                 return Err(
-                    "an operation and its answer are one line here, with `call` and `return`".to_owned()
+                    "an operation and its answer are one line here, with `call` and `return`"
+                        .to_owned(),
                 );
             }
             _ => None,
@@ -159,7 +166,9 @@ impl<'a> Fields<'a> {
 
 fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T, String> {
     let number = Json::read(value)?.whole();
-    number.ok_or_else(|| format!("`{name}` is a whole number from 0 to {}, not {value}", u64::MAX - 1))
+    number.ok_or_else(|| {
+        format!("`{name}` is a whole number from 0 to {}, not {value}", u64::MAX - 1)
+    })
 }
 
 #[cfg(test)]
@@ -178,20 +187,32 @@ mod tests {
             (r#"{"client":1"#, "EOF while parsing an object, at column 11"),
             (r#"{"client":1,"op":"get","return":3}"#, "missing field `call`"),
             (r#"{"client":1,"op":"get","call":3}"#, "missing field `return`"),
-            (r#"{"client":-1,"op":"get","call":3,"return":4}"#, "`client` is a whole number from 0"),
+            (
+                r#"{"client":-1,"op":"get","call":3,"return":4}"#,
+                "`client` is a whole number from 0",
+            ),
             (r#"{"client":1,"op":"get","call":3.5,"return":4}"#, "`call` is a whole number from 0"),
-            (r#"{"client":1,"op":"get","call":3,"return":2}"#, "returned at 2, before its call at 3"),
+            (
+                r#"{"client":1,"op":"get","call":3,"return":2}"#,
+                "returned at 2, before its call at 3",
+            ),
             (r#"{"client":1,"op":"get","call":3,"call":4,"return":5}"#, "`call` is there twice"),
-            (r#"{"client":1,"op":"get","call":3,"return":5,"ok":"no"}"#, "`ok` is true or false, not \"no\""),
-            (r#"{"client":1,"op":"get","call":3,"return":5,"ok":true,"type":"fail"}"#, "contradict"),
+            (
+                r#"{"client":1,"op":"get","call":3,"return":5,"ok":"no"}"#,
+                "`ok` is true or false, not \"no\"",
+            ),
+            (
+                r#"{"client":1,"op":"get","call":3,"return":5,"ok":true,"type":"fail"}"#,
+                "contradict",
+            ),
             (r#"{"type":"invoke","client":1,"op":"get","call":3,"return":5}"#, "are one line here"),
             ("[]", "a JSON object in one line"),
         ] {
             let complaint = line(text).expect_err(text);
             assert!(complaint.contains(words), "{text}: {complaint}");
         }
-        let fine =
-            line(r#"{"client":1,"op":"get","call":3,"return":null,"node":"n1"}"#).expect("a fine line");
+        let fine = line(r#"{"client":1,"op":"get","call":3,"return":null,"node":"n1"}"#)
+            .expect("a fine line");
         let node = ("node".to_owned(), "\"n1\"".to_owned());
         assert_eq!((fine.number, fine.ret, &fine.further[..]), (7, None, &[node][..]));
     }
@@ -210,7 +231,8 @@ mod tests {
             (r#""return":5,"type":"urgent""#, Outcome::Done),
             (r#""return":null,"ok":false"#, Outcome::Unknown),
         ] {
-            let line = line(&format!(r#"{{"Client":1,"op":"Put","call":3,{fields}}}"#)).expect(fields);
+            let line =
+                line(&format!(r#"{{"Client":1,"op":"Put","call":3,{fields}}}"#)).expect(fields);
             assert_eq!((line.outcome, line.op.as_str()), (outcome, "put"), "{fields}");
             assert_eq!(line.ret.is_none(), outcome == Outcome::Unknown, "{fields}");
         }

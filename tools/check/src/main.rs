@@ -52,7 +52,9 @@ fn main() -> ExitCode {
 
 /// Reads the history, checks it, and prints the verdict. Returns the exit code.
 fn decide(question: &Question) -> u8 {
-    if let Some(complaint) = question.out.as_ref().and_then(|page| may_replace(page, HISTORY_PAGE).err()) {
+    if let Some(complaint) =
+        question.out.as_ref().and_then(|page| may_replace(page, HISTORY_PAGE).err())
+    {
         note(&format!("error: {complaint}"));
         return USAGE;
     }
@@ -72,8 +74,10 @@ fn check_file(question: &Question) -> Checked {
     if format == Format::Operations {
         return check_operations(question, &text);
     }
-    let options =
-        jepsen::Options { independent: question.independent, keep_extra_fields: question.out.is_some() };
+    let options = jepsen::Options {
+        independent: question.independent,
+        keep_extra_fields: question.out.is_some(),
+    };
     let lines = jepsen::read(&text, format, options)?;
     drop(text);
     let guess = lines.iter().fold(ModelGuess::default(), ModelGuess::with);
@@ -85,7 +89,9 @@ fn check_file(question: &Question) -> Checked {
 /// if the model does not fit.
 fn check_operations(question: &Question, text: &str) -> Checked {
     if question.independent == Some(true) {
-        return Err("--independent applies to Jepsen histories; this format has the field `key`".to_owned());
+        return Err(
+            "--independent applies to Jepsen histories; this format has the field `key`".to_owned()
+        );
     }
     let model = question.model.unwrap_or(Kind::Kv);
     check(model, question, lines::read(text)).or_else(|why| {
@@ -109,11 +115,17 @@ fn suggest(error: String, used: Kind, guess: ModelGuess) -> String {
     if guess.allows(used) { error } else { format!("{error}; try `--model {}`", guess.model()) }
 }
 
-fn check(model: Kind, question: &Question, lines: impl Iterator<Item = Result<Line, String>>) -> Checked {
+fn check(
+    model: Kind,
+    question: &Question,
+    lines: impl Iterator<Item = Result<Line, String>>,
+) -> Checked {
     let initial = question.initial.as_ref().filter(|initial| **initial != Json::Null);
     match (model, initial) {
         (Kind::Kv, None) => answer::of(&mut Kv, question, lines),
-        (Kind::Kv, Some(_)) => Err("--initial applies to the models register, cas and bank".to_owned()),
+        (Kind::Kv, Some(_)) => {
+            Err("--initial applies to the models register, cas and bank".to_owned())
+        }
         (Kind::Register, None) => answer::of(&mut Register, question, lines),
         // `Register` is faster, but its keys always start empty.
         (Kind::Register | Kind::Cas, _) => answer::of(&mut Cas::new(initial), question, lines),

@@ -41,14 +41,21 @@ const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register hel
     failed for any other reason, write `\"type\":\"fail\"`";
 
 /// An operation of a model, `None` for a line to skip, or an error message.
-pub(crate) type Parsed<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>, String>;
+pub(crate) type Parsed<M> =
+    Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>, String>;
 
 pub(crate) type In<W> = <<W as Words>::Model as Model>::Input;
 pub(crate) type Out<W> = <<W as Words>::Model as Model>::Output;
 
 /// Builds an operation from the client and times of a line, with this input and output.
 pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, O> {
-    Operation { client: line.client, input, output, call: line.call, ret: line.ret.unwrap_or(PENDING) }
+    Operation {
+        client: line.client,
+        input,
+        output,
+        call: line.call,
+        ret: line.ret.unwrap_or(PENDING),
+    }
 }
 
 pub(crate) fn unknown_op(line: &Line, known: &str) -> String {
@@ -69,8 +76,8 @@ impl Line {
     /// without an answer has seen nothing.
     pub(crate) fn says_nothing(&self) -> Result<bool, String> {
         let is_read = self.request() == "read";
-        let has_seen =
-            !matches!(&self.value, None | Some(Json::Null)) && self.value != Some(Json::Text(String::new()));
+        let has_seen = !matches!(&self.value, None | Some(Json::Null))
+            && self.value != Some(Json::Text(String::new()));
         match self.outcome {
             Outcome::NotDone { .. } if is_read && has_seen => {
                 Err("a read that was not done has seen no `value`; one that was done is `ok`: true"
@@ -196,7 +203,8 @@ impl Words for Cas {
     type Model = CasModel;
 
     fn model(&self) -> CasModel {
-        let mut texts: Vec<_> = self.numbers.iter().map(|(text, &number)| (number, text.clone())).collect();
+        let mut texts: Vec<_> =
+            self.numbers.iter().map(|(text, &number)| (number, text.clone())).collect();
         texts.sort_unstable();
         CasModel { texts: texts.into_iter().map(|(_, text)| text).collect() }
     }
@@ -207,7 +215,9 @@ impl Words for Cas {
             "cas" if is_refused => self.compare_and_set(line)?,
             "read" | "write" | "cas" if line.says_nothing()? => return Ok(None),
             "read" => (RegisterInput::Read, RegisterOutput::Value(Some(self.number(line.seen())))),
-            "write" => (RegisterInput::Write(self.number(line.written()?)), RegisterOutput::Done(true)),
+            "write" => {
+                (RegisterInput::Write(self.number(line.written()?)), RegisterOutput::Done(true))
+            }
             "cas" => self.compare_and_set(line)?,
             _ => return Err(unknown_op(line, "read, write, cas")),
         };
@@ -250,7 +260,12 @@ impl Model for CasModel {
         Some(INITIAL)
     }
 
-    fn step(&self, state: &Option<i64>, input: &CasInput, output: &RegisterOutput) -> Option<Option<i64>> {
+    fn step(
+        &self,
+        state: &Option<i64>,
+        input: &CasInput,
+        output: &RegisterOutput,
+    ) -> Option<Option<i64>> {
         RegisterModel.step(state, &input.what, output)
     }
 
@@ -269,7 +284,9 @@ impl Model for CasModel {
     /// Works as for a single register, because each part has one key.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         // A write's answer carries no information.
-        Some(part.classes(|input, output| (input.what, (!self.forgets(input, output)).then_some(*output))))
+        Some(part.classes(|input, output| {
+            (input.what, (!self.forgets(input, output)).then_some(*output))
+        }))
     }
 
     fn describe_operation(&self, input: &CasInput, output: &RegisterOutput) -> String {
@@ -284,7 +301,11 @@ impl Model for CasModel {
             RegisterInput::Read => format!("read('{key}') -> {answer}"),
             RegisterInput::Write(value) => format!("write('{key}', {})", self.text(Some(value))),
             RegisterInput::CompareAndSet(old, new) => {
-                format!("cas('{key}', {}, {}) -> {answer}", self.text(Some(old)), self.text(Some(new)))
+                format!(
+                    "cas('{key}', {}, {}) -> {answer}",
+                    self.text(Some(old)),
+                    self.text(Some(new))
+                )
             }
         }
     }

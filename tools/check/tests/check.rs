@@ -45,14 +45,16 @@ fn a_linearizable_history_is_reported() {
 /// fields that the command does not know.
 #[test]
 fn a_wrong_answer_is_named_and_drawn() {
-    let stale = r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
+    let stale =
+        r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
     let (code, printed, _, lab) = check(with(stale), &["--out", "page.html"]);
     assert_eq!(code, Some(1), "{printed}");
     contains(
         &printed,
         &["not linearizable", "line 3, client 3, from 9 to 12: get('k') -> ''", "page: page.html"],
     );
-    let page = fs::read_to_string(lab.folder.path().join("page.html")).expect("the page is written");
+    let page =
+        fs::read_to_string(lab.folder.path().join("page.html")).expect("the page is written");
     contains(&page, &["node=\\\"n7\\\"", "trace=\\\"a\\u003cb\\\""]);
 }
 
@@ -62,7 +64,10 @@ fn a_wrong_answer_is_named_and_drawn() {
 fn malformed_lines_are_named() {
     for (line, words) in [
         (r#"{"client":3"#, ["line 3: ", "EOF"]),
-        (r#"{"client":3,"op":"get","key":"k","value":"","call":9}"#, ["line 3: ", "missing field `return`"]),
+        (
+            r#"{"client":3,"op":"get","key":"k","value":"","call":9}"#,
+            ["line 3: ", "missing field `return`"],
+        ),
         (
             r#"{"client":3,"op":"add","key":"k","value":"","call":9,"return":10}"#,
             ["line 3: ", "no op `add` here"],
@@ -139,7 +144,10 @@ fn many_operations_at_once_are_decided() {
 #[test]
 fn outcomes_of_writes_count() {
     let read = |value: &str, call: u64| {
-        format!(r#"{{"client":1,"op":"read","value":{value},"ok":true,"call":{call},"return":{}}}"#, call + 1)
+        format!(
+            r#"{{"client":1,"op":"read","value":{value},"ok":true,"call":{call},"return":{}}}"#,
+            call + 1
+        )
     };
     for (outcome, code_if_seen, code_if_not) in [
         (r#""ok":true,"return":2"#, 0, 1),
@@ -150,7 +158,8 @@ fn outcomes_of_writes_count() {
     ] {
         let write = format!(r#"{{"client":1,"op":"write","value":5,"call":1,{outcome}}}"#);
         for model in ["register", "cas"] {
-            let code = |seen: &str| check(format!("{write}\n{}", read(seen, 3)), &["--model", model]).0;
+            let code =
+                |seen: &str| check(format!("{write}\n{}", read(seen, 3)), &["--model", model]).0;
             assert_eq!(
                 (code("5"), code("null")),
                 (Some(code_if_seen), Some(code_if_not)),
@@ -250,7 +259,9 @@ fn an_undecided_history_says_why() {
         format!(r#"{{"client":{client},"op":"write","value":{client},"call":1,"return":100}}"#)
     };
     let mut lines: Vec<_> = (0..30).map(write).collect();
-    lines.push(r#"{"client":50,"op":"read","value":"never written","call":200,"return":201}"#.to_owned());
+    lines.push(
+        r#"{"client":50,"op":"read","value":"never written","call":200,"return":201}"#.to_owned(),
+    );
     let (code, printed, _, _) = check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
     assert_eq!(code, Some(5), "{printed}");
     contains(&printed, &["undecided: 31 operations on 1 keys: the limit of memory is reached"]);
@@ -262,7 +273,8 @@ fn the_help_shows_a_line() {
     let help = Lab::new().run(&["check", "--help"]);
     let text = String::from_utf8_lossy(&help.stdout).into_owned();
     contains(&text, &["--model", "--out", "Exit codes: 0 linearizable, 1 not"]);
-    let example = text.lines().map(str::trim).find(|line| line.starts_with('{')).expect("an example");
+    let example =
+        text.lines().map(str::trim).find(|line| line.starts_with('{')).expect("an example");
     let (code, printed, complaints, _) = check(example, &[]);
     assert_eq!(code, Some(0), "{printed}{complaints}");
 }

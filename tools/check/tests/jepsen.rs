@@ -11,7 +11,13 @@ fn check(history: impl AsRef<[u8]>, options: &[&str], code: i32, expected: &[&st
 }
 
 #[track_caller]
-fn check_named(name: &str, history: impl AsRef<[u8]>, options: &[&str], code: i32, expected: &[&str]) {
+fn check_named(
+    name: &str,
+    history: impl AsRef<[u8]>,
+    options: &[&str],
+    code: i32,
+    expected: &[&str],
+) {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join(name), &history).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_lab-check"));
@@ -64,8 +70,10 @@ fn every_layout_and_encoding_gives_the_same_verdict() {
 
 #[test]
 fn the_report_names_the_line_of_the_answer() {
-    let history =
-        format!("; a comment\n\n{}", edn(&format!("{WRITE_7} | 3 invoke read nil | 3 ok read nil")));
+    let history = format!(
+        "; a comment\n\n{}",
+        edn(&format!("{WRITE_7} | 3 invoke read nil | 3 ok read nil"))
+    );
     check(
         history,
         &["--model", "cas", "--out", "page.html"],
@@ -95,12 +103,22 @@ fn a_failed_operation_has_no_effect_and_an_unfinished_one_may_have() {
             );
         }
     }
-    check(edn(&format!("{WRITE_7} | 1 invoke read 3 | 1 fail read 3 | 1 invoke read 4")), &[], 0, &[]);
+    check(
+        edn(&format!("{WRITE_7} | 1 invoke read 3 | 1 fail read 3 | 1 invoke read 4")),
+        &[],
+        0,
+        &[],
+    );
 }
 
 #[test]
 fn a_failed_cas_says_nothing_about_the_value() {
-    check(edn(&format!("{WRITE_7} | 1 invoke cas [7 8] | 1 fail cas [7 8]")), &[], 0, &["--model cas"]);
+    check(
+        edn(&format!("{WRITE_7} | 1 invoke cas [7 8] | 1 fail cas [7 8]")),
+        &[],
+        0,
+        &["--model cas"],
+    );
     let ours = |outcome: &str| {
         format!(
             r#"{{"client":1,"op":"write","value":7,"call":1,"return":2}}
@@ -108,12 +126,18 @@ fn a_failed_cas_says_nothing_about_the_value() {
         )
     };
     check(ours(r#""type":"fail""#), &["--model", "cas"], 0, &[]);
-    check(ours(r#""ok":false"#), &["--model", "cas"], 1, &["held another value", r#"write `"type":"fail"`"#]);
+    check(
+        ours(r#""ok":false"#),
+        &["--model", "cas"],
+        1,
+        &["held another value", r#"write `"type":"fail"`"#],
+    );
 }
 
 #[test]
 fn nemesis_events_are_ignored() {
-    let nemesis = r#":nemesis info start [:isolated {"n1" #{"n2" "n3"}}] | :nemesis invoke stop 1.5"#;
+    let nemesis =
+        r#":nemesis info start [:isolated {"n1" #{"n2" "n3"}}] | :nemesis invoke stop 1.5"#;
     check(edn(&format!("0 invoke write 7 | {nemesis} | 0 ok write 7")), &[], 0, &["1 operations"]);
     check(edn(nemesis), &[], 0, &["no client operations"]);
 }
@@ -134,9 +158,19 @@ fn registers_start_as_nil_or_with_the_initial_value() {
 fn independent_keys_are_checked_separately() {
     let start = "0 invoke write [1 5] | 0 ok write [1 5] | 0 invoke cas [1 [5 6]] | 0 ok cas [1 [5 6]] \
                  | 1 invoke read [2 nil]";
-    check(edn(&format!("{start} | 1 ok read [2 nil]")), &[], 0, &["3 operations on 2 keys", "[key value]"]);
+    check(
+        edn(&format!("{start} | 1 ok read [2 nil]")),
+        &[],
+        0,
+        &["3 operations on 2 keys", "[key value]"],
+    );
     check(edn(&format!("{start} | 1 ok read [2 6]")), &[], 1, &["read('2') -> 6"]);
-    check(edn(&format!("{start} | 1 ok read [1 6]")), &[], 2, &["line 6: the invocation has the key 2"]);
+    check(
+        edn(&format!("{start} | 1 ok read [1 6]")),
+        &[],
+        2,
+        &["line 6: the invocation has the key 2"],
+    );
 }
 
 #[test]
@@ -150,10 +184,10 @@ fn pairs_can_be_plain_values() {
 
 #[test]
 fn a_key_value_history_has_its_keys_in_a_field() {
-    let writes =
-        r#"0 invoke put "a" :key "k" | 0 ok put "a" | 0 invoke append "b" :key "k" | 0 ok append "b""#;
+    let writes = r#"0 invoke put "a" :key "k" | 0 ok put "a" | 0 invoke append "b" :key "k" | 0 ok append "b""#;
     for (key, seen, code) in [("k", "ab", 0), ("k", "ba", 1), ("other", "", 0)] {
-        let history = edn(&format!(r#"{writes} | 1 invoke get nil :key "{key}" | 1 ok get "{seen}""#));
+        let history =
+            edn(&format!(r#"{writes} | 1 invoke get nil :key "{key}" | 1 ok get "{seen}""#));
         check(history, &[], code, &["--model kv"]);
     }
 }
@@ -182,19 +216,34 @@ fn a_model_that_fits_is_chosen_or_suggested() {
 fn an_invalid_history_is_refused_with_its_line() {
     for (history, message) in [
         (edn("0 ok write 7"), "line 1: process 0 completes an operation that it has not invoked"),
-        (edn("0 invoke write 7 | 0 invoke write 8"), "line 2: process 0 invokes an operation before"),
-        (edn("0 invoke write 7 | 0 ok read 7"), "line 2: process 0 completes `read`, but invoked `write`"),
+        (
+            edn("0 invoke write 7 | 0 invoke write 8"),
+            "line 2: process 0 invokes an operation before",
+        ),
+        (
+            edn("0 invoke write 7 | 0 ok read 7"),
+            "line 2: process 0 completes `read`, but invoked `write`",
+        ),
         (edn("0 invoke write 7 | 0 done write 7"), "line 2: `type` is invoke, ok, fail or info"),
         (edn("\"c1\" invoke write 7"), "line 1: `process` is a whole number or `nemesis`"),
-        (edn("0 invoke write 7 :index 5 | 1 invoke write 7 :index 2"), "line 2: index 2 follows index 5"),
+        (
+            edn("0 invoke write 7 :index 5 | 1 invoke write 7 :index 2"),
+            "line 2: index 2 follows index 5",
+        ),
         (edn("0 invoke txn [[:w :x 1]]"), "line 1: no model supports transactions"),
         (edn("0 invoke add 1"), "line 1: no model supports the operation `add`"),
         (edn("0 invoke write 7 | 0 ok write [7}"), "line 2: unmatched `}`"),
         (edn(WRITE_7) + "{:type :inv", "line 3: the EDN event that starts here is incomplete"),
         (format!("[{}", edn(WRITE_7)), "the file ends before the closing `]`"),
         (format!("[{0}][{0}]", edn(WRITE_7)), "line 3: the file continues after the closing `]`"),
-        (edn(&format!("0 invoke write {}{}", "[".repeat(5000), "]".repeat(5000))), "nested more than 100"),
-        (edn(&format!("0 invoke write \"{}\"", "x".repeat(4_000_000))), "larger than the limit of 4 MB"),
+        (
+            edn(&format!("0 invoke write {}{}", "[".repeat(5000), "]".repeat(5000))),
+            "nested more than 100",
+        ),
+        (
+            edn(&format!("0 invoke write \"{}\"", "x".repeat(4_000_000))),
+            "larger than the limit of 4 MB",
+        ),
         ("[]".to_owned(), "there is no operation in it"),
     ] {
         check(history, &[], 2, &[message]);

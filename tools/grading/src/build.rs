@@ -46,8 +46,14 @@ const NEEDS: [(&str, Need); 4] = [
 const DENIALS: [&str; 2] = ["Permission denied (os error", "Read-only file system (os error"];
 /// The signals that Cargo reports when the compiler hits a limit, with explanations for students.
 const BEYOND: [(&str, &str); 4] = [
-    ("SIGXFSZ", "it would be larger than any program of these labs: is there a huge `static` or `const`?"),
-    ("SIGXCPU", "the compiler does not come to an end: is there a macro or a `const fn` without one?"),
+    (
+        "SIGXFSZ",
+        "it would be larger than any program of these labs: is there a huge `static` or `const`?",
+    ),
+    (
+        "SIGXCPU",
+        "the compiler does not come to an end: is there a macro or a `const fn` without one?",
+    ),
     (
         "SIGABRT",
         "the compiler has not enough memory for it: is there a huge `const`, or a macro without an end?",
@@ -89,9 +95,14 @@ impl Need {
             }
             Need::Crates => (
                 "third-party crates",
-                format!("CARGO_HOME={} cargo fetch, in the workspace of the tests", cargo_home().display()),
+                format!(
+                    "CARGO_HOME={} cargo fetch, in the workspace of the tests",
+                    cargo_home().display()
+                ),
             ),
-            Need::Linker => ("a linker", "apt install gcc, or what brings `cc` on this system".to_owned()),
+            Need::Linker => {
+                ("a linker", "apt install gcc, or what brings `cc` on this system".to_owned())
+            }
         };
         format!("the machine lacks {what} to build it: {said}\nfix: {fix}")
     }
@@ -113,7 +124,11 @@ pub(super) struct Builder<'a> {
 
 impl Builder<'_> {
     /// Builds these programs and copies them to `programs`, where the next build does not replace them.
-    pub(super) async fn build(&self, wanted: &[&str], programs: &Path) -> io::Result<Result<(), BuildError>> {
+    pub(super) async fn build(
+        &self,
+        wanted: &[&str],
+        programs: &Path,
+    ) -> io::Result<Result<(), BuildError>> {
         let deadline = tokio::time::Instant::now() + self.wall;
         let Ok(built) = tokio::time::timeout_at(deadline, self.cargo(wanted)).await else {
             return Ok(Err(BuildError::TimedOut(self.wall)));
@@ -138,7 +153,8 @@ impl Builder<'_> {
         // If this future is dropped, the build is killed.
         let (mut child, group) = family::start(&mut command)?;
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-        let (messages, complaints, status) = tokio::join!(messages(stdout), text(stderr), child.wait());
+        let (messages, complaints, status) =
+            tokio::join!(messages(stdout), text(stderr), child.wait());
         drop(group);
         let messages = messages?;
         Ok(if status?.success() {
@@ -214,18 +230,24 @@ impl Builder<'_> {
     fn toolchain(&self) -> io::Result<PathBuf> {
         // Cluster jobs and nightly jobs often run with a PATH that lacks `rustc`.
         let usual = cargo_home().join("bin/rustc");
-        let output = self.sysroot("rustc".as_ref()).or_else(|_| self.sysroot(&usual)).map_err(|error| {
-            let usual = usual.display();
-            io::Error::new(
-                error.kind(),
-                format!("there is no compiler: `rustc` is neither on PATH nor {usual}: {error}"),
-            )
-        })?;
+        let output =
+            self.sysroot("rustc".as_ref()).or_else(|_| self.sysroot(&usual)).map_err(|error| {
+                let usual = usual.display();
+                io::Error::new(
+                    error.kind(),
+                    format!(
+                        "there is no compiler: `rustc` is neither on PATH nor {usual}: {error}"
+                    ),
+                )
+            })?;
         let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
         if output.status.success() && !text.is_empty() {
             Ok(text.into())
         } else {
-            Err(io::Error::other(format!("rustc: {}", String::from_utf8_lossy(&output.stderr).trim())))
+            Err(io::Error::other(format!(
+                "rustc: {}",
+                String::from_utf8_lossy(&output.stderr).trim()
+            )))
         }
     }
 
@@ -257,7 +279,8 @@ fn cargo_home() -> PathBuf {
 async fn messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
     let Some(stdout) = stdout else { return Ok(Vec::new()) };
     let bar = Bar::counting("crates compiled");
-    let (mut lines, mut messages, mut compiled) = (BufReader::new(stdout).split(b'\n'), Vec::new(), 0);
+    let (mut lines, mut messages, mut compiled) =
+        (BufReader::new(stdout).split(b'\n'), Vec::new(), 0);
     while let Some(line) = lines.next_segment().await? {
         let Ok(message) = serde_json::from_slice::<Value>(&line) else { continue };
         if message["reason"] == "compiler-artifact" && message["fresh"] == false {
@@ -279,34 +302,46 @@ async fn text(stderr: Option<ChildStderr>) -> io::Result<String> {
 }
 
 fn executables(messages: &[Value]) -> Vec<PathBuf> {
-    messages.iter().filter_map(|message| message["executable"].as_str().map(PathBuf::from)).collect()
+    messages
+        .iter()
+        .filter_map(|message| message["executable"].as_str().map(PathBuf::from))
+        .collect()
 }
 
 /// Decides whether the submission or the machine made the build fail. Cargo's `stderr` is shown as
 /// a compile error only if the compiler reported none.
 fn build_error(messages: &[Value], stderr: &str) -> BuildError {
     // Ignore messages that point to a source line, because they can quote any text from the code.
-    let about_nothing = |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
+    let about_nothing =
+        |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
     let own = errors(messages.iter().filter(about_nothing)) + stderr;
     if let Some((_, need)) = NEEDS.iter().find(|(words, _)| own.contains(words)) {
-        return BuildError::Lacking(*need, own.lines().next().unwrap_or_default().trim().to_owned());
+        return BuildError::Lacking(
+            *need,
+            own.lines().next().unwrap_or_default().trim().to_owned(),
+        );
     }
     let errors = errors(messages.iter());
     // If the compiler found an error in the code, it could read that code.
     let denial = own.lines().find(|line| DENIALS.iter().any(|words| line.contains(words)));
-    if let Some(line) = denial.filter(|_| errors == self::errors(messages.iter().filter(about_nothing))) {
+    if let Some(line) =
+        denial.filter(|_| errors == self::errors(messages.iter().filter(about_nothing)))
+    {
         return BuildError::Lacking(Need::Access, line.trim().to_owned());
     }
     if !errors.is_empty() {
         return BuildError::Broken(shortened(&errors));
     }
     let beyond = BEYOND.iter().find(|(signal, _)| stderr.contains(signal));
-    BuildError::Broken(beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n")) + &shortened(stderr))
+    BuildError::Broken(
+        beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n")) + &shortened(stderr),
+    )
 }
 
 /// Returns the compiler's errors. Warnings are omitted, because they would flood the report.
 fn errors<'a>(messages: impl Iterator<Item = &'a Value>) -> String {
-    let serious = messages.map(|message| &message["message"]).filter(|message| message["level"] == "error");
+    let serious =
+        messages.map(|message| &message["message"]).filter(|message| message["level"] == "error");
     serious.filter_map(|message| message["rendered"].as_str()).collect()
 }
 
@@ -320,8 +355,11 @@ pub(super) fn first_error(said: &str) -> &str {
 fn shortened(text: &str) -> String {
     let count = text.lines().count();
     let kept = if count <= LINES_MAX { count } else { LINES_MAX - 1 };
-    let mut short: String =
-        text.lines().take(kept).map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)) + "\n").collect();
+    let mut short: String = text
+        .lines()
+        .take(kept)
+        .map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)) + "\n")
+        .collect();
     if kept < count {
         short += &format!("… {} more lines\n", count - kept);
     }
@@ -331,7 +369,8 @@ fn shortened(text: &str) -> String {
 /// Copies the executables and lets everyone execute them, because a run may have its own UID.
 fn copy(executables: &[PathBuf], programs: &Path) -> io::Result<()> {
     for executable in executables {
-        let name = executable.file_name().ok_or_else(|| io::Error::other("a program without a name"))?;
+        let name =
+            executable.file_name().ok_or_else(|| io::Error::other("a program without a name"))?;
         let program = programs.join(name);
         fs::copy(executable, &program)?;
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755))?;
@@ -346,7 +385,10 @@ mod tests {
     #[test]
     fn only_errors_are_kept_and_not_too_many() {
         let message = |level: &str| serde_json::json!({ "message": { "level": level, "rendered": format!("{level}!\n") } });
-        assert_eq!(errors([message("warning"), message("error"), message("note")].iter()), "error!\n");
+        assert_eq!(
+            errors([message("warning"), message("error"), message("note")].iter()),
+            "error!\n"
+        );
         assert_eq!(shortened("a\nb\n"), "a\nb\n");
         assert!(shortened(&"x".repeat(50 << 20)).len() < 2 * LINE_BYTES_MAX);
         let long = shortened(&"x\n".repeat(1000));
@@ -365,10 +407,12 @@ mod tests {
             BuildError::Lacking(Need::Room, _)
         ));
         assert!(matches!(build_error(&[], full), BuildError::Lacking(Need::Room, _)));
-        let denied =
-            "error: failed to read `/mnt/c/Cargo.toml`\nCaused by:\n  Permission denied (os error 13)\n";
+        let denied = "error: failed to read `/mnt/c/Cargo.toml`\nCaused by:\n  Permission denied (os error 13)\n";
         assert!(matches!(build_error(&[], denied), BuildError::Lacking(Need::Access, _)));
-        assert!(matches!(build_error(&[error(denied, serde_json::json!([{}]))], ""), BuildError::Broken(_)));
+        assert!(matches!(
+            build_error(&[error(denied, serde_json::json!([{}]))], ""),
+            BuildError::Broken(_)
+        ));
         let linker = error("error: linker `cc` not found\n", serde_json::json!([]));
         assert!(matches!(build_error(&[linker], ""), BuildError::Lacking(Need::Linker, _)));
         assert!(matches!(
@@ -380,7 +424,9 @@ mod tests {
     #[test]
     fn a_limit_that_is_reached_is_explained() {
         let said = "error: could not compile `raft`\nCaused by: `rustc` (signal: 25, SIGXFSZ: file size limit exceeded)";
-        let BuildError::Broken(text) = build_error(&[], said) else { panic!("it is the code's fault") };
+        let BuildError::Broken(text) = build_error(&[], said) else {
+            panic!("it is the code's fault")
+        };
         assert!(text.starts_with("it would be larger") && text.contains("signal: 25"), "{text}");
     }
 }

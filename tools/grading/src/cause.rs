@@ -73,8 +73,13 @@ impl Conductor {
             self.waited(own.path(), planned, seed, slot).await
         } else {
             let shrunk = async {
-                shrink(self.command_of(own.path(), planned, slot, program)?, &self.programs(), planned, seed)
-                    .await
+                shrink(
+                    self.command_of(own.path(), planned, slot, program)?,
+                    &self.programs(),
+                    planned,
+                    seed,
+                )
+                .await
             };
             shrunk.await.map(|said| lines(&said))
         };
@@ -86,17 +91,32 @@ impl Conductor {
     }
 
     /// Repeats a stuck run with tracing, and reports which server was waiting for which.
-    async fn waited(&self, own: &Path, planned: &Planned, seed: u64, slot: usize) -> io::Result<Vec<String>> {
+    async fn waited(
+        &self,
+        own: &Path,
+        planned: &Planned,
+        seed: u64,
+        slot: usize,
+    ) -> io::Result<Vec<String>> {
         let name = Path::new("waited.jsonl");
-        let spec =
-            order(&planned.case, seed, planned.clock, TraceMode::File(own.join(name)), Some(planned.wall));
+        let spec = order(
+            &planned.case,
+            seed,
+            planned.clock,
+            TraceMode::File(own.join(name)),
+            Some(planned.wall),
+        );
         child::run(self.command(own, planned, slot, Way::Shared)?, &spec, None).await;
         // Check the file first, because the code under test can write to this folder.
         if file_in(own, name, TRACE_BYTES_MAX).is_none() {
             return Ok(Vec::new());
         }
         let cause = trace::history::cause(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
-        Ok(cause.lines().map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX))).take(LINES_MAX).collect())
+        Ok(cause
+            .lines()
+            .map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)))
+            .take(LINES_MAX)
+            .collect())
     }
 }
 
@@ -113,23 +133,32 @@ fn drawn(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
 /// whether the run was stuck waiting.
 fn failed(sheet: &Sheet) -> Vec<(usize, (u64, bool))> {
     let tests = sheet.grade.tests.iter().enumerate();
-    let lost = tests.filter(|(_, test)| test.points < test.points_max && test.clock == Clock::Virtual);
-    let waits = |failure: &Failure| matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
-    let can_be = |kind| matches!(kind, FailureKind::Check | FailureKind::Panic | FailureKind::Apply);
+    let lost =
+        tests.filter(|(_, test)| test.points < test.points_max && test.clock == Clock::Virtual);
+    let waits =
+        |failure: &Failure| matches!(failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
+    let can_be =
+        |kind| matches!(kind, FailureKind::Check | FailureKind::Panic | FailureKind::Apply);
     let is_shown = |failure: &Failure| can_be(failure.kind) || waits(failure);
     lost.filter(|(index, _)| {
         let case = sheet.planned(*index).case;
         case.kind != Kind::World && !case.real_clock && case.part != "1"
     })
     .filter_map(|(index, test)| {
-        let (run, failure) = test.failures().find(|(run, failure)| is_shown(failure) && !run.hidden)?;
+        let (run, failure) =
+            test.failures().find(|(run, failure)| is_shown(failure) && !run.hidden)?;
         Some((index, (run.seed, waits(failure))))
     })
     .collect()
 }
 
 /// Runs the shrinking program and returns its JSON output.
-async fn shrink(mut command: Command, suites: &Path, planned: &Planned, seed: u64) -> io::Result<Value> {
+async fn shrink(
+    mut command: Command,
+    suites: &Path,
+    planned: &Planned,
+    seed: u64,
+) -> io::Result<Value> {
     let test = format!("{}/{}", planned.case.part, planned.case.name);
     command.args(["shrink", "--json", "--jobs=1", "--seconds", &SECONDS.to_string()]);
     command.args(["--seed", &seed.to_string(), "--", &test]).kill_on_drop(true);
@@ -147,8 +176,10 @@ async fn shrink(mut command: Command, suites: &Path, planned: &Planned, seed: u6
 /// or if time ran out before the cause was small.
 fn lines(said: &Value) -> Vec<String> {
     let found = &said["found"];
-    let lines_of = |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);
-    let lines: Vec<&str> = lines_of("decisions").chain(lines_of("story")).take(LINES_MAX + 1).collect();
+    let lines_of =
+        |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let lines: Vec<&str> =
+        lines_of("decisions").chain(lines_of("story")).take(LINES_MAX + 1).collect();
     let is_worth_reading = (2..=LINES_MAX).contains(&lines.len());
     lines
         .into_iter()
@@ -171,7 +202,8 @@ mod tests {
             assert_eq!(lines(&serde_json::from_str(nothing).expect("JSON")), [""; 0]);
         }
         for length in [1, LINES_MAX + 1] {
-            let said = serde_json::json!({ "found": { "story": vec!["5 s  broken: no leader"; length] } });
+            let said =
+                serde_json::json!({ "found": { "story": vec!["5 s  broken: no leader"; length] } });
             assert_eq!(lines(&said), [""; 0], "{length} lines are of no use");
         }
     }

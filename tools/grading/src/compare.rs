@@ -49,11 +49,14 @@ type Grades = BTreeMap<String, Grade>;
 /// # Errors
 /// If standard output is closed.
 pub fn compare(options: &Options) -> io::Result<u8> {
-    read(&options.old).and_then(|old| Ok((old, read(&options.new)?))).map_or_else(refuse, |(old, new)| {
-        let (text, differ) = differences(&old, &new);
-        io::stdout().write_all(text.as_bytes())?;
-        Ok(if differ == 0 { PASSED } else { FAILED })
-    })
+    read(&options.old).and_then(|old| Ok((old, read(&options.new)?))).map_or_else(
+        refuse,
+        |(old, new)| {
+            let (text, differ) = differences(&old, &new);
+            io::stdout().write_all(text.as_bytes())?;
+            Ok(if differ == 0 { PASSED } else { FAILED })
+        },
+    )
 }
 
 /// Reads the grades in an output folder, which holds either one submission or a class.
@@ -69,7 +72,9 @@ fn read(folder: &Path) -> Result<Grades, String> {
     files.retain(|(_, file)| file.is_file());
     if files.is_empty() {
         let shown = folder.display();
-        return Err(format!("{shown} has no {COMPLETE} of `lab grade`, and no folder of `lab grade-all`"));
+        return Err(format!(
+            "{shown} has no {COMPLETE} of `lab grade`, and no folder of `lab grade-all`"
+        ));
     }
     files.into_iter().map(|(name, file)| Ok((name, read_report(&file, "")?))).collect()
 }
@@ -88,19 +93,27 @@ fn differences(old: &Grades, new: &Grades) -> (String, usize) {
     let all = names.iter().filter_map(difference).collect_vec();
     // Other tests or another policy may be the reason.
     let [old, new] = [old, new].map(|grades| {
-        let versions =
-            grades.values().map(|grade| (&grade.version.tests, &grade.version.policy)).sorted().dedup();
+        let versions = grades
+            .values()
+            .map(|grade| (&grade.version.tests, &grade.version.policy))
+            .sorted()
+            .dedup();
         clean(&versions.map(|(tests, policy)| format!("tests {tests}, policy {policy}")).join("; "))
     });
-    let rules = if old == new { String::new() } else { format!("by other rules: {old} -> {new}\n") };
-    (format!("{rules}{}{} of {} submissions differ\n", all.concat(), all.len(), names.len()), all.len())
+    let rules =
+        if old == new { String::new() } else { format!("by other rules: {old} -> {new}\n") };
+    (
+        format!("{rules}{}{} of {} submissions differ\n", all.concat(), all.len(), names.len()),
+        all.len(),
+    )
 }
 
 /// Describes how two grades of a submission differ, or returns `None` if they do not.
 fn submission(old: &Grade, new: &Grade) -> Option<String> {
     let tests = new.tests.iter().chain(&old.tests).unique_by(|test| test.key());
     let tests: String = tests.filter_map(|test| line(test, [old, new])).collect();
-    let why = new.build.error().map_or_else(String::new, |why| format!(": {}", first_line(&clean(why))));
+    let why =
+        new.build.error().map_or_else(String::new, |why| format!(": {}", first_line(&clean(why))));
     let build = match (old.build.word(), new.build.word()) {
         (old, new) if old == new => String::new(),
         (old, new) => format!("; build {old} -> {new}{why}"),
@@ -113,15 +126,19 @@ fn submission(old: &Grade, new: &Grade) -> Option<String> {
 /// Describes a test whose result has changed, with the reason if it now fails.
 fn line(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
     let [old, new] = grades.map(|grade| grade.tests.iter().find(|one| one.key() == test.key()));
-    let why = new.and_then(|test| test.failures().next()).map_or_else(String::new, |(run, failure)| {
-        format!("      seed {}: {}\n", run.seed, first_line(&clean(&failure.message)))
-    });
+    let why =
+        new.and_then(|test| test.failures().next()).map_or_else(String::new, |(run, failure)| {
+            format!("      seed {}: {}\n", run.seed, first_line(&clean(&failure.message)))
+        });
     let [old, new] = [old, new].map(|test| {
-        test.map_or(("not asked for", 0.0, 0.0), |test| (word(test.status), test.points, test.points_max))
+        test.map_or(("not asked for", 0.0, 0.0), |test| {
+            (word(test.status), test.points, test.points_max)
+        })
     });
     let (part, name) = (clean(&test.part), clean(&test.name));
-    (old != new)
-        .then(|| format!("  {part:3} {name:40} {} -> {}, {:.2} -> {:.2}\n{why}", old.0, new.0, old.1, new.1))
+    (old != new).then(|| {
+        format!("  {part:3} {name:40} {} -> {}, {:.2} -> {:.2}\n{why}", old.0, new.0, old.1, new.1)
+    })
 }
 
 fn word(status: Status) -> &'static str {

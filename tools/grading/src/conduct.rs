@@ -77,7 +77,12 @@ pub(super) struct Conductor {
 }
 
 impl Conductor {
-    pub(super) fn new(cache: PathBuf, files: Files, labs: Vec<Lab>, jobs: usize) -> io::Result<Self> {
+    pub(super) fn new(
+        cache: PathBuf,
+        files: Files,
+        labs: Vec<Lab>,
+        jobs: usize,
+    ) -> io::Result<Self> {
         let folder = tempfile::Builder::new().prefix("lab-grade-").tempdir()?;
         // Let other users traverse the folder but not list it, because a run may have its own UID.
         fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o711))?;
@@ -113,14 +118,18 @@ impl Conductor {
         if !self.build(sheet).await? {
             return Ok(());
         }
-        let deadline = self.begun.get().0 + if self.is_patient { FOR_EVER } else { self.total_limit };
+        let deadline =
+            self.begun.get().0 + if self.is_patient { FOR_EVER } else { self.total_limit };
         let count = sheet.borrow().grade.tests.len();
         let (bar, done) = (Bar::of(count as u64, "tests"), Cell::new(0));
         let tests = stream::iter((0..count).map(Ok::<usize, io::Error>));
         let all = tests.try_for_each_concurrent(self.jobs, async |index| {
             self.test(index, sheet).await?;
             done.set(done.get() + 1);
-            bar.show(done.get(), format!("{} points", points(sheet.borrow().grade.totals().points)));
+            bar.show(
+                done.get(),
+                format!("{} points", points(sheet.borrow().grade.totals().points)),
+            );
             Ok(())
         });
         // Tests that have not finished by the deadline must be run again later.
@@ -133,8 +142,10 @@ impl Conductor {
         if self.has_threads.get() {
             sheet.borrow_mut().add_finding(THREADS.to_owned());
         }
-        let (seconds, whose) =
-            (self.total_limit.as_secs_f64(), if self.is_patient { " of processor time" } else { "" });
+        let (seconds, whose) = (
+            self.total_limit.as_secs_f64(),
+            if self.is_patient { " of processor time" } else { "" },
+        );
         let why = format!(
             "it needs more than the {seconds} s{whose} that it may take\nfix: more total_seconds in the policy"
         );
@@ -241,7 +252,13 @@ impl Conductor {
     }
 
     /// Performs one run. For a bounded scenario, searches with each number of faults, fewest first.
-    pub(super) async fn run(&self, planned: &Planned, seed: Seed, slot: usize, way: Way) -> RunGrade {
+    pub(super) async fn run(
+        &self,
+        planned: &Planned,
+        seed: Seed,
+        slot: usize,
+        way: Way,
+    ) -> RunGrade {
         let mut run = self.run_with(0, planned, seed, slot, way).await;
         for faults in 1..=planned.faults {
             if run.failure.is_none() {
@@ -259,8 +276,9 @@ impl Conductor {
         slot: usize,
         way: Way,
     ) -> RunGrade {
-        let started =
-            self.own_folder().and_then(|own| Ok((self.command(own.path(), planned, slot, way)?, own)));
+        let started = self
+            .own_folder()
+            .and_then(|own| Ok((self.command(own.path(), planned, slot, way)?, own)));
         let run = match started {
             Ok((command, own)) => {
                 let spec = spec(planned, seed, faults, own.path());
@@ -314,7 +332,11 @@ impl Conductor {
         program: &Path,
     ) -> io::Result<tokio::process::Command> {
         let mut environment = variables(&VARIABLES);
-        environment.extend([variable("HOME", own), variable("TMPDIR", own), variable("RUST_BACKTRACE", "0")]);
+        environment.extend([
+            variable("HOME", own),
+            variable("TMPDIR", own),
+            variable("RUST_BACKTRACE", "0"),
+        ]);
         let (programs, tests) = (self.programs(), self.tests());
         environment.push(variable(judge::HOSTS, &programs));
         let mut confinement = Confinement::new(&self.means, own).reading([&programs, &tests]);
@@ -322,7 +344,10 @@ impl Conductor {
             environment.push(variable("CORPUS", &corpus));
             confinement = confinement.reading([corpus]);
         }
-        confinement.limited(planned.limits).owned_by(self.users.of(slot))?.command(program, &environment)
+        confinement
+            .limited(planned.limits)
+            .owned_by(self.users.of(slot))?
+            .command(program, &environment)
     }
 }
 
@@ -341,7 +366,8 @@ fn wants_threads(run: &RunGrade) -> bool {
 /// Builds the specification of a run.
 fn spec(planned: &Planned, seed: Seed, faults: usize, own: &Path) -> RunSpec {
     if planned.case.kind != Kind::World {
-        let usual = order(&planned.case, seed.value, planned.clock, TraceMode::Off, Some(planned.wall));
+        let usual =
+            order(&planned.case, seed.value, planned.clock, TraceMode::Off, Some(planned.wall));
         return RunSpec { strict: usual.strict || planned.strict, ..usual };
     }
     // The search stops by itself, but only after it finishes the current schedule.

@@ -57,7 +57,8 @@ pub(super) fn keep(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
 /// class sizes, and says what the estimate is based on.
 pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
     let text = fs::read_to_string(workspace.join(FILE)).unwrap_or_default();
-    let taken: Vec<Taken> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+    let taken: Vec<Taken> =
+        text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
     let wanted = policy.labs.as_deref().map(names);
     let mut known = taken.iter().map(|one| one.labs.as_str()).sorted().dedup().collect_vec();
     known.retain(|labs| wanted.as_ref().is_none_or(|wanted| wanted == labs));
@@ -68,7 +69,8 @@ pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
         );
     }
     let rows = known.into_iter().map(|labs| {
-        let last: Vec<&Taken> = taken.iter().rev().filter(|one| one.labs == labs).take(LAST).collect();
+        let last: Vec<&Taken> =
+            taken.iter().rev().filter(|one| one.labs == labs).take(LAST).collect();
         row(labs, &last, runs(policy, labs), cores())
     });
     rows.collect()
@@ -83,7 +85,8 @@ fn runs(policy: &Policy, labs: &str) -> usize {
 
 /// Formats one line of the table, for a policy with `runs` runs per submission.
 fn row(labs: &str, last: &[&Taken], runs: usize, cores: usize) -> String {
-    let run = median(last.iter().filter(|one| one.runs > 0).map(|one| one.run_seconds / one.runs as f64));
+    let run =
+        median(last.iter().filter(|one| one.runs > 0).map(|one| one.run_seconds / one.runs as f64));
     let other = median(last.iter().map(|one| one.other_seconds));
     let seconds = (other + run * runs as f64) / cores as f64;
     let classes = CLASSES.map(|size| format!("of {size} {}", roughly(seconds * f64::from(size))));
@@ -102,7 +105,11 @@ fn median(figures: impl Iterator<Item = f64>) -> f64 {
 /// Rounds a duration up to minutes or hours, since an estimate is no more precise than that.
 fn roughly(seconds: f64) -> String {
     let minutes = (seconds / 60.0).ceil();
-    if minutes < 100.0 { format!("{minutes} min") } else { format!("{} h", (minutes / 60.0).ceil()) }
+    if minutes < 100.0 {
+        format!("{minutes} min")
+    } else {
+        format!("{} h", (minutes / 60.0).ceil())
+    }
 }
 
 #[cfg(test)]
@@ -136,7 +143,8 @@ mod tests {
 
     #[test]
     fn more_runs_and_fewer_processors_take_longer() {
-        let taken = Taken { labs: "2".to_owned(), run_seconds: 10.0, runs: 100, other_seconds: 30.0 };
+        let taken =
+            Taken { labs: "2".to_owned(), run_seconds: 10.0, runs: 100, other_seconds: 30.0 };
         let row = |runs, cores| row("2", &[&taken], runs, cores);
         assert!(row(100, 2).contains("a class of 30 10 min, of 100 34 min, of 300 2 h (by"));
         assert!(row(100, 20).contains("of 30 1 min, of 100 4 min, of 300 10 min"));

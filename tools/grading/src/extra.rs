@@ -27,7 +27,9 @@ impl Conductor {
                 let slot = self.take_slot();
                 let run = self.run(&test, test.seeds[0], slot, Way::Shared).await;
                 self.give_back(slot);
-                let Some(failure) = run.failure.filter(|failure| !says_nothing(failure)) else { continue };
+                let Some(failure) = run.failure.filter(|failure| !says_nothing(failure)) else {
+                    continue;
+                };
                 let (part, name, seed) = (test.case.part, test.case.name, run.seed);
                 let what = first_line(&failure.message);
                 sheet.borrow_mut().add_finding(format!(
@@ -42,8 +44,9 @@ impl Conductor {
 /// The quick extra tests of each part whose tests have all passed.
 fn planned(sheet: &Sheet) -> Vec<Planned> {
     let tests = &sheet.grade.tests;
-    let is_whole =
-        |name| sheet.grade.parts().any(|part| part.name == name && part.totals.passed == part.tests.len());
+    let is_whole = |name| {
+        sheet.grade.parts().any(|part| part.name == name && part.totals.passed == part.tests.len())
+    };
     let mut cases = suites::cases();
     cases.retain(|case| case.early && case.kind == Kind::Extra && is_whole(case.part));
     cases.retain(|case| tests.iter().all(|test| test.name != case.name));

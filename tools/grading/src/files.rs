@@ -34,7 +34,8 @@ pub(crate) fn rewrite(file: &Path, bytes: &[u8]) -> io::Result<()> {
 
 fn temporary(next_to: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFile> {
     let (folder, mode) = (next_to.parent().unwrap_or(Path::new(".")), Permissions::from_mode(mode));
-    let temporary = tempfile::Builder::new().prefix(".lab-").permissions(mode).tempfile_in(folder)?;
+    let temporary =
+        tempfile::Builder::new().prefix(".lab-").permissions(mode).tempfile_in(folder)?;
     fs::write(&temporary, bytes).map(|()| temporary)
 }
 
@@ -58,9 +59,12 @@ pub(crate) fn write_fingerprints(files: &Files, out: &Path) -> io::Result<()> {
 }
 
 /// Returns a short hash that identifies this version of the files.
-pub(crate) fn version(files: impl IntoIterator<Item = (impl AsRef<Path>, impl AsRef<[u8]>)>) -> String {
-    let lines =
-        files.into_iter().map(|(path, bytes)| format!("{} {}\n", path.as_ref().display(), hash(bytes)));
+pub(crate) fn version(
+    files: impl IntoIterator<Item = (impl AsRef<Path>, impl AsRef<[u8]>)>,
+) -> String {
+    let lines = files
+        .into_iter()
+        .map(|(path, bytes)| format!("{} {}\n", path.as_ref().display(), hash(bytes)));
     hash(lines.collect::<String>())[..12].to_owned()
 }
 

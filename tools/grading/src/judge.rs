@@ -72,12 +72,16 @@ impl Judge {
             // A bounded scenario consists of about a thousand runs, and starting the processes
             // would take longer than one of them.
             _ if case.kind == Kind::World => &[Way::Shared],
-            _ if is_my_test(case.name) || !lab_of(case.part).is_some_and(isolates) => &[Way::Shared],
+            _ if is_my_test(case.name) || !lab_of(case.part).is_some_and(isolates) => {
+                &[Way::Shared]
+            }
             Isolate::Always => &[Way::Isolated],
             // Run without isolation first, because such a failure is reported in more detail and is
             // faster for the student to replay.
             Isolate::First if place == 0 => &[Way::Shared, Way::Isolated],
-            Isolate::First if needs_shared_memory || self.keeps_memory && is_time => &[Way::Isolated],
+            Isolate::First if needs_shared_memory || self.keeps_memory && is_time => {
+                &[Way::Isolated]
+            }
             Isolate::First | Isolate::Never => &[Way::Shared],
         }
     }
@@ -109,10 +113,13 @@ fn files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
         }
         read_folder(workspace, &stand_in, &mut there)?;
         files.retain(|path, _| !path.starts_with(lab.folder()));
-        let moved =
-            |path: PathBuf| path.strip_prefix(&stand_in).map(|rest| Path::new(lab.folder()).join(rest));
-        files.extend(there.into_iter().filter_map(|(path, bytes)| Some((moved(path).ok()?, bytes))));
-        inside::manifests(lab.folder()).for_each(|path| replace(&mut files, &path, inside::left_out));
+        let moved = |path: PathBuf| {
+            path.strip_prefix(&stand_in).map(|rest| Path::new(lab.folder()).join(rest))
+        };
+        files
+            .extend(there.into_iter().filter_map(|(path, bytes)| Some((moved(path).ok()?, bytes))));
+        inside::manifests(lab.folder())
+            .for_each(|path| replace(&mut files, &path, inside::left_out));
     }
     replace(&mut files, Path::new("Cargo.toml"), |text| text.replacen(VERSION.0, VERSION.1, 1));
     Ok(files)

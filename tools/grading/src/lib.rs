@@ -54,7 +54,9 @@ mod tokens;
 
 use std::{env, ffi::OsString, io, num::NonZero, path::Path, thread};
 
-pub use batch::{ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, accept, grade_all};
+pub use batch::{
+    ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, accept, grade_all,
+};
 pub use compare::{HELP as COMPARE_HELP, Options as CompareOptions, compare};
 pub use hand_in::{HELP as HAND_IN_HELP, Options as HandInOptions, hand_in};
 pub use lock::Lock;
@@ -77,7 +79,8 @@ use policy::{HIDDEN_SEEDS, Policy};
 /// If this program was started as the sandbox helper, drops privileges and runs the program named
 /// in the arguments. Every program that grades must call this first.
 pub fn guard_if_meant() {
-    let is_guard = |argument: OsString| argument == CONFINE_ARGUMENT || argument == CONFINED_ARGUMENT;
+    let is_guard =
+        |argument: OsString| argument == CONFINE_ARGUMENT || argument == CONFINED_ARGUMENT;
     if env::args_os().nth(1).is_some_and(is_guard) {
         confine::main()
     }
@@ -97,7 +100,8 @@ pub fn grade(options: &Options) -> io::Result<u8> {
     let Some(file) = &options.check_policy else {
         return Order::new(options).map_or_else(refuse, |order| order.carry_out());
     };
-    let policy = hidden_seeds().and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases()));
+    let policy =
+        hidden_seeds().and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases()));
     policy.map_or_else(refuse, |policy| {
         let duration = duration::table(&handout::find().unwrap_or_default(), &policy);
         line((policy.overview() + &duration).trim_end()).map(|()| PASSED)
@@ -142,11 +146,12 @@ pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<Rules, String> {
 /// ones.
 fn cases(workspace: &Path) -> Result<Vec<TestCase>, String> {
     let is_built = |name: &str| suites::all().iter().any(|suite| suite.name == name);
-    let is_missing = |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);
+    let is_missing =
+        |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);
     match course::all().find(is_missing) {
-        Some(course::Lab { suite, .. }) => {
-            Err(format!("{suite} is not built, and only it knows its tests: cargo build --workspace --bins"))
-        }
+        Some(course::Lab { suite, .. }) => Err(format!(
+            "{suite} is not built, and only it knows its tests: cargo build --workspace --bins"
+        )),
         None => Ok(suites::cases()),
     }
 }

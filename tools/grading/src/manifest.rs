@@ -85,13 +85,16 @@ mod tests {
             let takes = |name: &str| manifest.takes(lab, &Path::new(lab.folder()).join(name));
             assert!(takes("src/lib.rs") && takes("src/deep/er.rs"));
             assert!(
-                !takes("build.rs") && !takes("Cargo.toml") && !takes("src/notes.txt") && !takes("tests/x.rs")
+                !takes("build.rs")
+                    && !takes("Cargo.toml")
+                    && !takes("src/notes.txt")
+                    && !takes("tests/x.rs")
             );
             assert!(!manifest.takes(lab, Path::new("tests/framework/simulator/src/lib.rs")));
         }
         // The tests take their measurements through these files.
-        for given in
-            ["raft/src/persister.rs", "raft/src/persister/disk.rs", "raft/src/apply.rs"].map(Path::new)
+        for given in ["raft/src/persister.rs", "raft/src/persister/disk.rs", "raft/src/apply.rs"]
+            .map(Path::new)
         {
             assert!(manifest.is_given(Lab::Two, given));
         }

@@ -67,7 +67,9 @@ impl Upload {
         let (name, packed) = match (given.is_file(), archive::stem(&file), &inner) {
             (true, Some(stem), _) => (stem, given),
             (true, None, _) if archive::any_stem(&file).is_some() => {
-                return Err("this kind of archive cannot be unpacked here: ask for a zip or tar.gz".into());
+                return Err(
+                    "this kind of archive cannot be unpacked here: ask for a zip or tar.gz".into(),
+                );
             }
             (true, None, _) => return Err("neither a folder nor a zip or tar archive".into()),
             (false, _, Some(inner)) => (&*file, &**inner),
@@ -110,7 +112,8 @@ impl<'a> Order<'a> {
         if !workspace.join("labrpc/Cargo.toml").is_file() {
             return Err(format!("--workspace {}: no workspace of the labs", workspace.display()));
         }
-        let (given, manifest) = (options.submission.as_ref().unwrap_or(&workspace), Manifest::shipped());
+        let (given, manifest) =
+            (options.submission.as_ref().unwrap_or(&workspace), Manifest::shipped());
         let upload = Upload::open(given, &manifest)
             .map_err(|why| format!("--submission {}: {why}", given.display()))?;
         let out = options.out.clone().unwrap_or_default();
@@ -125,8 +128,10 @@ impl<'a> Order<'a> {
         let mut submission = Submission::find(&self.upload.dir, manifest);
         // Take the labs from the command line, or else the policy, or else the submission.
         let said = Some(&options.lab).filter(|labs| !labs.is_empty()).or(self.policy.labs.as_ref());
-        let labs: Vec<Lab> =
-            Lab::ALL.into_iter().filter(|lab| said.unwrap_or(&submission.present).contains(lab)).collect();
+        let labs: Vec<Lab> = Lab::ALL
+            .into_iter()
+            .filter(|lab| said.unwrap_or(&submission.present).contains(lab))
+            .collect();
         let mut sheet = self.sheet(&labs, &pristine);
         let taken = match &self.upload.unpacked {
             Some(Err(reason)) => Err(reason.clone()),
@@ -137,7 +142,8 @@ impl<'a> Order<'a> {
         // Check this before any refusal, because files that seem missing may only be unreadable.
         if let Some(closed) = submission.closed.first() {
             let (file, folder) = (closed.display(), self.upload.dir.display());
-            let why = format!("{file}: there is no permission to read it; fix: chmod -R u+rX {folder}");
+            let why =
+                format!("{file}: there is no permission to read it; fix: chmod -R u+rX {folder}");
             return Err(io::Error::other(why));
         }
         if let Err(reason) = taken {
@@ -148,7 +154,8 @@ impl<'a> Order<'a> {
         // Skip the check for copying if staff grade this workspace itself, or a student runs it at
         // home.
         if options.submission.is_some() && options.workspace.is_none() {
-            let copied = |lab: &Lab| own_lines::copied(&submission.files, *lab, &pristine, workspace);
+            let copied =
+                |lab: &Lab| own_lines::copied(&submission.files, *lab, &pristine, workspace);
             grade.findings.extend(labs.iter().filter_map(copied));
         }
         if options.fingerprint {
@@ -157,9 +164,9 @@ impl<'a> Order<'a> {
         let (there, missing): (Vec<Lab>, Vec<Lab>) =
             labs.iter().partition(|lab| submission.present.contains(lab));
         let absent = "not in the submission, ours is used; no points for its tests";
-        grade
-            .notes
-            .extend(missing.iter().map(|&lab| format!("{}: {absent}", manifest.folder(lab).display())));
+        grade.notes.extend(
+            missing.iter().map(|&lab| format!("{}: {absent}", manifest.folder(lab).display())),
+        );
         sheet.write()?;
         let conductor = self.conductor(there, &submission.files, &pristine, &mut sheet.grade)?;
         let sheet = RefCell::new(sheet);
@@ -177,12 +184,16 @@ impl<'a> Order<'a> {
     fn sheet(&self, labs: &[Lab], pristine: &Files) -> Sheet {
         let isolate = format!("{:?}", self.options.isolate);
         let version = Version {
-            tests: files::version(pristine.iter().filter(|(path, _)| !self.manifest.is_students(path))),
+            tests: files::version(
+                pristine.iter().filter(|(path, _)| !self.manifest.is_students(path)),
+            ),
             policy: files::version([("policy.toml", &self.policy.text), ("--isolate", &isolate)]),
         };
         // If the submission contains no lab, list all tests, with zero points.
-        let wanted = |part: &str| labs.is_empty() || lab_of(part).is_some_and(|lab| labs.contains(&lab));
-        let tests = self.policy.tests.iter().filter(|test| wanted(test.case.part)).cloned().collect();
+        let wanted =
+            |part: &str| labs.is_empty() || lab_of(part).is_some_and(|lab| labs.contains(&lab));
+        let tests =
+            self.policy.tests.iter().filter(|test| wanted(test.case.part)).cloned().collect();
         Sheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
     }
 
@@ -194,19 +205,21 @@ impl<'a> Order<'a> {
         grade: &mut Grade,
     ) -> io::Result<Conductor> {
         let options = self.options;
-        let files = scratch::lay_over(pristine, &labs, theirs, |lab, path| self.manifest.takes(lab, path))?;
+        let files =
+            scratch::lay_over(pristine, &labs, theirs, |lab, path| self.manifest.takes(lab, path))?;
         let cache = options.cache.clone().unwrap_or_else(|| self.workspace.join(CACHE));
         let mut conductor =
             Conductor::new(cache, files, labs, options.jobs.map_or_else(cores, NonZero::get))?;
         (conductor.build_limit, conductor.total_limit) = (self.policy.build, self.policy.total);
         conductor.is_patient = options.tied;
         if options.isolate != Isolate::Never {
-            let judge = conductor.judge.insert(Judge::new(&self.workspace, pristine, options.isolate)?);
+            let judge =
+                conductor.judge.insert(Judge::new(&self.workspace, pristine, options.isolate)?);
             if let Some(place) = outlives::place(theirs, pristine) {
                 judge.keeps_memory = true;
-                grade
-                    .notes
-                    .push(format!("{place}: can outlive a server, so its runs have a process for each"));
+                grade.notes.push(format!(
+                    "{place}: can outlive a server, so its runs have a process for each"
+                ));
             }
         }
         Ok(conductor)
@@ -224,18 +237,29 @@ impl<'a> Order<'a> {
         }
         let totals = grade.totals();
         let (points, most, percent) = (totals.points, totals.points_max, totals.share() * 100.0);
-        line(&format!("points: {points} of {most} ({percent:.1} %); reports: {}", self.out.display()))?;
+        line(&format!(
+            "points: {points} of {most} ({percent:.1} %); reports: {}",
+            self.out.display()
+        ))?;
         if let Some((lost, fault)) = grade.ungraded() {
             let why = fault.lines().collect::<Vec<_>>().join("; ");
             note(&format!("ungraded: tests of {lost} points, which have to be run again: {why}"));
             return Ok(HARNESS_FAULT);
         }
-        Ok(if self.options.fail_under.is_some_and(|least| percent < least) { FAILED } else { PASSED })
+        Ok(if self.options.fail_under.is_some_and(|least| percent < least) {
+            FAILED
+        } else {
+            PASSED
+        })
     }
 }
 
 /// Grades until done or until a signal arrives, and returns the signal's exit code in that case.
-fn until_signal(conductor: &Conductor, sheet: &RefCell<Sheet>, tied: bool) -> io::Result<Option<u8>> {
+fn until_signal(
+    conductor: &Conductor,
+    sheet: &RefCell<Sheet>,
+    tied: bool,
+) -> io::Result<Option<u8>> {
     let runtime = runtime()?;
     let code = runtime.block_on(async {
         let mut signals = Signals::new()?;

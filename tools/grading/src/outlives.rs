@@ -29,19 +29,24 @@ const PLACES: [&str; 11] = [
 
 /// Returns the file, line and word of the first such place in files that differ from ours.
 pub(super) fn place(files: &Files, pristine: &Files) -> Option<String> {
-    files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(|(path, bytes)| {
-        let tokens = tokens::of(bytes);
-        let is_path = |at: usize| {
-            let is_joined = |place: Option<usize>| {
-                place.and_then(|place| tokens.get(place)).is_some_and(|token| token.text.contains("::"))
+    files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(
+        |(path, bytes)| {
+            let tokens = tokens::of(bytes);
+            let is_path = |at: usize| {
+                let is_joined = |place: Option<usize>| {
+                    place
+                        .and_then(|place| tokens.get(place))
+                        .is_some_and(|token| token.text.contains("::"))
+                };
+                tokens[at].is_imported || is_joined(at.checked_sub(1)) || is_joined(Some(at + 1))
             };
-            tokens[at].is_imported || is_joined(at.checked_sub(1)) || is_joined(Some(at + 1))
-        };
-        let is_place =
-            |(at, text): (usize, &str)| VARIABLES.contains(&text) || PLACES.contains(&text) && is_path(at);
-        let found = (0..tokens.len()).find(|&at| is_place((at, &tokens[at].text)))?;
-        Some(format!("{}:{}: `{}`", path.display(), tokens[found].line, tokens[found].text))
-    })
+            let is_place = |(at, text): (usize, &str)| {
+                VARIABLES.contains(&text) || PLACES.contains(&text) && is_path(at)
+            };
+            let found = (0..tokens.len()).find(|&at| is_place((at, &tokens[at].text)))?;
+            Some(format!("{}:{}: `{}`", path.display(), tokens[found].line, tokens[found].text))
+        },
+    )
 }
 
 #[cfg(test)]
@@ -72,7 +77,10 @@ mod tests {
             ("fn f() { std::panic::update_hook(|_, _| ()); }", "update_hook"),
             ("fn f() { tracing::subscriber::set_global_default(7); }", "set_global_default"),
         ] {
-            assert!(found(place).is_some_and(|found| found.ends_with(&format!("`{word}`"))), "{place}");
+            assert!(
+                found(place).is_some_and(|found| found.ends_with(&format!("`{word}`"))),
+                "{place}"
+            );
         }
         assert_eq!(
             found(
@@ -80,7 +88,10 @@ mod tests {
             ),
             None
         );
-        assert_eq!(found("// static\nfn f(x: &'static str) -> &'static [u8] { b\"static\" }"), None);
+        assert_eq!(
+            found("// static\nfn f(x: &'static str) -> &'static [u8] { b\"static\" }"),
+            None
+        );
         assert_eq!(found("no Rust }"), None);
     }
 

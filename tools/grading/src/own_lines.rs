@@ -31,7 +31,12 @@ pub(super) fn of(files: &Files, pristine: &Files) -> Vec<u64> {
 
 /// If a submission mostly matches one of our solutions of this lab, returns a sentence for staff
 /// that names it. Lines from a handout do not count.
-pub(super) fn copied(files: &Files, lab: Lab, pristine: &Files, workspace: &Path) -> Option<String> {
+pub(super) fn copied(
+    files: &Files,
+    lab: Lab,
+    pristine: &Files,
+    workspace: &Path,
+) -> Option<String> {
     let mut solutions =
         vec![(lab.folder().to_owned(), lines(pristine, lab.folder()).collect::<HashSet<u64>>())];
     for entry in fs::read_dir(workspace.join(FIXTURES)).into_iter().flatten().flatten() {
@@ -52,7 +57,8 @@ pub(super) fn copied(files: &Files, lab: Lab, pristine: &Files, workspace: &Path
     }
     for scope in [Scope::new(lab, None), Some(Scope::blank(lab))].into_iter().flatten() {
         let handout = Handout::of_the_lab(workspace, &scope).ok()?;
-        let given = handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
+        let given =
+            handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
         let given: HashSet<u64> = lines(&given, "").collect();
         own.retain(|line| !given.contains(line));
     }
@@ -65,8 +71,9 @@ pub(super) fn copied(files: &Files, lab: Lab, pristine: &Files, workspace: &Path
 
 /// Returns the hashes of the lines of all Rust files in this folder.
 fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
-    let is_source =
-        move |path: &Path| path.starts_with(folder) && path.extension().is_some_and(|kind| kind == "rs");
+    let is_source = move |path: &Path| {
+        path.starts_with(folder) && path.extension().is_some_and(|kind| kind == "rs")
+    };
     let texts = files
         .iter()
         .filter(move |(path, _)| is_source(path))
@@ -103,7 +110,8 @@ mod tests {
         let root = handout::find().expect("the tests run in the workspace");
         let pristine = crate::scratch::pristine(&root).expect("it can be read");
         let of_lab = |files: &Files, from: &str| -> Files {
-            let moved = |path: &Path| Some(Path::new("raft/src").join(path.strip_prefix(from).ok()?));
+            let moved =
+                |path: &Path| Some(Path::new("raft/src").join(path.strip_prefix(from).ok()?));
             files.iter().filter_map(|(path, bytes)| Some((moved(path)?, bytes.clone()))).collect()
         };
         let own: String =
@@ -113,15 +121,21 @@ mod tests {
             files.insert("raft/src/mine.rs".into(), own.clone().into_bytes());
             copied(&files, Lab::Two, &pristine, &root)
         };
-        assert!(said(of_lab(&pristine, "raft/src")).is_some_and(|said| said.ends_with("are in our raft")));
+        assert!(
+            said(of_lab(&pristine, "raft/src"))
+                .is_some_and(|said| said.ends_with("are in our raft"))
+        );
         let (name, mut other) = ("tests/solutions/classic-raft", Files::new());
         read_folder(&root, Path::new(name), &mut other).expect("it can be read");
         assert!(
-            said(of_lab(&other, "tests/solutions/classic-raft/src")).is_some_and(|said| said.ends_with(name))
+            said(of_lab(&other, "tests/solutions/classic-raft/src"))
+                .is_some_and(|said| said.ends_with(name))
         );
-        for scope in [Scope::new(Lab::Two, None).expect("there is a Lab 2"), Scope::blank(Lab::Two)] {
+        for scope in [Scope::new(Lab::Two, None).expect("there is a Lab 2"), Scope::blank(Lab::Two)]
+        {
             let handout = Handout::new(&root, &scope).expect("a handout");
-            let files = handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
+            let files =
+                handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
             assert_eq!(said(of_lab(&files, "raft/src")), None, "{scope:?}");
         }
     }

@@ -28,7 +28,10 @@ fn oddity(test: &TestGrade) -> Option<String> {
         };
         let elsewhere = "do servers or clerks share memory, or files?";
         (there < needed).then(|| {
-            format!("{}: passed with {there} {what}, where {needed} must travel: {elsewhere}", test.name)
+            format!(
+                "{}: passed with {there} {what}, where {needed} must travel: {elsewhere}",
+                test.name
+            )
         })
     })
 }
@@ -49,7 +52,8 @@ mod tests {
             oddities(&[test]).pop().unwrap_or_default()
         };
         assert!(
-            noted("2B", "TestRPCBytes2B", 48, 308, 11).contains("with 308 bytes, where 100000 must travel")
+            noted("2B", "TestRPCBytes2B", 48, 308, 11)
+                .contains("with 308 bytes, where 100000 must travel")
         );
         assert_eq!(noted("2B", "TestRPCBytes2B", 48, 114_536, 11), "");
         assert!(noted("3A", "TestBasic3A", 300, 9_000, 4_950).contains("with 300 requests"));

@@ -25,12 +25,15 @@ impl Conductor {
     pub(super) async fn build(&self, sheet: &RefCell<Sheet>) -> io::Result<bool> {
         // Opening the cache blocks while another process builds there.
         let cache = self.cache.clone();
-        let scratch =
-            tokio::task::spawn_blocking(move || Scratch::open(&cache)).await.map_err(io::Error::other)??;
+        let scratch = tokio::task::spawn_blocking(move || Scratch::open(&cache))
+            .await
+            .map_err(io::Error::other)??;
         let differs = scratch.place(&self.files)?;
         let is_new = scratch.is_new();
         if is_new {
-            note("building the tests, some minutes; later calls on this machine take what is there");
+            note(
+                "building the tests, some minutes; later calls on this machine take what is there",
+            );
         }
         let mut wanted = build::programs(self.labs.iter().map(|lab| lab.suite()));
         if self.judge.is_some() {
@@ -63,14 +66,17 @@ impl Conductor {
             Err(BuildError::TimedOut(limit)) => {
                 let fault = format!("the build was not over after {} s", limit.as_secs_f64());
                 return sheet
-                    .give_up(&format!("{fault}\nfix: the same call again, which goes on from there"))
+                    .give_up(&format!(
+                        "{fault}\nfix: the same call again, which goes on from there"
+                    ))
                     .map(|()| false);
             }
         };
         // The submission may use items of its own Raft that ours lacks, so explain next to the
         // compiler's errors that ours was used.
         let ours = sheet.grade.notes.iter().filter(|note| note.ends_with(OURS_IS_USED));
-        let ours: String = ours.map(|note| format!("note: {note}, and may lack what yours has\n")).collect();
+        let ours: String =
+            ours.map(|note| format!("note: {note}, and may lack what yours has\n")).collect();
         sheet.grade.build = Build::Failed(ours + &errors);
         sheet.finish().map(|()| false)
     }
@@ -78,11 +84,13 @@ impl Conductor {
     /// Builds the separate program with the staff's own tests. If it does not compile with this
     /// submission, those tests are ungraded.
     async fn build_my_tests(&self, scratch: &Scratch, sheet: &RefCell<Sheet>) -> io::Result<()> {
-        let built = self.builder(scratch, &scratch.workspace).build(&[MY_TESTS], &self.programs()).await?;
+        let built =
+            self.builder(scratch, &scratch.workspace).build(&[MY_TESTS], &self.programs()).await?;
         if let Err(BuildError::Broken(errors)) = built {
             let first = first_error(&errors);
-            let note =
-                format!("{MY_TESTS}, the tests of your own, does not build with this submission: {first}");
+            let note = format!(
+                "{MY_TESTS}, the tests of your own, does not build with this submission: {first}"
+            );
             sheet.borrow_mut().grade.notes.push(note);
         }
         Ok(())
@@ -91,7 +99,8 @@ impl Conductor {
     fn builder<'a>(&'a self, scratch: &'a Scratch, workspace: &'a Path) -> Builder<'a> {
         let processor = self.build_limit;
         let is_patient = self.is_patient || scratch.is_new();
-        let wall = if is_patient { processor.max(PATIENCE) } else { processor.min(self.total_limit) };
+        let wall =
+            if is_patient { processor.max(PATIENCE) } else { processor.min(self.total_limit) };
         let folder = self.folder.path().join("build");
         Builder { scratch, workspace, means: &self.means, folder, processor, wall }
     }
@@ -100,7 +109,9 @@ impl Conductor {
     /// code, so a failure is not the submission's fault.
     async fn build_tests(&self, scratch: &Scratch) -> io::Result<Result<(), BuildError>> {
         let tests = judge::tests(&self.labs);
-        let Some(judge) = self.judge.as_ref().filter(|_| !tests.is_empty()) else { return Ok(Ok(())) };
+        let Some(judge) = self.judge.as_ref().filter(|_| !tests.is_empty()) else {
+            return Ok(Ok(()));
+        };
         scratch.place_judge(&judge.files)?;
         match self.builder(scratch, &scratch.judge).build(&tests, &self.tests()).await? {
             Err(BuildError::Broken(errors)) => {

@@ -243,7 +243,9 @@ impl TestGrade {
 
     /// Returns the message of the fault that prevented grading.
     pub(super) fn fault(&self) -> Option<&str> {
-        self.failures().find(|(_, failure)| says_nothing(failure)).map(|(_, failure)| &*failure.message)
+        self.failures()
+            .find(|(_, failure)| says_nothing(failure))
+            .map(|(_, failure)| &*failure.message)
     }
 
     /// Seconds of all its runs, by one of their clocks.

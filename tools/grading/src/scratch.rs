@@ -19,7 +19,8 @@ use super::{
 use handout::{Lab, Scope, inside, leave_out_examples};
 
 /// The top-level files of the workspace that affect the build.
-const FILES: [&str; 5] = ["Cargo.lock", "Cargo.toml", "clippy.toml", "rust-toolchain.toml", "rustfmt.toml"];
+const FILES: [&str; 5] =
+    ["Cargo.lock", "Cargo.toml", "clippy.toml", "rust-toolchain.toml", "rustfmt.toml"];
 /// The folder of solutions that are not workspace members.
 pub(super) const FIXTURES: &str = "tests/solutions";
 
@@ -121,12 +122,18 @@ pub(super) fn pristine(workspace: &Path) -> io::Result<Files> {
 fn members(files: &Files) -> io::Result<Vec<String>> {
     let manifest = document(files, Path::new("Cargo.toml"))?;
     let members = manifest["workspace"]["members"].as_array();
-    Ok(members.into_iter().flatten().filter_map(|member| member.as_str().map(str::to_owned)).collect())
+    Ok(members
+        .into_iter()
+        .flatten()
+        .filter_map(|member| member.as_str().map(str::to_owned))
+        .collect())
 }
 
 /// Reads all sources in a folder of the workspace.
 pub(super) fn read_folder(workspace: &Path, folder: &Path, files: &mut Files) -> io::Result<()> {
-    for (path, original) in list(&workspace.join(folder), folder, &|path| path == Path::new(FIXTURES))? {
+    for (path, original) in
+        list(&workspace.join(folder), folder, &|path| path == Path::new(FIXTURES))?
+    {
         files.insert(path, fs::read(original)?);
     }
     Ok(())
@@ -150,8 +157,9 @@ pub(super) fn lay_over(
     if let Some(highest) = labs.iter().max() {
         // The staff's own tests share a crate with examples for all labs, and that crate must
         // compile without the hidden labs.
-        let is_another =
-            |lab: Lab| labs.contains(&lab) && !is_built_like(pristine, &files, Path::new(lab.folder()));
+        let is_another = |lab: Lab| {
+            labs.contains(&lab) && !is_built_like(pristine, &files, Path::new(lab.folder()))
+        };
         let others: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| is_another(*lab)).collect();
         leave_out_examples(&mut files, *highest, |lab| others.contains(&lab));
     }
@@ -160,7 +168,8 @@ pub(super) fn lay_over(
         let manifest = without_unsafe(document(&files, &path)?);
         files.insert(path, manifest.into_bytes());
         if !is_built_like(pristine, &files, Path::new(lab.folder())) {
-            inside::manifests(lab.folder()).for_each(|path| replace(&mut files, &path, inside::left_out));
+            inside::manifests(lab.folder())
+                .for_each(|path| replace(&mut files, &path, inside::left_out));
         }
     }
     Ok(files)
@@ -188,9 +197,12 @@ pub(super) fn replace(files: &mut Files, path: &Path, change: impl FnOnce(&str) 
 /// Empties all source files that these labs' tests do not depend on, so that the compiler cannot be
 /// made to print a later lab's solution. The files remain, because Cargo looks for them.
 fn hide_others(files: &mut Files, labs: &[Lab]) -> io::Result<()> {
-    let Some(scope) = labs.iter().max().and_then(|&lab| Scope::new(lab, None)) else { return Ok(()) };
+    let Some(scope) = labs.iter().max().and_then(|&lab| Scope::new(lab, None)) else {
+        return Ok(());
+    };
     let needed = scope.folders();
-    let others: Vec<String> = members(files)?.into_iter().filter(|member| !needed.contains(member)).collect();
+    let others: Vec<String> =
+        members(files)?.into_iter().filter(|member| !needed.contains(member)).collect();
     let is_other = |path: &Path| others.iter().any(|member| path.starts_with(member));
     for (path, text) in files.iter_mut() {
         if path.extension().is_some_and(|kind| kind == "rs") && is_other(path) {
@@ -203,7 +215,10 @@ fn hide_others(files: &mut Files, labs: &[Lab]) -> io::Result<()> {
 /// Returns whether a solution has all the files of the reference. If so, it was made by filling in
 /// the reference's functions, and tests may use its internals.
 fn is_built_like(pristine: &Files, theirs: &Files, folder: &Path) -> bool {
-    pristine.keys().filter(|path| path.starts_with(folder.join("src"))).all(|path| theirs.contains_key(path))
+    pristine
+        .keys()
+        .filter(|path| path.starts_with(folder.join("src")))
+        .all(|path| theirs.contains_key(path))
 }
 
 fn without_unsafe(mut manifest: DocumentMut) -> String {
@@ -239,7 +254,9 @@ mod tests {
             .and_then(|file| file.modified())
             .expect("it is there");
         // Replace a folder with a file, and a file with a folder.
-        scratch.place(&files(&[("a", "3"), ("c.rs", "2"), ("d/e.rs", "4")])).expect("it can be written");
+        scratch
+            .place(&files(&[("a", "3"), ("c.rs", "2"), ("d/e.rs", "4")]))
+            .expect("it can be written");
         scratch.place(&files(&[("a/b.rs", "1"), ("c.rs", "2")])).expect("it can be written");
         assert!(!scratch.workspace.join("d/e.rs").exists());
         assert_eq!(fs::read(scratch.workspace.join("a/b.rs")).expect("it is there"), b"1");
@@ -262,6 +279,9 @@ mod tests {
     fn graded_crates_forbid_unsafe() {
         let manifest = "[package]\nname = \"raft\"\n\n[lints]\nworkspace = true\n";
         let changed = without_unsafe(manifest.parse().expect("this is TOML"));
-        assert_eq!(changed, "[package]\nname = \"raft\"\n\n[lints.rust]\nunsafe_code = \"forbid\"\n");
+        assert_eq!(
+            changed,
+            "[package]\nname = \"raft\"\n\n[lints.rust]\nunsafe_code = \"forbid\"\n"
+        );
     }
 }

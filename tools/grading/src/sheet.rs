@@ -22,7 +22,8 @@ const OUTPUT_BYTES_MAX: usize = 8 << 10;
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
 const SERVERS_MAX: usize = 32;
 /// The advice for a run that was still making progress when it timed out.
-const MORE_TIME: &str = "\nfix: more wall_seconds under [defaults] in the policy, and the same call";
+const MORE_TIME: &str =
+    "\nfix: more wall_seconds under [defaults] in the policy, and the same call";
 
 /// A grade, and where it is written.
 pub(super) struct Sheet {
@@ -44,7 +45,13 @@ impl Sheet {
     ) -> Self {
         let (all, visibility) = (tests.iter().map(not_run).collect(), policy.visibility);
         let grade = Grade { submission, version, tests: all, visibility, ..Grade::default() };
-        Self { grade, tests, leaderboard: policy.leaderboard, out: out.to_owned(), started: Instant::now() }
+        Self {
+            grade,
+            tests,
+            leaderboard: policy.leaderboard,
+            out: out.to_owned(),
+            started: Instant::now(),
+        }
     }
 
     /// Returns the plan of the test at `index`.
@@ -89,12 +96,18 @@ impl Sheet {
     fn add_warning(&mut self, index: usize, run: &RunGrade) {
         let test = &self.grade.tests[index];
         let is_shown = |run: &RunGrade| run.warning.is_some() && !run.hidden;
-        if !is_shown(run) || test.runs.iter().any(is_shown) || test.visibility != Visibility::Visible {
+        if !is_shown(run)
+            || test.runs.iter().any(is_shown)
+            || test.visibility != Visibility::Visible
+        {
             return;
         }
         let replay = report::replay(test, &RunGrade { strict: true, ..run.clone() });
         let warning = run.warning.as_deref().unwrap_or_default();
-        self.add_finding(format!("{}: a warning, which costs no points: {warning}; {replay}", test.part));
+        self.add_finding(format!(
+            "{}: a warning, which costs no points: {warning}; {replay}",
+            test.part
+        ));
     }
 
     /// Records a finding that costs no points, for both the student and staff.
@@ -151,7 +164,10 @@ fn not_run(test: &Planned) -> TestGrade {
     TestGrade {
         part: test.case.part.to_owned(),
         name: test.case.name.to_owned(),
-        title: title.strip_prefix(&format!("Test ({}): ", test.case.part)).unwrap_or(title).to_owned(),
+        title: title
+            .strip_prefix(&format!("Test ({}): ", test.case.part))
+            .unwrap_or(title)
+            .to_owned(),
         official: test.case.kind == protocol::Kind::Official,
         clock: test.clock,
         status: Status::NotRun,
@@ -178,13 +194,22 @@ pub(super) fn not_begun(seed: Seed, kind: FailureKind, message: String) -> RunGr
         servers: Vec::new(),
         places: Vec::new(),
     };
-    RunGrade { seed: seed.value, hidden: seed.hidden, failure: Some(failure), ..RunGrade::default() }
+    RunGrade {
+        seed: seed.value,
+        hidden: seed.hidden,
+        failure: Some(failure),
+        ..RunGrade::default()
+    }
 }
 
 /// Converts a run's record to its result, truncating the text, much of which the student controls.
 pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
     let RunRecord { seed, failure, warning, sections, seconds, wall_seconds, .. } = record;
-    let output = if failure.is_some() { shorten(output, Keep::End(OUTPUT_BYTES_MAX)) } else { String::new() };
+    let output = if failure.is_some() {
+        shorten(output, Keep::End(OUTPUT_BYTES_MAX))
+    } else {
+        String::new()
+    };
     RunGrade {
         seed,
         hidden,
@@ -201,8 +226,8 @@ pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGra
 
 fn bearable(failure: Failure) -> Failure {
     let short = |text: &String| shorten(text, Keep::Start(MESSAGE_BYTES_MAX));
-    let [servers, places] =
-        [&failure.servers, &failure.places].map(|all| all.iter().take(SERVERS_MAX).map(short).collect());
+    let [servers, places] = [&failure.servers, &failure.places]
+        .map(|all| all.iter().take(SERVERS_MAX).map(short).collect());
     let fix = if failure.kind == FailureKind::Slow { MORE_TIME } else { "" };
     let message = short(&failure.message) + fix;
     Failure { message, servers, places, ..failure }
@@ -211,8 +236,11 @@ fn bearable(failure: Failure) -> Failure {
 /// Requests and bytes of all runs.
 fn leaders(grade: &Grade) -> Vec<Leader> {
     let sections = || grade.runs().flat_map(|run| &run.sections);
-    let leader =
-        |name: &str, value: u64| Leader { name: name.to_owned(), value: value as f64, ascending: true };
+    let leader = |name: &str, value: u64| Leader {
+        name: name.to_owned(),
+        value: value as f64,
+        ascending: true,
+    };
     vec![
         leader("RPCs", sections().map(|section| section.rpcs).sum()),
         leader("bytes", sections().map(|section| section.bytes).sum()),

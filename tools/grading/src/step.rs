@@ -76,7 +76,9 @@ fn find(out: &Path, name: &str) -> Result<Part, String> {
         read_report(&file, &format!("; run `lab grade … --out {}` first", shell::path(out)))?;
     let names: Vec<String> = classroom.parts.iter().map(|part| part.part.clone()).collect();
     let found = classroom.parts.into_iter().find(|part| part.part == name);
-    found.ok_or_else(|| format!("{} has no part {name}; its parts: {}", file.display(), names.join(" ")))
+    found.ok_or_else(|| {
+        format!("{} has no part {name}; its parts: {}", file.display(), names.join(" "))
+    })
 }
 
 fn text(part: &Part) -> String {
@@ -113,10 +115,15 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         write_all(&mixed(), folder.path()).expect("written");
         let output = folder.path().join("github-output");
-        let ask = |part| step(&options(folder.path(), part, Some(output.clone()))).expect("output works");
+        let ask =
+            |part| step(&options(folder.path(), part, Some(output.clone()))).expect("output works");
         assert_eq!((ask("2A"), ask("2B")), (PASSED, FAILED));
         let lines = fs::read_to_string(&output).expect("a file");
-        assert_eq!(lines.lines().filter(|line| line.starts_with("result=ey")).count(), 2, "{lines}");
+        assert_eq!(
+            lines.lines().filter(|line| line.starts_with("result=ey")).count(),
+            2,
+            "{lines}"
+        );
     }
 
     #[test]
@@ -125,7 +132,11 @@ mod tests {
         let complaint = |part| find(folder.path(), part).err().expect("a refusal");
         assert!(complaint("2A").contains("lab grade … --out"));
         write_all(&mixed(), folder.path()).expect("written");
-        assert!(complaint("2Z").contains("has no part 2Z; its parts: 2A 2B"), "{}", complaint("2Z"));
+        assert!(
+            complaint("2Z").contains("has no part 2Z; its parts: 2A 2B"),
+            "{}",
+            complaint("2Z")
+        );
         fs::write(folder.path().join(CLASSROOM), "{").expect("written");
         assert!(complaint("2A").contains("is not what lab grade writes"));
         assert_eq!(step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);

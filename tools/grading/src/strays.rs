@@ -36,7 +36,10 @@ mod system {
             for stray in strays {
                 // It may have ended by itself.
                 kill(stray, Signal::SIGKILL).ok();
-                while matches!(waitpid(stray, Some(WaitPidFlag::empty())), Ok(WaitStatus::Stopped(..))) {}
+                while matches!(
+                    waitpid(stray, Some(WaitPidFlag::empty())),
+                    Ok(WaitStatus::Stopped(..))
+                ) {}
             }
         }
     }

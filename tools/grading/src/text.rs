@@ -9,8 +9,12 @@ use itertools::Itertools;
 const BYTES_MAX: usize = 64 << 10;
 
 /// Characters that change the direction of text, and could make a verdict read backwards.
-const DIRECTIONS: [RangeInclusive<char>; 4] =
-    ['\u{61c}'..='\u{61c}', '\u{200e}'..='\u{200f}', '\u{2028}'..='\u{202e}', '\u{2066}'..='\u{2069}'];
+const DIRECTIONS: [RangeInclusive<char>; 4] = [
+    '\u{61c}'..='\u{61c}',
+    '\u{200e}'..='\u{200f}',
+    '\u{2028}'..='\u{202e}',
+    '\u{2066}'..='\u{2069}',
+];
 
 /// XML forbids these characters although they are not control characters.
 const FORBIDDEN: [char; 2] = ['\u{FFFE}', '\u{FFFF}'];
@@ -20,7 +24,8 @@ const FORBIDDEN: [char; 2] = ['\u{FFFE}', '\u{FFFF}'];
 pub(crate) fn clean(raw: &str) -> String {
     let lines = strip_ansi_codes(raw).replace("\r\n", "\n").replace(FORBIDDEN, "\u{FFFD}");
     let turns = |letter: &char| DIRECTIONS.iter().any(|range| range.contains(letter));
-    let kept = |letter: &char| !letter.is_control() && !turns(letter) || matches!(letter, '\n' | '\t');
+    let kept =
+        |letter: &char| !letter.is_control() && !turns(letter) || matches!(letter, '\n' | '\t');
     shorten(&lines.chars().filter(kept).collect::<String>(), Keep::Page(BYTES_MAX))
 }
 
@@ -45,7 +50,9 @@ pub(crate) fn shorten(text: &str, keep: Keep) -> String {
             let (kept, rest) = start(most);
             format!("{kept}… [{} more bytes]", rest.len())
         }
-        Keep::Page(most) if text.len() > most => format!("{}\n[the rest is not shown]", start(most).0),
+        Keep::Page(most) if text.len() > most => {
+            format!("{}\n[the rest is not shown]", start(most).0)
+        }
         Keep::End(most) if text.len() > most => {
             let dropped = text.ceil_char_boundary(text.len() - most);
             format!("[{dropped} earlier bytes dropped]…{}", &text[dropped..])

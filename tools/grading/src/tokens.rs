@@ -51,14 +51,17 @@ fn add(stream: TokenStream, is_within_use: bool, tokens: &mut Vec<Token>) {
 
 /// Returns the crate name that starts a path at index `at`, if a path starts there.
 pub(super) fn root(tokens: &[Token], at: usize) -> Option<&str> {
-    let text =
-        |place: Option<usize>| place.and_then(|place| tokens.get(place)).map_or("", |token| &token.text);
+    let text = |place: Option<usize>| {
+        place.and_then(|place| tokens.get(place)).map_or("", |token| &token.text)
+    };
     let before = |back: usize| text(at.checked_sub(back));
-    let is_absolute =
-        before(1) == "::" && !before(2).ends_with(|last: char| last.is_alphanumeric() || last == '_');
+    let is_absolute = before(1) == "::"
+        && !before(2).ends_with(|last: char| last.is_alphanumeric() || last == '_');
     let begins = match tokens[at].is_imported {
         true => before(1) == "use" || before(1) == "::" && before(2) == "use",
-        false => text(Some(at + 1)).starts_with("::") && (is_absolute || !before(1).ends_with("::")),
+        false => {
+            text(Some(at + 1)).starts_with("::") && (is_absolute || !before(1).ends_with("::"))
+        }
     };
     (begins || (before(2), before(1)) == ("extern", "crate")).then(|| text(Some(at)))
 }

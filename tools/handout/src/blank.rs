@@ -36,10 +36,18 @@ pub(super) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Res
     put(files, lab, &workspace.join(PAGES).join(lab.folder()), given(lab))?;
     let (part, signpost) = (scope.parts()[0], workspace.join(PAGES).join(SIGNPOST));
     let signpost = fs::read_to_string(&signpost).map_err(|error| Refusal::Io(signpost, error))?;
-    let signpost = signpost.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
-    files.insert(Path::new(lab.folder()).join("tests/lab.rs"), signpost.replace("PART", part).into());
+    let signpost =
+        signpost.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
+    files.insert(
+        Path::new(lab.folder()).join("tests/lab.rs"),
+        signpost.replace("PART", part).into(),
+    );
     // Lab 4B's white-box tests stay, because they depend on the controller, which is still ours.
-    if lab == Lab::FourB { Ok(()) } else { leave_out_inside(files, Path::new(lab.course().suite_folder)) }
+    if lab == Lab::FourB {
+        Ok(())
+    } else {
+        leave_out_inside(files, Path::new(lab.course().suite_folder))
+    }
 }
 
 /// Replaces a lab's solution with the contents of `from`. The lab's page and `given` files are
@@ -53,7 +61,8 @@ pub(super) fn put(files: &mut Files, lab: Lab, from: &Path, given: &[&str]) -> R
     };
     files.retain(|path, _| stays(path));
     for path in workspace::all_in(from).map_err(|error| Refusal::Io(from.into(), error))? {
-        let bytes = fs::read(from.join(&path)).map_err(|error| Refusal::Io(from.join(&path), error))?;
+        let bytes =
+            fs::read(from.join(&path)).map_err(|error| Refusal::Io(from.join(&path), error))?;
         files.insert(folder.join(path), bytes);
     }
     Ok(())

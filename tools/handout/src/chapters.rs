@@ -21,7 +21,10 @@ const COMMON: [(&str, &str); 7] = [
 /// Additional chapters for the labs that have a network.
 const OF_SERVERS: [(&str, &str); 2] = [
     ("play", "how to watch your servers in the browser, crash one, and lose a message"),
-    ("search", "how to find the smallest cause of a failure, and errors that need only a few faults"),
+    (
+        "search",
+        "how to find the smallest cause of a failure, and errors that need only a few faults",
+    ),
 ];
 
 /// The schedules that these chapters replay, each with the first lab that has its test.
@@ -39,8 +42,13 @@ fn ground(scope: &Scope) -> impl Iterator<Item = (&'static str, &'static str)> {
 pub(super) fn pages(scope: &Scope) -> Vec<PathBuf> {
     let ground = ground(scope).map(|(name, _)| name.to_owned());
     let names = scope.lab().parts().iter().map(|part| chapter(part)).chain(ground);
-    let schedules = SCHEDULES.iter().filter(|(lab, _)| *lab <= scope.lab()).map(|(_, file)| file.into());
-    names.map(|name| format!("{FOLDER}/{name}.md").into()).chain([IMAGES.into()]).chain(schedules).collect()
+    let schedules =
+        SCHEDULES.iter().filter(|(lab, _)| *lab <= scope.lab()).map(|(_, file)| file.into());
+    names
+        .map(|name| format!("{FOLDER}/{name}.md").into())
+        .chain([IMAGES.into()])
+        .chain(schedules)
+        .collect()
 }
 
 fn chapter(part: &str) -> String {
@@ -62,7 +70,9 @@ pub(super) fn list(scope: &Scope) -> String {
 
 /// Removes the pictures that no page shows.
 pub(super) fn leave_out_images(files: &mut Files) {
-    let pages = files.iter().filter(|(path, _)| path.extension().is_some_and(|extension| extension == "md"));
+    let pages = files
+        .iter()
+        .filter(|(path, _)| path.extension().is_some_and(|extension| extension == "md"));
     let pages: String = pages.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
     let is_shown =
         |path: &Path| path.file_name().is_some_and(|name| pages.contains(&*name.to_string_lossy()));

@@ -43,7 +43,8 @@ impl Question {
     fn scope(&self) -> Result<Scope, Refusal> {
         let (lab, part) = (self.lab, self.part.as_deref());
         let scope = Scope::new(lab, part);
-        let mut scope = scope.ok_or_else(|| Refusal::NoSuchPart(lab, part.unwrap_or_default().to_owned()))?;
+        let mut scope =
+            scope.ok_or_else(|| Refusal::NoSuchPart(lab, part.unwrap_or_default().to_owned()))?;
         if self.style == Style::Blank {
             if let Some(part) = part.filter(|_| scope.parts() != lab.parts()) {
                 return Err(Refusal::BlankPart(lab, part.to_owned()));

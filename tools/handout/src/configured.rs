@@ -22,8 +22,13 @@ use super::{
 
 /// Removes the code that needs one of `features` from all files below a folder. [`TEST`] also
 /// counts as a feature.
-pub(super) fn leave_out(files: &mut Files, folder: &Path, features: &[&str]) -> Result<(), Refusal> {
-    let is_source = |path: &&PathBuf| path.starts_with(folder) && path.extension().is_some_and(|e| e == "rs");
+pub(super) fn leave_out(
+    files: &mut Files,
+    folder: &Path,
+    features: &[&str],
+) -> Result<(), Refusal> {
+    let is_source =
+        |path: &&PathBuf| path.starts_with(folder) && path.extension().is_some_and(|e| e == "rs");
     for path in files.keys().filter(is_source).cloned().collect::<Vec<_>>() {
         // The file may already have been removed with its module.
         let Some(bytes) = files.get(&path) else { continue };
@@ -97,7 +102,9 @@ impl Search<'_> {
     /// Whether a condition holds without the features; `None` if it depends on something else.
     fn holds(&self, condition: &Meta) -> Option<bool> {
         match condition {
-            Meta::Path(path) if path.is_ident(TEST) => self.features.contains(&TEST).then_some(false),
+            Meta::Path(path) if path.is_ident(TEST) => {
+                self.features.contains(&TEST).then_some(false)
+            }
             Meta::NameValue(pair) if pair.path.is_ident("feature") => {
                 let name = pair.value.to_token_stream().to_string();
                 self.features.iter().any(|feature| name == format!("{feature:?}")).then_some(false)
@@ -107,7 +114,8 @@ impl Search<'_> {
                 let parts = list.parse_args_with(parts).ok()?;
                 let answers: Vec<_> = parts.iter().map(|part| self.holds(part)).collect();
                 let decided = |by: bool| answers.contains(&Some(by)).then_some(by);
-                let unanimous = |of: bool| answers.iter().all(|answer| *answer == Some(of)).then_some(of);
+                let unanimous =
+                    |of: bool| answers.iter().all(|answer| *answer == Some(of)).then_some(of);
                 if list.path.is_ident("not") {
                     answers.first().copied().flatten().map(|answer| !answer)
                 } else if list.path.is_ident("any") {
@@ -170,7 +178,8 @@ impl<'ast> Visit<'ast> for Search<'_> {
 
     fn visit_macro(&mut self, node: &'ast syn::Macro) {
         if node.path.is_ident("cfg")
-            && let Some(answer) = node.parse_body().ok().and_then(|condition| self.holds(&condition))
+            && let Some(answer) =
+                node.parse_body().ok().and_then(|condition| self.holds(&condition))
         {
             self.edits.replace(node.span().byte_range(), answer.to_string());
         }

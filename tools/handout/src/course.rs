@@ -57,7 +57,11 @@ fn depend(manifest: &mut DocumentMut, folder: &str) {
     manifest["dependencies"]["kvraft"] = value(Value::InlineTable(layers));
 }
 
-fn edit(files: &mut Files, path: &Path, change: impl FnOnce(&mut DocumentMut)) -> Result<(), Refusal> {
+fn edit(
+    files: &mut Files,
+    path: &Path,
+    change: impl FnOnce(&mut DocumentMut),
+) -> Result<(), Refusal> {
     let broken = |problem: String| Refusal::Broken(path.to_owned(), problem);
     let text = files.get(path).map(|bytes| String::from_utf8_lossy(bytes).into_owned());
     let text = text.ok_or_else(|| broken("is missing".into()))?;

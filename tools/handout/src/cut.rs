@@ -62,7 +62,8 @@ pub(super) fn solution(
         marks: Vec::new(),
     };
     functions.visit_file(&file);
-    let is_stray = |(number, line): &(usize, &str)| Mark::is_meant(line) && !functions.marks.contains(number);
+    let is_stray =
+        |(number, line): &(usize, &str)| Mark::is_meant(line) && !functions.marks.contains(number);
     if let Some((number, line)) = (1..).zip(text.lines()).find(is_stray) {
         let problem = format!(
             "line {number}: `{}` is misspelt, or not right above a function's documentation",
@@ -115,7 +116,9 @@ impl Functions<'_> {
         let code = match kind {
             Body::Todo => todo(&format!("Lab {part}: {text}"), &inner),
             Body::UntilThen(code) => {
-                format!("// Yours in Lab {part}. The tests before it need no more than this.\n{inner}{code}")
+                format!(
+                    "// Yours in Lab {part}. The tests before it need no more than this.\n{inner}{code}"
+                )
             }
             Body::Helper => {
                 self.helpers.push(function);
@@ -134,7 +137,9 @@ impl<'ast> Visit<'ast> for Functions<'_> {
     fn visit_item_impl(&mut self, item: &'ast ItemImpl) {
         let helpers = self.helpers.len();
         visit::visit_item_impl(self, item);
-        if self.helpers.len() - helpers == item.items.len() && item.trait_.is_none() && !item.items.is_empty()
+        if self.helpers.len() - helpers == item.items.len()
+            && item.trait_.is_none()
+            && !item.items.is_empty()
         {
             self.edits.remove_lines(item.span().byte_range());
         }

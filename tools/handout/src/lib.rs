@@ -147,8 +147,12 @@ impl Handout {
         handout.adapt(scope)?;
         handout.unlink(workspace, scope)?;
         let has_stub = |part: &&str| handout.stubs.iter().any(|(_, stub)| stub.part == **part);
-        let missing: Vec<String> =
-            scope.parts().iter().filter(|part| !has_stub(part)).map(|&part| part.to_owned()).collect();
+        let missing: Vec<String> = scope
+            .parts()
+            .iter()
+            .filter(|part| !has_stub(part))
+            .map(|&part| part.to_owned())
+            .collect();
         let is_whole = missing.is_empty() || scope.style() == Style::Blank;
         if is_whole { Ok(handout) } else { Err(Refusal::NothingMarked(missing)) }
     }
@@ -232,8 +236,9 @@ impl Handout {
             |path: &&PathBuf| path.extension() == Some(OsStr::new("rs")) && path.starts_with(&src);
         for path in self.files.keys().filter(is_solution).cloned().collect::<Vec<_>>() {
             let Some(text) = self.text(&path)? else { continue };
-            let cut =
-                cut::solution(&text, scope, &|module| workspace::module_text(&self.files, &path, module));
+            let cut = cut::solution(&text, scope, &|module| {
+                workspace::module_text(&self.files, &path, module)
+            });
             let cut = cut.map_err(|error| Refusal::Broken(path.clone(), error.to_string()))?;
             let CutFile { text, stubs, removed, modules } = cut;
             self.files.insert(path.clone(), text.into());
@@ -249,19 +254,21 @@ impl Handout {
     /// Adapts the manifests, the lock file and the example tests, and generates the first pages.
     fn adapt(&mut self, scope: &Scope) -> Result<(), Refusal> {
         type Manifest = fn(&str, &Scope) -> Result<String, toml_edit::TomlError>;
-        let commands =
-            WITHOUT_TESTS.map(|folder| (format!("{folder}/Cargo.toml"), manifest::command as Manifest));
-        let manifests = [("Cargo.toml", manifest::workspace as Manifest), ("Cargo.lock", manifest::lock)];
+        let commands = WITHOUT_TESTS
+            .map(|folder| (format!("{folder}/Cargo.toml"), manifest::command as Manifest));
+        let manifests =
+            [("Cargo.toml", manifest::workspace as Manifest), ("Cargo.lock", manifest::lock)];
         let manifests = manifests.map(|(path, adapt)| (path.to_owned(), adapt));
         for (path, adapt) in manifests.into_iter().chain(commands) {
             let Some(text) = self.text(Path::new(&path))? else { continue };
-            let text =
-                adapt(&text, scope).map_err(|error| Refusal::Broken((&path).into(), error.to_string()))?;
+            let text = adapt(&text, scope)
+                .map_err(|error| Refusal::Broken((&path).into(), error.to_string()))?;
             self.files.insert(path.into(), text.into());
         }
         self.files.insert("README.md".into(), pages::readme(scope).into());
         let is_course = |lab| lab == Lab::Three && scope.service() == Service::Course;
-        let is_another = |lab| scope.style() == Style::Blank && lab == scope.lab() || is_course(lab);
+        let is_another =
+            |lab| scope.style() == Style::Blank && lab == scope.lab() || is_course(lab);
         leave_out_examples(&mut self.files, scope.lab(), is_another);
         let page = pages::handout(scope, &self.stubs().collect::<Vec<_>>());
         self.files.insert(PAGE.into(), page.into());
@@ -285,7 +292,8 @@ impl Handout {
             let is_absent = |named: &Path| {
                 !named.starts_with("target") && workspace.join(named).exists() && !is_there(named)
             };
-            let absent = Absent { file: &is_absent, names: &scope.absent_names(), word: &is_unknown };
+            let absent =
+                Absent { file: &is_absent, names: &scope.absent_names(), word: &is_unknown };
             let text = links::without_absent(&text, &path, &absent);
             self.files.insert(path, text.into());
         }
@@ -368,8 +376,13 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     let mut text = format!("{}: {what}\n", dir.display());
     // `reuse` is suggested as a separate command, because it discards the handout's build and users
     // repeat the test command.
-    if runner::build::directories(&reference).is_ok_and(|built| built.build_dir.join("debug").is_dir()) {
-        text += &format!("once, to halve its first build: {make} reuse FROM={}\n", shell::path(&reference));
+    if runner::build::directories(&reference)
+        .is_ok_and(|built| built.build_dir.join("debug").is_dir())
+    {
+        text += &format!(
+            "once, to halve its first build: {make} reuse FROM={}\n",
+            shell::path(&reference)
+        );
     }
     Ok(text + &format!("begin with {}; then: {make} test-{first}\n", dir.join(PAGE).display()))
 }

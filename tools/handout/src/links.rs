@@ -8,8 +8,9 @@ use std::{
 use regex_lite::Regex;
 
 /// Matches parts and labs in `make` targets and in test names.
-static PART: LazyLock<Regex> =
-    LazyLock::new(|| expression(r"\b(?:(?:test|soak|watch|explore|play)-|Test\w*?)([1-4][A-D]?)\b"));
+static PART: LazyLock<Regex> = LazyLock::new(|| {
+    expression(r"\b(?:(?:test|soak|watch|explore|play)-|Test\w*?)([1-4][A-D]?)\b")
+});
 /// Matches a test name, or `make` with a target.
 static WORD: LazyLock<Regex> = LazyLock::new(|| expression(r"\bTest[A-Z]\w+|\bmake [a-z][a-z-]*"));
 static CODE: LazyLock<Regex> = LazyLock::new(|| expression("`[^`]*`"));
@@ -38,7 +39,8 @@ pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> St
             || parts(text).iter().any(|part| absent.names.contains(&&**part))
             || checked_words(text).iter().any(|word| (absent.word)(word))
     };
-    let is_row = |line: &str| ["|", "make ", "less ", "* "].iter().any(|start| line.starts_with(start));
+    let is_row =
+        |line: &str| ["|", "make ", "less ", "* "].iter().any(|start| line.starts_with(start));
     let mut kept: Vec<String> = Vec::new();
     let mut is_before_gone = false;
     for block in blocks(text) {
@@ -46,10 +48,12 @@ pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> St
         is_before_gone &= block.is_empty() || block.starts_with("![");
         let stays = |item: &&String| !is_row(item) || !names_absent(item);
         let all = items(&block);
-        let others: Vec<&str> = all.iter().filter(|item| !is_row(item)).map(String::as_str).collect();
+        let others: Vec<&str> =
+            all.iter().filter(|item| !is_row(item)).map(String::as_str).collect();
         let left: Vec<&str> = all.iter().filter(stays).map(String::as_str).collect();
         let has_table = all.iter().any(|item| item.starts_with("| --- "));
-        let is_empty = left.iter().all(|item| item.starts_with("```")) || has_table && left.len() == 2;
+        let is_empty =
+            left.iter().all(|item| item.starts_with("```")) || has_table && left.len() == 2;
         if !block.is_empty() && (names_absent(&others.join("\n")) || is_empty || is_before_gone) {
             is_before_gone = true;
             // Also remove a paragraph that ends in a colon, which introduced the removed block.
@@ -87,7 +91,9 @@ fn items(block: &str) -> Vec<String> {
     let mut items: Vec<String> = Vec::new();
     for line in block.lines() {
         match items.last_mut() {
-            Some(last) if last.starts_with("* ") && line.starts_with("  ") => *last += &format!("\n{line}"),
+            Some(last) if last.starts_with("* ") && line.starts_with("  ") => {
+                *last += &format!("\n{line}")
+            }
             _ => items.push(line.to_owned()),
         }
     }
@@ -104,8 +110,9 @@ fn depth(line: &str) -> usize {
 fn without_empty_sections(mut blocks: Vec<String>) -> Vec<String> {
     let is_heading = |block: &str| depth(block) > 0 && !block.contains('\n');
     for at in (1..blocks.len()).rev() {
-        let next =
-            blocks.get(at + 1).map_or(1, |next| if is_heading(next) { depth(next) } else { usize::MAX });
+        let next = blocks
+            .get(at + 1)
+            .map_or(1, |next| if is_heading(next) { depth(next) } else { usize::MAX });
         if is_heading(&blocks[at]) && next <= depth(&blocks[at]) {
             blocks.remove(at);
         }
@@ -140,9 +147,13 @@ fn paths(text: &str, page: &Path) -> Vec<PathBuf> {
 
 /// The targets of a page's links that are files of the workspace.
 pub fn targets(text: &str) -> impl Iterator<Item = &str> {
-    let found: Vec<&str> =
-        LINK.captures_iter(text).filter_map(|captures| captures.get(1)).map(|group| group.as_str()).collect();
-    let own = found.into_iter().filter(|target| !target.contains("://") && !target.starts_with('#'));
+    let found: Vec<&str> = LINK
+        .captures_iter(text)
+        .filter_map(|captures| captures.get(1))
+        .map(|group| group.as_str())
+        .collect();
+    let own =
+        found.into_iter().filter(|target| !target.contains("://") && !target.starts_with('#'));
     own.map(|target| target.split('#').next().unwrap_or(target))
 }
 

@@ -12,7 +12,8 @@ pub(super) fn workspace(text: &str, scope: &Scope) -> Result<String> {
     let workspace = &document["workspace"];
     let members = workspace["members"].as_array().into_iter().flatten().filter_map(Value::as_str);
     let names = members.map(|folder| name(&workspace["dependencies"], folder));
-    let absent: Vec<String> = names.filter(|name| scope.leaves_out(name)).map(str::to_owned).collect();
+    let absent: Vec<String> =
+        names.filter(|name| scope.leaves_out(name)).map(str::to_owned).collect();
     // Cargo warns about profiles for crates that do not exist.
     if let Some(packages) = document["profile"]["dev"]["package"].as_table_like_mut() {
         absent.iter().for_each(|name| drop(packages.remove(name)));
@@ -43,8 +44,9 @@ fn name<'a>(dependencies: &'a Item, folder: &'a str) -> &'a str {
     let all = dependencies.as_table_like().into_iter().flat_map(TableLike::iter);
     let is_there = |item: &Item| item.get("path").and_then(Item::as_str) == Some(folder);
     // `tokio` is a renamed dependency, so prefer its `package` key.
-    let named =
-        |(name, item): (&'a str, &'a Item)| item.get("package").and_then(Item::as_str).unwrap_or(name);
+    let named = |(name, item): (&'a str, &'a Item)| {
+        item.get("package").and_then(Item::as_str).unwrap_or(name)
+    };
     let known = all.into_iter().find(|(_, item)| is_there(item)).map(named);
     known.or(folder.rsplit('/').next()).unwrap_or(folder)
 }
@@ -78,7 +80,8 @@ pub(super) fn lock(text: &str, scope: &Scope) -> Result<String> {
             .collect();
         packages.retain(|package| !is_absent(package));
         for package in packages.iter_mut() {
-            if let Some(dependencies) = package.get_mut("dependencies").and_then(Item::as_array_mut) {
+            if let Some(dependencies) = package.get_mut("dependencies").and_then(Item::as_array_mut)
+            {
                 without(dependencies, |name| absent.iter().any(|gone| gone == name));
             }
         }

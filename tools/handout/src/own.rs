@@ -22,9 +22,12 @@ const INSIDE: [&str; 2] = ["lab_1", "lab_3b"];
 /// Removes the examples for labs after `highest`. Also removes those that use a lab's internals, if
 /// `others` says that its solution is not ours. The remaining code compiles without them.
 pub fn leave_out_examples(files: &mut Files, highest: Lab, others: impl Fn(Lab) -> bool) {
-    let is_absent = |(name, lab): &(&str, Lab)| *lab > highest || INSIDE.contains(name) && others(*lab);
+    let is_absent =
+        |(name, lab): &(&str, Lab)| *lab > highest || INSIDE.contains(name) && others(*lab);
     let absent: Vec<&str> = EXAMPLES.into_iter().filter(is_absent).map(|(name, _)| name).collect();
-    files.retain(|path, _| !absent.iter().any(|name| path == &Path::new(FOLDER).join(format!("{name}.rs"))));
+    files.retain(|path, _| {
+        !absent.iter().any(|name| path == &Path::new(FOLDER).join(format!("{name}.rs")))
+    });
     let Some(list) = files.get_mut(&Path::new(FOLDER).join("lib.rs")) else { return };
     let text = String::from_utf8_lossy(list);
     // Each has a line that declares it, and a line that adds its tests.

@@ -26,7 +26,9 @@ pub(super) fn readme(scope: &Scope) -> String {
             "Its interface is there, and all the rest is yours to design and to write.".to_owned()
         }
         Style::Guided => {
-            format!("Part {parts} is yours to write: types and functions are there, without their bodies.")
+            format!(
+                "Part {parts} is yours to write: types and functions are there, without their bodies."
+            )
         }
     };
     format!(
@@ -58,7 +60,8 @@ pub(super) fn of_scope(text: &str, scope: &Scope) -> String {
     let is_blank = scope.style() == Style::Blank;
     let mut kept = replaced(text, "guided", is_blank.then_some(""));
     for lab in Lab::ALL {
-        kept = replaced(&kept, &format!("lab {}", lab.pattern()), (lab > scope.lab()).then_some(""));
+        kept =
+            replaced(&kept, &format!("lab {}", lab.pattern()), (lab > scope.lab()).then_some(""));
     }
     if is_blank {
         kept = kept.replace(&format!("{}/", blank::PAGES), "");
@@ -73,10 +76,18 @@ pub(super) fn of_scope(text: &str, scope: &Scope) -> String {
 pub(super) fn handout(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
     let (folder, first) = (scope.lab().folder(), scope.parts()[0]);
     let words = if scope.style() == Style::Blank { BLANK } else { WORDS };
-    let words =
-        if scope.service() == Service::Course { words.to_owned() + ON_COURSE } else { words.to_owned() };
-    let words =
-        format!("{}\n\n{}\n\n{}{}", words.trim(), COMMON.trim(), TO_READ.trim_start(), chapters::list(scope));
+    let words = if scope.service() == Service::Course {
+        words.to_owned() + ON_COURSE
+    } else {
+        words.to_owned()
+    };
+    let words = format!(
+        "{}\n\n{}\n\n{}{}",
+        words.trim(),
+        COMMON.trim(),
+        TO_READ.trim_start(),
+        chapters::list(scope)
+    );
     let mut page = format!("# Your task: Lab {}\n\n{words}\n\n", scope.lab().pattern());
     page = page.replace("FOLDER", folder).replace("SUITE", scope.lab().course().suite_folder);
     page = page.replace("PART  ", &format!("{first:<4}")).replace("PART", first);
@@ -84,7 +95,8 @@ pub(super) fn handout(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
         return page.trim_end().to_owned() + "\n";
     }
     for part in scope.parts() {
-        page += &format!("\n## Part {part}\n\n| file | function | what to do |\n| --- | --- | --- |\n");
+        page +=
+            &format!("\n## Part {part}\n\n| file | function | what to do |\n| --- | --- | --- |\n");
         for (file, stub) in stubs.iter().filter(|(_, stub)| stub.part == *part) {
             let text = stub.text.replace('|', "\\|");
             page += &format!("| `{}` | `{}` | {text} |\n", file.display(), stub.function);

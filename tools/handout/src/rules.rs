@@ -22,5 +22,6 @@ pub struct Rules {
 pub(super) fn add(files: &mut Files, rules: &Rules) {
     files.insert(POLICY.into(), rules.policy.clone().into_bytes());
     let Some(page) = files.get_mut(Path::new(PAGE)) else { return };
-    *page = pages::replaced(&String::from_utf8_lossy(page), "policy", Some(&rules.words)).into_bytes();
+    *page =
+        pages::replaced(&String::from_utf8_lossy(page), "policy", Some(&rules.words)).into_bytes();
 }

@@ -184,8 +184,10 @@ impl Scope {
         let labs = || Lab::ALL.into_iter().filter(|&lab| lab <= self.lab);
         let own = labs().map(|lab| lab.folder().to_owned());
         let suites = labs().map(|lab| lab.course().suite_folder.to_owned());
-        let shared =
-            SHARED.iter().filter(|(.., first)| *first <= self.lab).map(|(folder, ..)| (*folder).to_owned());
+        let shared = SHARED
+            .iter()
+            .filter(|(.., first)| *first <= self.lab)
+            .map(|(folder, ..)| (*folder).to_owned());
         own.chain(suites).chain(shared).collect()
     }
 

@@ -14,7 +14,9 @@ const FEATURES: [&str; 8] =
 pub(super) fn leave_out(files: &mut Files) -> Result<(), Refusal> {
     // Keep Lab 1's `server` folder, because real processes are part of that lab. Match at any
     // depth, because alternative solutions have links to such folders.
-    files.retain(|path, _| path.starts_with("mapreduce") || path.iter().all(|folder| folder != "server"));
+    files.retain(|path, _| {
+        path.starts_with("mapreduce") || path.iter().all(|folder| folder != "server")
+    });
     let manifests = files.keys().filter(|path| path.ends_with("Cargo.toml")).cloned();
     for manifest in manifests.collect::<Vec<_>>() {
         let broken = |problem: String| Refusal::Broken(manifest.clone(), problem);
@@ -48,7 +50,9 @@ fn has_ours(features: &dyn TableLike) -> bool {
 fn without_programs(document: &mut DocumentMut) -> Vec<PathBuf> {
     let mut gone = Vec::new();
     for (kind, place) in [("bin", "src/bin"), ("test", "tests"), ("bench", "benches")] {
-        let Some(programs) = document.get_mut(kind).and_then(Item::as_array_of_tables_mut) else { continue };
+        let Some(programs) = document.get_mut(kind).and_then(Item::as_array_of_tables_mut) else {
+            continue;
+        };
         programs.retain(|program| {
             let required = program.get("required-features").and_then(Item::as_array);
             let is_gone = required.is_some_and(|required| required.iter().any(is_ours));
@@ -56,7 +60,9 @@ fn without_programs(document: &mut DocumentMut) -> Vec<PathBuf> {
                 let text = |key: &str| program.get(key).and_then(Item::as_str).unwrap_or_default();
                 let name = text("name");
                 let places = [format!("{place}/{name}.rs"), format!("{place}/{name}/main.rs")];
-                gone.extend(program.get("path").map_or(places.to_vec(), |_| vec![text("path").into()]));
+                gone.extend(
+                    program.get("path").map_or(places.to_vec(), |_| vec![text("path").into()]),
+                );
             }
             !is_gone
         });
@@ -73,8 +79,10 @@ fn without_needless(document: &mut DocumentMut) {
     let Some(features) = document["features"].as_table_like_mut() else { return };
     let mut needless: Vec<String> = Vec::new();
     for feature in FEATURES {
-        let asked = features.remove(feature).and_then(|item| item.as_array().cloned()).unwrap_or_default();
-        let asked = asked.iter().filter_map(Value::as_str).filter_map(|asked| asked.strip_prefix("dep:"));
+        let asked =
+            features.remove(feature).and_then(|item| item.as_array().cloned()).unwrap_or_default();
+        let asked =
+            asked.iter().filter_map(Value::as_str).filter_map(|asked| asked.strip_prefix("dep:"));
         needless.extend(asked.map(str::to_owned));
     }
     for (_, asked) in features.iter_mut() {

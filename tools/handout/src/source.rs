@@ -22,8 +22,9 @@ impl<'a> Edits<'a> {
     /// end of a block or of the file.
     pub(super) fn remove_lines(&mut self, range: Range<usize>) {
         let start = self.text[..range.start].rfind('\n').map_or(0, |newline| newline + 1);
-        let end =
-            self.text[range.end..].find('\n').map_or(self.text.len(), |newline| range.end + newline + 1);
+        let end = self.text[range.end..]
+            .find('\n')
+            .map_or(self.text.len(), |newline| range.end + newline + 1);
         self.edits.push((start..end, None));
     }
 
@@ -37,7 +38,8 @@ impl<'a> Edits<'a> {
     /// Returns the text with all changes applied. If changes are nested, the outer one wins.
     pub(super) fn apply(mut self) -> String {
         self.edits.sort_by_key(|(range, _)| (range.start, usize::MAX - range.end));
-        let (mut text, mut position, mut is_cut) = (String::with_capacity(self.text.len()), 0, false);
+        let (mut text, mut position, mut is_cut) =
+            (String::with_capacity(self.text.len()), 0, false);
         for (range, by) in self.edits {
             if range.start < position {
                 continue;

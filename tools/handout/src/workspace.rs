@@ -33,8 +33,17 @@ const FILES: &[&str] = &[
 
 /// The entries of a crate's folder that are handed out. Anything else, including anything added
 /// later, concerns the reference: other solutions, tests of the framework, and maintainers' tools.
-const OF_A_CRATE: [&str; 9] =
-    ["Cargo.toml", "README.md", "benches", "examples", "given", "programs", "server", "src", "wire"];
+const OF_A_CRATE: [&str; 9] = [
+    "Cargo.toml",
+    "README.md",
+    "benches",
+    "examples",
+    "given",
+    "programs",
+    "server",
+    "src",
+    "wire",
+];
 
 /// An in-memory log that replaces Raft: `make test-3A RAFT=stand-in`.
 const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
@@ -65,7 +74,8 @@ pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
 /// Returns the workspace that this command was built from. If that no longer exists, returns the
 /// one that contains the current folder.
 pub fn find() -> Option<PathBuf> {
-    let built_from = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|folder| is_workspace(folder));
+    let built_from =
+        Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|folder| is_workspace(folder));
     built_from.map(Path::to_path_buf).or_else(around)
 }
 
@@ -81,7 +91,9 @@ pub fn is_handout(workspace: &Path) -> bool {
 }
 
 fn is_workspace(folder: &Path) -> bool {
-    ["Cargo.toml", "labgob/Cargo.toml", "labrpc/Cargo.toml"].iter().all(|file| folder.join(file).is_file())
+    ["Cargo.toml", "labgob/Cargo.toml", "labrpc/Cargo.toml"]
+        .iter()
+        .all(|file| folder.join(file).is_file())
 }
 
 /// Reads the files that are handed out, unchanged. This needs neither git nor a repository.
@@ -147,7 +159,8 @@ pub(super) fn module_text(files: &Files, file: &Path, module: &Module) -> String
 /// Returns the file and the folder in which a module's source may be.
 fn places(file: &Path, module: &Module) -> [PathBuf; 2] {
     let folder_of_file = file.parent().unwrap_or(Path::new(""));
-    let is_root = matches!(file.file_stem().and_then(|stem| stem.to_str()), Some("lib" | "main" | "mod"));
+    let is_root =
+        matches!(file.file_stem().and_then(|stem| stem.to_str()), Some("lib" | "main" | "mod"));
     let inside = if is_root { folder_of_file.to_path_buf() } else { file.with_extension("") };
     let own = match &module.path {
         Some(path) => folder_of_file.join(path),

@@ -91,12 +91,16 @@ impl Beyond {
             return;
         }
         let Some(failure) = outcome.record.failure else { return };
-        let explanation = failure.explanation().map(|line| format!("\n    {line}")).unwrap_or_default();
+        let explanation =
+            failure.explanation().map(|line| format!("\n    {line}")).unwrap_or_default();
         let Failure { kind, message, file, line, .. } = failure;
         // A violation of one of the paper's rules has no location in a test.
         let is_rule = kind == FailureKind::Check && file.is_empty();
-        let place =
-            if kind == FailureKind::Panic { format!("panic at {file}:{line}: ") } else { String::new() };
+        let place = if kind == FailureKind::Panic {
+            format!("panic at {file}:{line}: ")
+        } else {
+            String::new()
+        };
         let message = place + message.lines().next().unwrap_or_default() + &explanation;
         self.failed.push(Found { case: job.case, seed: job.seed, message, is_rule });
     }
@@ -114,23 +118,30 @@ impl Beyond {
             return String::new();
         }
         let played = self.played.len();
-        let (tests, pass) = if played == 1 { ("extra test", "passes") } else { ("extra tests", "pass") };
+        let (tests, pass) =
+            if played == 1 { ("extra test", "passes") } else { ("extra tests", "pass") };
         if self.failed.is_empty() {
             let slow = others(plan).filter(|case| case.kind == Kind::Extra && !case.early).count();
-            let slow = (slow > 0).then(|| format!("  not run: {slow} slow; ARGS=--extra runs all\n"));
+            let slow =
+                (slow > 0).then(|| format!("  not run: {slow} slow; ARGS=--extra runs all\n"));
             let rest = self.skips() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
         // List failures that name a rule first, because they explain the others.
         self.failed.sort_by_key(|found| (!found.is_rule, found.case.part, found.case.name));
-        let points = if is_green { " (no official point is lost, but a rule is broken)" } else { "" };
+        let points =
+            if is_green { " (no official point is lost, but a rule is broken)" } else { "" };
         let count = self.failed.len();
         let fail = if count == 1 { "fails" } else { "fail" };
         let mut text = format!("beyond the course: {count} of {played} {tests} {fail}{points}\n");
         for Found { case, seed, message, .. } in &self.failed {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
             let name = select::pattern(case, []);
-            text += &format!("    make test-{} TEST={name} SEED={seed}{}\n", case.part, other_solutions());
+            text += &format!(
+                "    make test-{} TEST={name} SEED={seed}{}\n",
+                case.part,
+                other_solutions()
+            );
         }
         text + &self.skips()
     }

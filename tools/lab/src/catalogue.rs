@@ -25,8 +25,9 @@ pub(super) fn list(question: &cli::List) -> io::Result<u8> {
 }
 
 fn table(cases: &[TestCase]) -> String {
-    let width =
-        |text: fn(&TestCase) -> &'static str| cases.iter().map(|case| text(case).len()).max().unwrap_or(0);
+    let width = |text: fn(&TestCase) -> &'static str| {
+        cases.iter().map(|case| text(case).len()).max().unwrap_or(0)
+    };
     let (parts, names, functions) =
         (width(|case| case.part), width(|case| case.name), width(TestCase::function_name));
     let line = |case: &TestCase| {
@@ -51,8 +52,14 @@ struct Line {
 fn lines(cases: &[TestCase]) -> String {
     let line = |case: &TestCase| {
         let (function, kind) = (case.function_name(), case.kind.name());
-        let line =
-            Line { part: case.part, name: case.name, function, title: case.title, kind, early: case.early };
+        let line = Line {
+            part: case.part,
+            name: case.name,
+            function,
+            title: case.title,
+            kind,
+            early: case.early,
+        };
         serde_json::to_string(&line).expect("plain strings always encode") + "\n"
     };
     cases.iter().map(line).collect()

@@ -307,12 +307,17 @@ pub(super) struct Scenario {
 
 /// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
 pub(super) fn parse() -> Command {
-    usage::parse::<Cli>(Cli::command().mut_subcommand("test", usage::without_empty_variables)).command
+    usage::parse::<Cli>(Cli::command().mut_subcommand("test", usage::without_empty_variables))
+        .command
 }
 
 fn window(text: &str) -> Result<f64, String> {
     let seconds: f64 = text.parse().map_err(|_| "not a number of seconds".to_owned())?;
-    if seconds >= 0.0 && seconds.is_finite() { Ok(seconds) } else { Err("must be 0 or above".to_owned()) }
+    if seconds >= 0.0 && seconds.is_finite() {
+        Ok(seconds)
+    } else {
+        Err("must be 0 or above".to_owned())
+    }
 }
 
 #[cfg(test)]

@@ -47,7 +47,10 @@ pub(super) fn sentence(failed: u64, runs: u64) -> String {
     if failed >= runs {
         return format!("{found}: nothing is excluded");
     }
-    format!("{found}: failure rate below {} with 95 % confidence", percent(rate_below(failed, runs)))
+    format!(
+        "{found}: failure rate below {} with 95 % confidence",
+        percent(rate_below(failed, runs))
+    )
 }
 
 /// Formats a rate as a percentage, rounded up to two significant digits so that "below" stays true.

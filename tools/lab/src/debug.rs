@@ -37,7 +37,8 @@ pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
         note("error: there is no workspace here or above: nothing to build");
         return Ok(USAGE);
     };
-    let wanted = question.test.as_deref().map_or_else(|| suites::all_crates().collect(), suites::of_pattern);
+    let wanted =
+        question.test.as_deref().map_or_else(|| suites::all_crates().collect(), suites::of_pattern);
     let Some(folder) = build(&root, &build::programs(wanted))? else { return Ok(BUILD_FAILED) };
     let built = suites::in_folder(&folder);
     let Some(test) = &question.test else {
@@ -52,9 +53,10 @@ pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
     };
     let [case] = cases[..] else {
         let names = cases.iter().map(hints::pattern).collect::<Vec<_>>().join(", ");
-        return Ok(
-            Refusal::Usage(format!("one test is debugged at a time, and `{test}` means {names}")).print()
-        );
+        return Ok(Refusal::Usage(format!(
+            "one test is debugged at a time, and `{test}` means {names}"
+        ))
+        .print());
     };
     let suite = built.iter().find(|suite| suite.listing.tests.contains(&case));
     let program = folder.join(suite.map_or("", |suite| &suite.name));
@@ -90,13 +92,29 @@ fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u
     command.current_dir(root);
     if is_lldb {
         command
-            .args(STOPS.iter().flat_map(|stop| ["-o".to_owned(), format!("breakpoint set --name {stop}")]))
+            .args(
+                STOPS
+                    .iter()
+                    .flat_map(|stop| ["-o".to_owned(), format!("breakpoint set --name {stop}")]),
+            )
             .arg("--");
     } else {
-        command.args(["-q", "-ex", "set breakpoint pending on", "-ex", "set print thread-events off"]);
-        command.args(STOPS.iter().flat_map(|stop| ["-ex".to_owned(), format!("break {stop}")])).arg("--args");
+        command.args([
+            "-q",
+            "-ex",
+            "set breakpoint pending on",
+            "-ex",
+            "set print thread-events off",
+        ]);
+        command
+            .args(STOPS.iter().flat_map(|stop| ["-ex".to_owned(), format!("break {stop}")]))
+            .arg("--args");
     }
-    command.arg(program).args(["debug", &format!("{}/{}", case.part, case.name), &seed.to_string()]);
+    command.arg(program).args([
+        "debug",
+        &format!("{}/{}", case.part, case.name),
+        &seed.to_string(),
+    ]);
     Err(command.exec())
 }
 

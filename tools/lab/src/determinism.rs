@@ -19,7 +19,12 @@ pub(super) const USUAL_CAUSES: &str = "the seed does not control threads, std::t
     from /dev/urandom or the CPU: see docs/src/determinism.md";
 
 /// Runs `job` twice and compares the runs.
-pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Option<&Live>) -> Outcome {
+pub(super) async fn twice(
+    session: &Session,
+    job: &Job,
+    scratch: &Path,
+    live: Option<&Live>,
+) -> Outcome {
     let files = ["-1st", "-2nd"].map(|which| scratch.join(format!("{}{which}.jsonl", job.index)));
     let first = session.run(job, TraceMode::File(files[0].clone()), live).await;
     let second = session.run(job, TraceMode::File(files[1].clone()), None).await.record;
@@ -30,7 +35,9 @@ pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Op
     }
     if let Some(difference) = difference {
         let kept = keep(session, job, &files[1], "-2nd", &mut outcome.notes);
-        outcome.notes.extend(kept.map(|file| format!("events of the second run: {}", file.display())));
+        outcome
+            .notes
+            .extend(kept.map(|file| format!("events of the second run: {}", file.display())));
         let place = first_difference(&files[0], &files[1]);
         outcome.notes.push(USUAL_CAUSES.to_owned());
         outcome.record.failure = Some(fault(&difference, &place, &outcome.record));
@@ -43,13 +50,22 @@ pub(super) async fn twice(session: &Session, job: &Job, scratch: &Path, live: Op
 }
 
 /// Saves a run's trace, or adds a note that says why it could not.
-fn keep(session: &Session, job: &Job, file: &Path, suffix: &str, notes: &mut Vec<String>) -> Option<PathBuf> {
+fn keep(
+    session: &Session,
+    job: &Job,
+    file: &Path,
+    suffix: &str,
+    notes: &mut Vec<String>,
+) -> Option<PathBuf> {
     let kept = session.traces.reserve(job, suffix).unwrap_or_else(|lost| {
         notes.push(lost);
         None
     })?;
     let copied = fs::copy(file, &kept);
-    copied.map_err(|error| notes.push(format!("its events could not be kept: {error}"))).ok().map(|_| kept)
+    copied
+        .map_err(|error| notes.push(format!("its events could not be kept: {error}")))
+        .ok()
+        .map(|_| kept)
 }
 
 /// Describes how two runs of one seed differ, if they do.
@@ -68,21 +84,31 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     }
     let events = |record: &RunRecord| (record.trace_hash.clone(), record.trace_events);
     if events(first) != events(second) {
-        return Some(format!("different events ({} and {})", first.trace_events, second.trace_events));
+        return Some(format!(
+            "different events ({} and {})",
+            first.trace_events, second.trace_events
+        ));
     }
     let results = |record: &RunRecord| (record.sections.clone(), record.seconds.to_bits());
-    (results(first) != results(second)).then(|| "the same events but different statistics".to_owned())
+    (results(first) != results(second))
+        .then(|| "the same events but different statistics".to_owned())
 }
 
 fn ending(record: &RunRecord) -> String {
     record.failure.as_ref().map_or_else(
         || "passed".to_owned(),
-        |failure| format!("failed ({:?} after {:.3} s: {})", failure.kind, failure.seconds, failure.message),
+        |failure| {
+            format!(
+                "failed ({:?} after {:.3} s: {})",
+                failure.kind, failure.seconds, failure.message
+            )
+        },
     )
 }
 
 fn fault(difference: &str, place: &str, record: &RunRecord) -> Failure {
-    let message = format!("not deterministic: same seed, two different runs: {difference}\n{place}");
+    let message =
+        format!("not deterministic: same seed, two different runs: {difference}\n{place}");
     Failure::new(FailureKind::Harness, message, record.seconds)
 }
 
@@ -93,13 +119,18 @@ fn first_difference(first: &Path, second: &Path) -> String {
         Err(error) => format!("the events cannot be compared: {error}"),
         Ok(None) => "the recorded events are the same".to_owned(),
         Ok(Some((number, first, second))) => {
-            format!("first event that differs: line {number}\n  1st run: {first}\n  2nd run: {second}")
+            format!(
+                "first event that differs: line {number}\n  1st run: {first}\n  2nd run: {second}"
+            )
         }
     }
 }
 
 /// Returns the number (from 1) and both versions of the first line in which two streams differ.
-fn differing_line(first: impl BufRead, second: impl BufRead) -> io::Result<Option<(u64, String, String)>> {
+fn differing_line(
+    first: impl BufRead,
+    second: impl BufRead,
+) -> io::Result<Option<(u64, String, String)>> {
     let (mut first, mut second) = (first.split(b'\n'), second.split(b'\n'));
     for number in 1.. {
         let pair = (first.next().transpose()?, second.next().transpose()?);

@@ -53,6 +53,7 @@ pub(super) fn line(job: &Job, outcome: &Outcome) -> String {
 
 /// Returns the command that replays this run.
 pub(super) fn replay_line(job: &Job, outcome: &Outcome) -> String {
-    let harness = outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
+    let harness =
+        outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
     replay::command(job, outcome.record.clock, harness)
 }

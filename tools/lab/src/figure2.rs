@@ -90,11 +90,16 @@ impl<W: Write> Reporter for Figure2<W> {
         }
         for (row, sentence) in self.rows.iter_mut().zip(sentences) {
             row.sentence.kept += sentence.kept;
-            let Some(failure) = outcome.record.failure.as_ref().filter(|_| sentence.broken) else { continue };
+            let Some(failure) = outcome.record.failure.as_ref().filter(|_| sentence.broken) else {
+                continue;
+            };
             let guess = failure.explanation();
             if row.broken.as_ref().is_none_or(|first| first.is_guess && guess.is_none()) {
                 row.broken = Some(Run {
-                    message: guess.or(failure.message.lines().next()).unwrap_or_default().to_owned(),
+                    message: guess
+                        .or(failure.message.lines().next())
+                        .unwrap_or_default()
+                        .to_owned(),
                     is_guess: guess.is_some(),
                     replay: replay_line(job, &outcome),
                     stage: replay::stage(job, outcome.record.clock, failure),
@@ -112,7 +117,10 @@ impl<W: Write> Reporter for Figure2<W> {
         self.bar.clear();
         self.out.write_all(table(&self.rows).as_bytes())?;
         if let Some(replay) = &self.unexplained {
-            writeln!(self.out, "a run has failed for a reason that this list does not show: {replay}")?;
+            writeln!(
+                self.out,
+                "a run has failed for a reason that this list does not show: {replay}"
+            )?;
         }
         self.out.write_all(save_page(&self.rows).as_bytes())?;
         self.out.write_all(totals.closing().as_bytes())?;
@@ -134,7 +142,8 @@ fn table(rows: &[Row]) -> String {
     }
     text += &(count(rows) + "\n");
     if rows.iter().all(|row| matches!(row.state(), State::Untested)) {
-        text += "no request was sent, or none has the fields of Figure 2: see docs/src/debugging.md\n";
+        text +=
+            "no request was sent, or none has the fields of Figure 2: see docs/src/debugging.md\n";
     }
     text
 }
@@ -145,14 +154,18 @@ fn count(rows: &[Row]) -> String {
     let suspected = rows.iter().filter(|row| matches!(row.state(), State::Suspected(_))).count();
     let untested = rows.len() - kept - broken - suspected;
     let suspected = if suspected > 0 { format!(", {suspected} suspected") } else { String::new() };
-    format!("{kept} of {} sentences kept, {broken} broken{suspected}, {untested} untested", rows.len())
+    format!(
+        "{kept} of {} sentences kept, {broken} broken{suspected}, {untested} untested",
+        rows.len()
+    )
 }
 
 /// Writes the page next to the traces. Returns a line with its path, or with the reason why it
 /// could not be written.
 fn save_page(rows: &[Row]) -> String {
     let file = trace::folder().join("figure2.html");
-    match fs::create_dir_all(trace::folder()).and_then(|()| fs::write(&file, page::page(rows, &count(rows))))
+    match fs::create_dir_all(trace::folder())
+        .and_then(|()| fs::write(&file, page::page(rows, &count(rows))))
     {
         Ok(()) => format!("page: {}\n", file.display()),
         Err(error) => format!("no page: {}: {error}\n", file.display()),
@@ -199,7 +212,10 @@ mod tests {
         let mut rows = rows();
         rows[1].broken.as_mut().expect("this row has a failed run").is_guess = true;
         let table = table(&rows);
-        assert!(table.contains(" SUSPECT  no gap") && table.contains("0 broken, 1 suspected"), "{table}");
+        assert!(
+            table.contains(" SUSPECT  no gap") && table.contains("0 broken, 1 suspected"),
+            "{table}"
+        );
     }
 
     /// The page shows the same results box by box, includes the `make play` command, and escapes a

@@ -51,5 +51,7 @@ fn is_hang(record: &RunRecord) -> bool {
 
 /// Returns the closing line for a test whose runs were left out.
 pub(super) fn left_out(part: &str, name: &str, runs: u64) -> String {
-    format!("left out: {runs} runs of {part}/{name}, which has hung or was too slow {HANGS_MAX} times\n")
+    format!(
+        "left out: {runs} runs of {part}/{name}, which has hung or was too slow {HANGS_MAX} times\n"
+    )
 }

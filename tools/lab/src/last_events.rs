@@ -55,8 +55,10 @@ fn why(trace: &Trace, file: &Path, report: &str) -> String {
     let servers = trace.servers();
     // Prefer a connected server, because being cut off is already an explanation.
     let is_connected = |server: &&String| {
-        let mut own = trace.events.iter().rev().filter(|event| event.server() == **server).map(Event::what);
-        own.find(|what| matches!(what, What::Connects | What::Disconnects)) != Some(What::Disconnects)
+        let mut own =
+            trace.events.iter().rev().filter(|event| event.server() == **server).map(Event::what);
+        own.find(|what| matches!(what, What::Connects | What::Disconnects))
+            != Some(What::Disconnects)
     };
     let server = servers
         .iter()
@@ -73,7 +75,11 @@ fn why(trace: &Trace, file: &Path, report: &str) -> String {
 fn of_key(trace: &Trace, room: usize) -> Option<String> {
     let way = trace::history::way(trace, room.clamp(*HISTORY.start(), *HISTORY.end()))?;
     let cut = |line: &Line| {
-        format!("      {}", line.printed().trim_end()).chars().take(WIDTH).chain(['\n']).collect::<String>()
+        format!("      {}", line.printed().trim_end())
+            .chars()
+            .take(WIDTH)
+            .chain(['\n'])
+            .collect::<String>()
     };
     let lines: String = way.lines.iter().map(cut).collect();
     Some(format!("    {}, all groups together:\n{lines}", way.heading))
@@ -81,7 +87,8 @@ fn of_key(trace: &Trace, room: usize) -> Option<String> {
 
 /// Describes the first event that violates an invariant. The test may have failed much later.
 fn wrong(trace: &Trace, file: &Path, report: &str) -> String {
-    let found = suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
+    let found =
+        suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
     found.map_or_else(String::new, |found| {
         let look = format!("    look: make logs FILE={} ARGS=--first-bad\n", shell::path(file));
         // An invariant that was checked during the run is already the failure message, although it
@@ -116,7 +123,8 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
     let lines = events.into_iter().map(line).collect::<String>();
     // Such an event is a change in `status()`, which is sampled only when there is a message.
     let is_late = |event: &Event| of_server(&event) && matches!(event.what(), What::LogEnds { .. });
-    let when = if trace.events.iter().any(is_late) { ", each dated at its next message" } else { "" };
+    let when =
+        if trace.events.iter().any(is_late) { ", each dated at its next message" } else { "" };
     format!("    last events of {server}{when}:\n{lines}")
 }
 
@@ -145,10 +153,13 @@ mod tests {
                 (micros, "LOG", "c"),
             ];
             let line = |(t, topic, event)| {
-                format!("{{\"t\":{t},\"topic\":\"{topic}\",\"event\":\"{event}\",\"server\":\"0\"}}\n")
+                format!(
+                    "{{\"t\":{t},\"topic\":\"{topic}\",\"event\":\"{event}\",\"server\":\"0\"}}\n"
+                )
             };
             let file = tempfile::NamedTempFile::new().expect("a file can be made");
-            fs::write(&file, HEADER.to_owned() + &events.map(line).concat()).expect("it can be written");
+            fs::write(&file, HEADER.to_owned() + &events.map(line).concat())
+                .expect("it can be written");
             last(&Trace::read(file.path()).expect("a trace"), "0", 2)
         };
         assert!(after(9_100_000).contains("CRASH start"));

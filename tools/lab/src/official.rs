@@ -86,7 +86,9 @@ impl<W: Write> Official<W> {
         if !is_played {
             return writeln!(self.out, "SKIP\t{package}\t{seconds:.3}s");
         }
-        self.out.write_all(package_end(package, seconds, failed, self.whole.contains(&package)).as_bytes())
+        self.out.write_all(
+            package_end(package, seconds, failed, self.whole.contains(&package)).as_bytes(),
+        )
     }
 
     /// Flushes the output that is buffered behind a run that will never finish.

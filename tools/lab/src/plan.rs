@@ -143,14 +143,22 @@ impl Plan {
         let (cases, place, round) = match index.checked_sub(asked) {
             None => (&self.cases, index % tests, index / tests),
             Some(_) if self.beyond.is_empty() => return None,
-            Some(place) => (&self.beyond, place % self.beyond.len() as u64, place / self.beyond.len() as u64),
+            Some(place) => {
+                (&self.beyond, place % self.beyond.len() as u64, place / self.beyond.len() as u64)
+            }
         };
         if index >= asked && round >= beyond::SEEDS {
             return None;
         }
         let case = *cases.get(usize::try_from(place).ok()?)?;
         let strict = self.strict || case.kind.is_strict();
-        Some(Job { index, case, seed: self.seed.wrapping_add(round), schedule: self.schedule, strict })
+        Some(Job {
+            index,
+            case,
+            seed: self.seed.wrapping_add(round),
+            schedule: self.schedule,
+            strict,
+        })
     }
 
     /// Returns whether the user requested this run.
@@ -161,7 +169,9 @@ impl Plan {
     /// Returns whether this run is exempt from the limit on parallel runs. It mostly waits, so the
     /// others need not wait for it.
     pub(super) fn is_additional(&self, job: &Job) -> bool {
-        self.jobs > NonZeroUsize::MIN && self.runs == NonZeroU64::MIN && job.case.kind == Kind::Threaded
+        self.jobs > NonZeroUsize::MIN
+            && self.runs == NonZeroU64::MIN
+            && job.case.kind == Kind::Threaded
     }
 
     /// Returns whether this is a soak: many runs whose results are read later.
@@ -183,14 +193,19 @@ impl Plan {
 
     /// Returns the suites that contain the tests.
     pub(super) fn suites(&self) -> Vec<&'static Suite> {
-        let has_one = |suite: &&Suite| self.cases.iter().any(|case| suite.listing.tests.contains(case));
+        let has_one =
+            |suite: &&Suite| self.cases.iter().any(|case| suite.listing.tests.contains(case));
         suites::all().iter().filter(has_one).collect()
     }
 
     /// Returns the specification for one run of `job`.
     pub(super) fn spec(&self, job: &Job, trace: TraceMode) -> RunSpec {
         let play = self.schedule.map_or(Play::Chance, |file| Play::Schedule(file.to_owned()));
-        RunSpec { play, strict: job.strict, ..order(&job.case, job.seed, self.clock, trace, self.timeout) }
+        RunSpec {
+            play,
+            strict: job.strict,
+            ..order(&job.case, job.seed, self.clock, trace, self.timeout)
+        }
     }
 
     fn check(&self) -> Result<(), String> {
@@ -264,7 +279,8 @@ fn by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
 /// Returns the packages whose official tests are all among `cases`.
 fn whole(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static str> {
     let is_missing = |package: &str| {
-        let mut official = all.iter().filter(|case| case.package() == package && case.kind == Kind::Official);
+        let mut official =
+            all.iter().filter(|case| case.package() == package && case.kind == Kind::Official);
         official.any(|case| !cases.contains(case))
     };
     let mut packages: Vec<_> = cases.iter().map(TestCase::package).collect();

@@ -25,7 +25,8 @@ pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
 /// Returns the command that opens the run in a debugger, if that helps to find where it is stuck
 /// and the run would be the same there.
 pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
-    let stands = matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
+    let stands =
+        matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
     let same = clock == Clock::Virtual && job.schedule.is_none() && other_solutions().is_empty();
     let (part, name) = (job.case.part, job.case.name);
     (stands && same && !is_to_be_written(failure))
@@ -35,7 +36,12 @@ pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<Str
 /// Returns the command that opens the run in the browser, if it has servers to show.
 pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     shrinks(job, clock, failure).then(|| {
-        format!("make play TEST={} SEED={}{}", hints::pattern(&job.case), job.seed, other_solutions())
+        format!(
+            "make play TEST={} SEED={}{}",
+            hints::pattern(&job.case),
+            job.seed,
+            other_solutions()
+        )
     })
 }
 
@@ -43,13 +49,19 @@ pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String
 /// seconds, and with fewer steps than a shrunk run of a whole test.
 pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
     let is_meant = job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
-    (is_meant && job.case.kind != Kind::World).then(|| format!("make explore-4B{}", other_solutions()))
+    (is_meant && job.case.kind != Kind::World)
+        .then(|| format!("make explore-4B{}", other_solutions()))
 }
 
 /// Returns the command that shrinks the run, if it can be shrunk.
 pub(super) fn shrink(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     shrinks(job, clock, failure).then(|| {
-        format!("make shrink TEST={} SEED={}{}", hints::pattern(&job.case), job.seed, other_solutions())
+        format!(
+            "make shrink TEST={} SEED={}{}",
+            hints::pattern(&job.case),
+            job.seed,
+            other_solutions()
+        )
     })
 }
 
@@ -87,14 +99,19 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
     let Ended { record, output } = session.run(job, TraceMode::File(file.clone()), None).await;
     let again = record.failure;
     // The second run printed this note, but only the first run's output is shown.
-    let lost = output.text().lines().find_map(|line| line.strip_prefix(trace::NOT_WHOLE).map(str::to_owned));
-    outcome
-        .notes
-        .extend(lost.map(|why| format!("its events are not all kept, the last ones are missing: {why}")));
+    let lost = output
+        .text()
+        .lines()
+        .find_map(|line| line.strip_prefix(trace::NOT_WHOLE).map(str::to_owned));
+    outcome.notes.extend(
+        lost.map(|why| format!("its events are not all kept, the last ones are missing: {why}")),
+    );
     if let Some(difference) = difference(failure, again.as_ref()) {
         // Whether the guard fires depends on the machine. Nothing else may differ.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
-        outcome.notes.push(format!("NOT DETERMINISTIC: done again with the same seed, {difference}"));
+        outcome
+            .notes
+            .push(format!("NOT DETERMINISTIC: done again with the same seed, {difference}"));
         outcome.notes.extend(outcome.fault.then(|| determinism::USUAL_CAUSES.to_owned()));
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
         // A traced run knows more source locations.
@@ -134,7 +151,16 @@ mod tests {
 
     fn failure(kind: FailureKind, message: &str) -> Failure {
         let (file, step, message) = (String::new(), String::new(), message.to_owned());
-        Failure { kind, message, file, line: 1, step, seconds: 1.5, servers: Vec::new(), places: Vec::new() }
+        Failure {
+            kind,
+            message,
+            file,
+            line: 1,
+            step,
+            seconds: 1.5,
+            servers: Vec::new(),
+            places: Vec::new(),
+        }
     }
 
     #[test]

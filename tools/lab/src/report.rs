@@ -49,7 +49,13 @@ pub(super) struct Outcome {
 
 impl From<Ended> for Outcome {
     fn from(ended: Ended) -> Self {
-        Self { record: ended.record, output: ended.output, trace: None, notes: Vec::new(), fault: false }
+        Self {
+            record: ended.record,
+            output: ended.output,
+            trace: None,
+            notes: Vec::new(),
+            fault: false,
+        }
     }
 }
 
@@ -169,7 +175,8 @@ impl Totals {
 
     /// Describes the results so far.
     pub(super) fn counts(&self) -> String {
-        let skipped = if self.skipped > 0 { format!(", {} skipped", self.skipped) } else { String::new() };
+        let skipped =
+            if self.skipped > 0 { format!(", {} skipped", self.skipped) } else { String::new() };
         format!("{} passed, {} failed{skipped}", self.passed - self.skipped, self.failed)
     }
 
@@ -209,7 +216,11 @@ impl Totals {
             text += &hangs::left_out(part, name, *runs);
         }
         if self.compared {
-            text += &format!("determinism: {} runs done twice, {} not alike\n", self.done(), self.faults);
+            text += &format!(
+                "determinism: {} runs done twice, {} not alike\n",
+                self.done(),
+                self.faults
+            );
         }
         text += &format!("wall {:.3} s\n", self.wall().as_secs_f64());
         text + &format!("runs: {}\n", self.counts())

@@ -24,7 +24,8 @@ pub(crate) struct Scratch(PathBuf);
 
 impl Scratch {
     fn new() -> io::Result<Self> {
-        let folder = env::temp_dir().join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
+        let folder =
+            env::temp_dir().join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
         // This fails if the folder exists, in which case it is not ours.
         fs::create_dir(&folder)?;
         Ok(Self(folder))

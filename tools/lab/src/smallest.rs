@@ -20,7 +20,17 @@ pub(super) async fn cause(job: &Job, jobs: usize, signals: &mut Signals) -> io::
     }
     let (name, seed) = (format!("{}/{}", job.case.part, job.case.name), job.seed.to_string());
     let mut command = Command::new(program);
-    command.args(["shrink", "--seconds", SECONDS, "--jobs", &jobs.to_string(), "--seed", &seed, "--", &name]);
+    command.args([
+        "shrink",
+        "--seconds",
+        SECONDS,
+        "--jobs",
+        &jobs.to_string(),
+        "--seed",
+        &seed,
+        "--",
+        &name,
+    ]);
     command.stdin(Stdio::null()).kill_on_drop(true);
     let output = tokio::select! {
         _ = signals.next() => return Ok(String::new()),
@@ -29,7 +39,10 @@ pub(super) async fn cause(job: &Job, jobs: usize, signals: &mut Signals) -> io::
     let found = String::from_utf8_lossy(&output.stdout);
     let is_found = output.status.code() == Some(FAILED.into());
     Ok(if is_found {
-        format!("the smallest cause of the first failure, SEED={seed}:\n{}", indented(found.trim_end(), 2))
+        format!(
+            "the smallest cause of the first failure, SEED={seed}:\n{}",
+            indented(found.trim_end(), 2)
+        )
     } else {
         String::new()
     })

@@ -49,8 +49,11 @@ impl<W: Write> Reporter for Soak<W> {
         if outcome.passed() {
             return Ok(());
         }
-        let text =
-            if totals.failed <= REPORTS_MAX { in_full(job, outcome) } else { failure::line(job, &outcome) };
+        let text = if totals.failed <= REPORTS_MAX {
+            in_full(job, outcome)
+        } else {
+            failure::line(job, &outcome)
+        };
         let out = &mut self.out;
         self.bar.suspend(|| out.write_all(text.as_bytes()).and_then(|()| out.flush()))
     }
@@ -78,8 +81,11 @@ fn in_full(job: &Job, outcome: Outcome) -> String {
 fn last_lines(text: &str) -> String {
     let lines: Vec<&str> = text.lines().collect();
     let hidden = lines.len().saturating_sub(OUTPUT_LINES_MAX);
-    let mut shown =
-        if hidden > 0 { format!("[{hidden} earlier lines of output not shown]\n") } else { String::new() };
+    let mut shown = if hidden > 0 {
+        format!("[{hidden} earlier lines of output not shown]\n")
+    } else {
+        String::new()
+    };
     for line in &lines[hidden..] {
         shown.push_str(line);
         shown.push('\n');

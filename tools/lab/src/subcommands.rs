@@ -1,7 +1,9 @@
 //! Subcommands that are separate programs next to this one, such as `watch` and the staff's
 //! commands.
 
-use std::{env, ffi::OsString, fs, io, os::unix::process::CommandExt, path::PathBuf, process::Command};
+use std::{
+    env, ffi::OsString, fs, io, os::unix::process::CommandExt, path::PathBuf, process::Command,
+};
 
 use runner::{build, exit::USAGE, output::note, suites, workspace};
 
@@ -31,8 +33,11 @@ pub(crate) fn place(program: &str) -> io::Result<PathBuf> {
 /// Returns the part of `lab --help` that lists the available subcommands.
 pub(crate) fn help() -> String {
     let is_there = |program: &str| place(program).is_ok_and(|program| program.is_file());
-    let words: Vec<&str> =
-        PROGRAMS.into_iter().filter(|(_, program)| is_there(program)).map(|(word, _)| word).collect();
+    let words: Vec<&str> = PROGRAMS
+        .into_iter()
+        .filter(|(_, program)| is_there(program))
+        .map(|(word, _)| word)
+        .collect();
     if words.is_empty() {
         return String::new();
     }
@@ -65,7 +70,9 @@ fn built_here() -> Option<PathBuf> {
         return None;
     }
     if !built.is_file() {
-        note("note: nothing is built in this workspace; `make test-2A` builds what that part needs");
+        note(
+            "note: nothing is built in this workspace; `make test-2A` builds what that part needs",
+        );
     }
     built.is_file().then_some(built)
 }
@@ -74,7 +81,9 @@ fn built_here() -> Option<PathBuf> {
 /// subcommands.
 pub(crate) fn take_over_if_meant() {
     let word = env::args_os().nth(1).unwrap_or_default();
-    let Some((word, program)) = PROGRAMS.into_iter().find(|(known, _)| word == *known) else { return };
+    let Some((word, program)) = PROGRAMS.into_iter().find(|(known, _)| word == *known) else {
+        return;
+    };
     let error = match place(program) {
         Ok(program) => Command::new(program).args(env::args_os().skip(1)).exec(),
         Err(error) => error,

@@ -55,7 +55,15 @@ impl Row {
         if let Some(reason) = self.skipped.as_ref().filter(|_| self.passed + self.failed == 0) {
             let nothing = || "-".to_owned();
             let reason = format!("skipped: {reason}");
-            return [self.name.to_owned(), nothing(), nothing(), nothing(), nothing(), nothing(), reason];
+            return [
+                self.name.to_owned(),
+                nothing(),
+                nothing(),
+                nothing(),
+                nothing(),
+                nothing(),
+                reason,
+            ];
         }
         [
             self.name.to_owned(),
@@ -77,8 +85,14 @@ pub(super) struct Table {
 
 impl Table {
     /// Creates a table of tests that have not run yet.
-    pub(super) fn new(clock: Clock, tests: impl Iterator<Item = (&'static str, &'static str)>) -> Self {
-        Self { clock, rows: tests.map(|(part, name)| Row { part, name, ..Row::default() }).collect() }
+    pub(super) fn new(
+        clock: Clock,
+        tests: impl Iterator<Item = (&'static str, &'static str)>,
+    ) -> Self {
+        Self {
+            clock,
+            rows: tests.map(|(part, name)| Row { part, name, ..Row::default() }).collect(),
+        }
     }
 
     /// Adds a run to the row of its test.
@@ -93,10 +107,14 @@ impl Table {
     /// bound from [`rate_below`].
     pub(super) fn text(&self) -> String {
         let clock = if self.clock == Clock::Virtual { "virtual max s" } else { "clock max s" };
-        let heading = ["test", "passed", "failed", "rate below", "wall max s", clock, "failing seeds"];
-        let ran = self.rows.iter().filter(|row| row.passed + row.failed > 0 || row.skipped.is_some());
-        let cells: Vec<_> = std::iter::once(heading.map(str::to_owned)).chain(ran.map(Row::cells)).collect();
-        let width = |column: usize| cells.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+        let heading =
+            ["test", "passed", "failed", "rate below", "wall max s", clock, "failing seeds"];
+        let ran =
+            self.rows.iter().filter(|row| row.passed + row.failed > 0 || row.skipped.is_some());
+        let cells: Vec<_> =
+            std::iter::once(heading.map(str::to_owned)).chain(ran.map(Row::cells)).collect();
+        let width =
+            |column: usize| cells.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
         let widths: [usize; 7] = std::array::from_fn(width);
         cells.iter().map(|row| aligned(row, &widths)).collect()
     }
@@ -152,10 +170,16 @@ mod tests {
         }
         let why = "this needs status(), which is not written yet";
         let skipped = Section::skipped("TestNeeds".into(), why, 0.0);
-        table.add(true, &RunRecord { sections: vec![skipped], ..record("TestNeeds", 1, 0.001, 0.0) });
+        table.add(
+            true,
+            &RunRecord { sections: vec![skipped], ..record("TestNeeds", 1, 0.001, 0.0) },
+        );
         // A skipped run does not hide the test's other runs.
         let skipped = Section::skipped("TestLonger".into(), why, 0.0);
-        table.add(true, &RunRecord { sections: vec![skipped], ..record("TestLonger", 18, 0.001, 0.0) });
+        table.add(
+            true,
+            &RunRecord { sections: vec![skipped], ..record("TestLonger", 18, 0.001, 0.0) },
+        );
         let expected = "\
 test        passed  failed  rate below  wall max s  virtual max s  failing seeds
 TestA            2       0        78 %       0.020          3.500

@@ -35,11 +35,14 @@ impl Traces {
         if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() {
             return Ok(None);
         }
-        let file = self.folder.join(trace::file_name(job.case.part, job.case.name, job.seed, suffix));
+        let file =
+            self.folder.join(trace::file_name(job.case.part, job.case.name, job.seed, suffix));
         may_replace(&file, TRACE).map_err(|why| format!("its events could not be kept: {why}"))?;
         // Truncate the file, so that an earlier trace is not mistaken for this run's.
         let made = fs::create_dir_all(&self.folder).and_then(|()| fs::File::create(&file));
-        made.map_err(|error| format!("its events could not be kept in {}: {error}", file.display()))?;
+        made.map_err(|error| {
+            format!("its events could not be kept in {}: {error}", file.display())
+        })?;
         Ok(Some(file))
     }
 }

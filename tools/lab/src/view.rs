@@ -65,7 +65,8 @@ fn write(question: &cli::View) -> Result<u8, String> {
 fn smallest(question: &cli::View) -> PathBuf {
     let (whole, small) = (&question.file, trace::shrunk(&question.file));
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
-    if question.whole || written(&small).is_none_or(|small| written(whole).is_none_or(|whole| small < whole))
+    if question.whole
+        || written(&small).is_none_or(|small| written(whole).is_none_or(|whole| small < whole))
     {
         return whole.clone();
     }
@@ -77,14 +78,16 @@ fn smallest(question: &cli::View) -> PathBuf {
 /// Returns this trace's history page, ignoring a page that an earlier run has left there.
 fn history_of(file: &Path, trace: &Trace) -> Option<PathBuf> {
     let page = history_page(file);
-    let is_its_own = trace.events.iter().any(|event| matches!(event.what(), What::NotLinearizable { .. }));
+    let is_its_own =
+        trace.events.iter().any(|event| matches!(event.what(), What::NotLinearizable { .. }));
     (is_its_own && page.exists()).then_some(page)
 }
 
 /// Returns the path with which `page` can link to `other`.
 fn seen_from(page: &Path, other: &Path) -> String {
-    let folder =
-        |path: &Path| path.parent().map(|parent| parent.join(".").canonicalize().unwrap_or_default());
+    let folder = |path: &Path| {
+        path.parent().map(|parent| parent.join(".").canonicalize().unwrap_or_default())
+    };
     let other = if folder(page) == folder(other) {
         PathBuf::from(other.file_name().unwrap_or_default())
     } else {
@@ -105,6 +108,8 @@ fn note_broken(file: &Path, trace: &Trace) {
         output::note(&format!("note: {}, line {line}: {why}", file.display()));
     }
     if let count @ 1.. = trace.broken.len() {
-        output::note(&format!("note: left out because they are broken: {count} lines; the rest is shown"));
+        output::note(&format!(
+            "note: left out because they are broken: {count} lines; the rest is shown"
+        ));
     }
 }

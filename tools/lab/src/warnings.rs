@@ -47,8 +47,11 @@ impl Warnings {
     pub(super) fn text(&self) -> String {
         let mut text = match self.runs {
             0 => String::new(),
-            1 => "warning: 1 run passed, but a check beyond the course's found a problem\n".to_owned(),
-            runs => format!("warning: {runs} runs passed, but checks beyond the course's found a problem\n"),
+            1 => "warning: 1 run passed, but a check beyond the course's found a problem\n"
+                .to_owned(),
+            runs => format!(
+                "warning: {runs} runs passed, but checks beyond the course's found a problem\n"
+            ),
         };
         let mut tests: Vec<_> = self.first.iter().collect();
         tests.sort_by_key(|(_, warning)| warning.index);
@@ -56,7 +59,8 @@ impl Warnings {
             text += &format!("  {part} {name}: {message}\n    {replay}\n");
         }
         if tests.len() > TESTS_SHOWN_MAX {
-            let names: Vec<&str> = tests[TESTS_SHOWN_MAX..].iter().map(|((_, name), _)| *name).collect();
+            let names: Vec<&str> =
+                tests[TESTS_SHOWN_MAX..].iter().map(|((_, name), _)| *name).collect();
             text += &format!("  also in {}\n", names.join(", "));
         }
         if let Some((_, note)) = &self.unchecked {

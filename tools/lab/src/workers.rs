@@ -78,7 +78,8 @@ async fn conduct(plan: Plan) -> io::Result<u8> {
     let (events, receiver) = mpsc::channel(EVENTS_AHEAD_MAX);
     let mut workers = start_workers(&session, &events, reporter.wants_steps());
     drop(events);
-    let collected = collect(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals).await;
+    let collected =
+        collect(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals).await;
     // Runs in progress are no longer needed. Dropping a run kills its process group.
     workers.shutdown().await;
     let beyond = collected?;
@@ -99,8 +100,9 @@ fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bo
     let workers = (plan.jobs.get() as u64).min(plan.len());
     let mut all: JoinSet<()> = (0..workers).map(|_| worker().work(Arc::clone(&next))).collect();
     if plan.runs == NonZeroU64::MIN {
-        let additional =
-            (0..plan.len()).filter_map(|index| plan.job(index)).filter(|job| plan.is_additional(job));
+        let additional = (0..plan.len())
+            .filter_map(|index| plan.job(index))
+            .filter(|job| plan.is_additional(job));
         for job in additional {
             let worker = worker();
             all.spawn(async move {
@@ -162,11 +164,15 @@ async fn collect(
 ) -> io::Result<Beyond> {
     let mut beyond = Beyond::default();
     let mut latest = None;
-    while !totals.are_complete() || (matches!(totals.code(), PASSED | FAILED) && !totals.is_unwritten) {
+    while !totals.are_complete()
+        || (matches!(totals.code(), PASSED | FAILED) && !totals.is_unwritten)
+    {
         if totals.are_complete() && latest.is_none() {
             latest = Some(Instant::now() + beyond::time_max(totals.code() == PASSED));
         }
-        if latest.is_some_and(|latest| latest <= Instant::now()) && beyond.has_all(plan.beyond.len()) {
+        if latest.is_some_and(|latest| latest <= Instant::now())
+            && beyond.has_all(plan.beyond.len())
+        {
             break;
         }
         tokio::select! {

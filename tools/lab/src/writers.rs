@@ -3,7 +3,8 @@
 use std::io;
 
 use super::{
-    cli::Format, figure2::Figure2, jsonl::Jsonl, official::Official, plan::Plan, report::Reporter, soak::Soak,
+    cli::Format, figure2::Figure2, jsonl::Jsonl, official::Official, plan::Plan, report::Reporter,
+    soak::Soak,
 };
 
 /// Returns the writer for this plan, which writes to standard output.

@@ -14,17 +14,21 @@ fn a_green_part_is_followed_by_the_extra_tests() {
     contains(&printed, &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"]);
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
     assert!(!printed.contains(EXTRA), "{printed}");
-    for other in
-        [&["test", "TestInitialElection2A"][..], &["test", "2A", "--runs", "2"], &["test", "2A", "--extra"]]
-    {
+    for other in [
+        &["test", "TestInitialElection2A"][..],
+        &["test", "2A", "--runs", "2"],
+        &["test", "2A", "--extra"],
+    ] {
         assert!(!expect(0, other).contains("beyond the course"), "{other:?}");
     }
 }
 
 /// What `lab test PART` says, and its exit code, where the suite offers tests that it does not have: those of these names are called otherwise.
 fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
-    let renamed: String =
-        names.iter().map(|name| format!(" -e s/{name}/{}/", name.replace("Test", "TestAbsent"))).collect();
+    let renamed: String = names
+        .iter()
+        .map(|name| format!(" -e s/{name}/{}/", name.replace("Test", "TestAbsent")))
+        .collect();
     listed_by(&renamed, part)
 }
 
@@ -38,8 +42,11 @@ fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
     fs::set_permissions(&suite, fs::Permissions::from_mode(0o755)).expect("it is ours");
     let lab = Lab::new();
     let mut command = lab.command(&["test", part, "--seed", "1"]);
-    let output =
-        command.env("LAB_SUITES", folder.path()).env("RAFT", "mine").output().expect("lab can be started");
+    let output = command
+        .env("LAB_SUITES", folder.path())
+        .env("RAFT", "mine")
+        .output()
+        .expect("lab can be started");
     (output.status.code(), text(&output.stdout))
 }
 
@@ -65,8 +72,10 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
 /// another one that fails.
 #[test]
 fn extra_tests_that_were_not_played_are_named() {
-    let extra = r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
-    let skipped = "  skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n";
+    let extra =
+        r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
+    let skipped =
+        "  skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n";
     contains(&listed_by(extra, "2A").1, &[" pass too\n", skipped]);
     let failing = format!("{extra} -e s/{EXTRA}/TestAbsent2A/");
     contains(&listed_by(&failing, "2A").1, &["beyond the course: 1 of ", skipped]);

@@ -34,7 +34,8 @@ fn hashes(records: &[Value]) -> HashSet<&str> {
 #[cfg(target_os = "linux")]
 #[test]
 fn careless_code_replays() {
-    let records = records(0, &["TestCarelessCode", "--runs", "10", "--seed", "1", "--check-determinism"]);
+    let records =
+        records(0, &["TestCarelessCode", "--runs", "10", "--seed", "1", "--check-determinism"]);
     assert_eq!(records.len(), 10);
     assert_eq!(hashes(&records).len(), 10, "different seeds must differ");
 }
@@ -52,7 +53,8 @@ fn what_no_seed_reaches_is_found() {
 /// interleavings. Method: count distinct traces of thirty seeds.
 #[test]
 fn seeds_differ_even_on_a_reliable_network() {
-    let records = records(0, &["TestBasicAgree2B", "--runs", "30", "--seed", "1", "--check-determinism"]);
+    let records =
+        records(0, &["TestBasicAgree2B", "--runs", "30", "--seed", "1", "--check-determinism"]);
     let distinct = hashes(&records).len();
     assert_eq!(distinct, 30, "traces of 30 seeds");
 }

@@ -18,7 +18,8 @@ fn every_event_of_a_run_of_every_part_is_known() {
         let (lab, name) = (Lab::new(), format!("{}/{}", case.part, case.name));
         let output = lab.run(&["test", &name, "--seed=1", "--trace=run.jsonl"]);
         assert_eq!(output.status.code(), Some(0), "{name}: {}", text(&output.stderr));
-        let trace = Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
+        let trace =
+            Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
         assert!(trace.broken.is_empty() && !trace.events.is_empty(), "{name}: {:?}", trace.broken);
         for event in &trace.events {
             assert_ne!(event.what(), What::Other, "{name}: {:?}", event.fields);
@@ -36,12 +37,17 @@ fn every_event_of_a_run_of_every_part_is_known() {
 fn a_client_appends_its_own_number() {
     for test in ["TestUnreliableOneKey3A", "TestLateAfterSnapshotStrict3B"] {
         let lab = Lab::new();
-        assert_eq!(lab.run(&["test", test, "--seed=1", "--trace=run.jsonl"]).status.code(), Some(0));
-        let trace = Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
+        assert_eq!(
+            lab.run(&["test", test, "--seed=1", "--trace=run.jsonl"]).status.code(),
+            Some(0)
+        );
+        let trace =
+            Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
         let mut appends = 0;
         for event in &trace.events {
             if let What::Calls { client, value, .. } = event.what()
-                && let Some((number, _)) = value.strip_prefix("x ").and_then(|rest| rest.split_once(' '))
+                && let Some((number, _)) =
+                    value.strip_prefix("x ").and_then(|rest| rest.split_once(' '))
             {
                 assert_eq!(client, format!("client {number}"), "{test}");
                 appends += 1;

@@ -11,8 +11,15 @@ fn report(test: &str) -> String {
 #[test]
 fn servers_are_called_by_their_numbers() {
     let report = report("TestFixtureLeader2B");
-    contains(&report, &["no leader within 5s among servers [", "waiting for a leader among servers ["]);
-    let named = report.split("among servers [").nth(1).and_then(|rest| rest.split_once(']')).expect("a list");
+    contains(
+        &report,
+        &["no leader within 5s among servers [", "waiting for a leader among servers ["],
+    );
+    let named = report
+        .split("among servers [")
+        .nth(1)
+        .and_then(|rest| rest.split_once(']'))
+        .expect("a list");
     assert!(named.0.split(", ").all(|number| ["0", "1", "2"].contains(&number)), "{report}");
     assert!(!report.contains("(mod"), "{report}");
 }

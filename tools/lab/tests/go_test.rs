@@ -33,7 +33,10 @@ ok  \t6.824/raft\t#s
 wall # s
 runs: 3 passed, 0 failed
 ";
-    reads(&expect(0, &["test", "TestGOB", "TestBackup2B", "TestCount2B", "--seed=7", "--jobs=3"]), shown);
+    reads(
+        &expect(0, &["test", "TestGOB", "TestBackup2B", "TestCount2B", "--seed=7", "--jobs=3"]),
+        shown,
+    );
 }
 
 #[test]
@@ -66,7 +69,8 @@ fn lines_come_as_the_run_goes_on() {
     let lab = Lab::new();
     let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "30"]);
     let mut child = command.stdout(Stdio::piped()).spawn().expect("lab can be started");
-    let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
+    let mut lines =
+        BufReader::new(child.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
     let title = lines.nth(1);
     child.kill().and_then(|()| child.wait()).expect("it ends");
     assert_eq!((title.as_deref(), lines.next()), (Some("Test (sim): an endless loop ..."), None));

@@ -1,7 +1,7 @@
 //! A soak of a test that hangs ends after the second time, says so, and ends as failures do.
 
-use test_support::{contains, expect};
 use serde_json::Value;
+use test_support::{contains, expect};
 
 /// Goal: a hundred runs of an endless loop take as long as two. Method: a fixture that hangs, and one that fails at once.
 #[test]
@@ -36,9 +36,21 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
 fn programs_get_the_same_report() {
     let text = expect(
         1,
-        &["test", "TestFixtureSpin", "--runs", "5", "--timeout", "1", "--jobs", "1", "--format", "jsonl"],
+        &[
+            "test",
+            "TestFixtureSpin",
+            "--runs",
+            "5",
+            "--timeout",
+            "1",
+            "--jobs",
+            "1",
+            "--format",
+            "jsonl",
+        ],
     );
-    let summary: Value = serde_json::from_str(text.lines().last().unwrap_or_default()).expect("it is JSON");
+    let summary: Value =
+        serde_json::from_str(text.lines().last().unwrap_or_default()).expect("it is JSON");
     assert_eq!(
         (&summary["summary"], &summary["failed"], &summary["left_out"]),
         (&"failed".into(), &2.into(), &3.into())

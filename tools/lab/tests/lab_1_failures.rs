@@ -16,7 +16,9 @@ use test_support::{Lab, contains, text};
 fn build() {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(["build", "--quiet", "--workspace", "--bin", "mrsequential"]);
-    assert!(command.current_dir(env!("CARGO_MANIFEST_DIR")).status().expect("cargo starts").success());
+    assert!(
+        command.current_dir(env!("CARGO_MANIFEST_DIR")).status().expect("cargo starts").success()
+    );
 }
 
 /// Runs the test `wc` with these programs, and returns what it prints.
@@ -24,7 +26,8 @@ fn wc(coordinator: &str, worker: &str) -> String {
     build();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for program in ["mapreduce-suite", "mrsequential"] {
-        fs::copy(test_support::folder().join(program), folder.path().join(program)).expect("it can be copied");
+        fs::copy(test_support::folder().join(program), folder.path().join(program))
+            .expect("it can be copied");
     }
     // Its environment says where the journal is.
     script(&folder.path().join("mrcoordinator"), &format!("now=$(date +%s)\n{coordinator}"));
@@ -50,7 +53,9 @@ const BEGAN: &str = r#"echo '{"at":'$now',"worker":null,"event":{"Began":{"maps"
 fn in_order(text: &str, parts: &[&str]) {
     let mut rest = text;
     for part in parts {
-        let at = rest.find(part).unwrap_or_else(|| panic!("`{part}` is missing, or too early, in:\n{text}"));
+        let at = rest
+            .find(part)
+            .unwrap_or_else(|| panic!("`{part}` is missing, or too early, in:\n{text}"));
         rest = &rest[at..];
     }
 }

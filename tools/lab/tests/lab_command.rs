@@ -16,8 +16,8 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
-use test_support::{Lab, all_end, contains, descendants, eventually, expect, refused, text};
 use serde_json::Value;
+use test_support::{Lab, all_end, contains, descendants, eventually, expect, refused, text};
 
 /// How long anything may take here before it counts as hung, on a machine that is busy with other tests.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -39,13 +39,18 @@ fn figure_2_is_printed_and_written_as_a_page() {
     let lab = Lab::new();
     let output = lab.run(&["test", "--figure2", "TestInitialElection2A", "--seed", "1"]);
     let printed = text(&output.stdout);
-    let count = printed.lines().find(|line| line.contains(" sentences kept, 0 broken, ")).expect("a count");
-    let file = printed.lines().find_map(|line| line.strip_prefix("page: ")).expect("a page is named");
+    let count =
+        printed.lines().find(|line| line.contains(" sentences kept, 0 broken, ")).expect("a count");
+    let file =
+        printed.lines().find_map(|line| line.strip_prefix("page: ")).expect("a page is named");
     let page = fs::read_to_string(file).expect("it is there");
     contains(&page, &[count, "<h2>RequestVote</h2>", "class=\"kept\"", "class=\"unmet\""]);
     assert!(!printed.contains("has failed"), "{printed}");
     let failed = text(&lab.run(&["test", "--figure2", "TestFixtureCheck", "--seed", "1"]).stdout);
-    contains(&failed, &["no request was sent", "does not show: make test-sim TEST=TestFixtureCheck SEED=1"]);
+    contains(
+        &failed,
+        &["no request was sent", "does not show: make test-sim TEST=TestFixtureCheck SEED=1"],
+    );
 }
 
 #[test]
@@ -74,7 +79,12 @@ fn an_installed_lab_finds_the_tests_of_its_workspace() {
     lab.args(["test", "TestCarelessCode", "--seed", "7"]).current_dir(env!("CARGO_MANIFEST_DIR"));
     let target = test_support::folder().parent().expect("programs are in target/debug");
     let output = lab.env("CARGO_TARGET_DIR", target).output().expect("it can be started");
-    assert_eq!(last_line(&text(&output.stdout)), "runs: 1 passed, 0 failed", "{}", text(&output.stderr));
+    assert_eq!(
+        last_line(&text(&output.stdout)),
+        "runs: 1 passed, 0 failed",
+        "{}",
+        text(&output.stderr)
+    );
 }
 
 /// Goal: a `lab` without suites next to it does not replace itself for ever. Method: it is what is built in its workspace.
@@ -96,7 +106,8 @@ fn a_lab_that_was_built_alone_stays_itself() {
 fn a_replay_has_the_variables_of_the_run() {
     let lab = Lab::new();
     let mut command = lab.command(&["test", "TestFixtureCheck", "--seed", "42"]);
-    let output = command.env("RAFT", "my raft").env("DISK", "1").output().expect("lab can be started");
+    let output =
+        command.env("RAFT", "my raft").env("DISK", "1").output().expect("lab can be started");
     let text = String::from_utf8_lossy(&output.stdout);
     contains(&text, &["TEST=TestFixtureCheck SEED=42 RAFT='my raft' DISK=1\n"]);
 }
@@ -151,7 +162,13 @@ fn randomness_that_no_seed_reaches_is_a_fault_of_the_framework() {
     let text = expect(5, &["test", "TestFixtureRace", "--check-determinism", "--seed", "1"]);
     contains(
         &text,
-        &["not deterministic", "first event that differs: line ", "1st run: ", "2nd run: ", "CHECK=1"],
+        &[
+            "not deterministic",
+            "first event that differs: line ",
+            "1st run: ",
+            "2nd run: ",
+            "CHECK=1",
+        ],
     );
 }
 
@@ -213,8 +230,9 @@ fn a_trace_that_cannot_be_written_is_reported_before_anything_runs() {
 fn a_trace_is_json_lines() {
     let lab = Lab::new();
     assert!(lab.run(&["test", "TestCarelessCode", "--trace", "trace.jsonl"]).status.success());
-    let lines =
-        json_lines(&fs::read_to_string(lab.folder.path().join("trace.jsonl")).expect("it was written"));
+    let lines = json_lines(
+        &fs::read_to_string(lab.folder.path().join("trace.jsonl")).expect("it was written"),
+    );
     assert!(lines.len() > 1, "only {} events", lines.len());
 }
 
@@ -232,14 +250,16 @@ fn the_events_of_a_failure_are_kept_and_their_file_is_named() {
 fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
     let lab = Lab::new();
     fs::write(lab.folder.path().join("lab"), "").expect("it can be written");
-    for arguments in [&["test", "TestFixtureCheck"][..], &["test", "TestFixtureCheck", "--check-determinism"]]
+    for arguments in
+        [&["test", "TestFixtureCheck"][..], &["test", "TestFixtureCheck", "--check-determinism"]]
     {
         let output = lab.run(arguments);
         let printed = text(&output.stdout);
         assert_eq!(output.status.code(), Some(1), "{printed}");
         contains(&printed, &["--- FAIL: TestFixtureCheck", "its events could not be kept"]);
         assert!(
-            !printed.contains("NOT DETERMINISTIC") && !printed.contains("fault of the test framework"),
+            !printed.contains("NOT DETERMINISTIC")
+                && !printed.contains("fault of the test framework"),
             "{printed}"
         );
     }
@@ -252,14 +272,24 @@ fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
 
 #[track_caller]
 fn json_lines(text: &str) -> Vec<Value> {
-    let parse = |line: &str| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
+    let parse =
+        |line: &str| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
     text.lines().map(parse).collect()
 }
 
 #[test]
 fn json_has_one_line_per_run_and_a_summary() {
-    let arguments =
-        ["test", "TestCarelessCode", "TestFixtureCheck", "--runs", "2", "--seed", "9", "--format", "jsonl"];
+    let arguments = [
+        "test",
+        "TestCarelessCode",
+        "TestFixtureCheck",
+        "--runs",
+        "2",
+        "--seed",
+        "9",
+        "--format",
+        "jsonl",
+    ];
     let lines = json_lines(&expect(1, &arguments));
     let (summary, runs) = lines.split_last().expect("there is a summary");
     assert_eq!(runs.len(), 4);
@@ -268,17 +298,30 @@ fn json_has_one_line_per_run_and_a_summary() {
         assert_eq!(run["status"], if failed { "failed" } else { "passed" });
         assert_eq!(run["failure"].is_object(), failed);
         assert!(run["seed"].as_u64().is_some_and(|seed| (9..11).contains(&seed)), "{run}");
-        assert!(run["replay"].as_str().is_some_and(|line| line.starts_with("make test-sim TEST=")), "{run}");
+        assert!(
+            run["replay"].as_str().is_some_and(|line| line.starts_with("make test-sim TEST=")),
+            "{run}"
+        );
     }
-    assert_eq!((&summary["passed"], &summary["failed"], &summary["seed"]), (&2.into(), &2.into(), &9.into()));
+    assert_eq!(
+        (&summary["passed"], &summary["failed"], &summary["seed"]),
+        (&2.into(), &2.into(), &9.into())
+    );
 }
 
 #[test]
 fn many_runs_end_in_a_table() {
-    let text = expect(1, &["test", "TestFixtureCheck", "TestCarelessCode", "--runs", "12", "--seed", "100"]);
+    let text = expect(
+        1,
+        &["test", "TestFixtureCheck", "TestCarelessCode", "--runs", "12", "--seed", "100"],
+    );
     contains(&text, &["test ", "failing seeds", "100 101 102 103 104 … and 7 more"]);
     contains(&text, &["\n12 of 24 failed: failure rate below 69 % with 95 % confidence\n"]);
-    assert_eq!(text.matches("\n    replay: ").count(), 10, "the first ten failures are printed in full");
+    assert_eq!(
+        text.matches("\n    replay: ").count(),
+        10,
+        "the first ten failures are printed in full"
+    );
     assert_eq!(text.matches("\n--- FAIL: ").count(), 12);
     contains(&text, &["the smallest cause of the first failure, SEED=100:\n"]);
     assert_eq!(last_line(&text), "runs: 12 passed, 12 failed");
@@ -290,7 +333,16 @@ fn seeds_come_from_the_system_unless_given() {
     assert_ne!(seed(), seed());
     let last = expect(
         0,
-        &["test", "TestCarelessCode", "--runs", "2", "--seed", &u64::MAX.to_string(), "--format", "jsonl"],
+        &[
+            "test",
+            "TestCarelessCode",
+            "--runs",
+            "2",
+            "--seed",
+            &u64::MAX.to_string(),
+            "--format",
+            "jsonl",
+        ],
     );
     contains(&last, &["\"seed\":18446744073709551615,", "\"seed\":0,"]);
 }
@@ -348,8 +400,10 @@ fn send(signal: Signal, process: u32) {
 fn ctrl_c_ends_the_runs_and_shows_the_table() {
     for (signal, code) in [(Signal::SIGINT, 130), (Signal::SIGTERM, 143)] {
         let lab = Lab::new();
-        let arguments = ["test", "TestCarelessCode", "TestFixtureSpin", "--jobs", "2", "--timeout", "600"];
-        let child = lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
+        let arguments =
+            ["test", "TestCarelessCode", "TestFixtureSpin", "--jobs", "2", "--timeout", "600"];
+        let child =
+            lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
         let process = child.id();
         // The quick run is over when the endless one is alone for a while.
         eventually("the endless run is alone", || (descendants(process).len() == 1).then_some(()));
@@ -359,7 +413,10 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
         let output = child.wait_with_output().expect("it ends");
         assert_eq!(output.status.code(), Some(code));
         let text = text(&output.stdout);
-        contains(&text, &["--- PASS: TestCarelessCode ", "failing seeds", "interrupted: 1 of 2 runs done"]);
+        contains(
+            &text,
+            &["--- PASS: TestCarelessCode ", "failing seeds", "interrupted: 1 of 2 runs done"],
+        );
         assert_eq!(last_line(&text), "runs: 1 passed, 0 failed");
         all_end(&runs);
     }
@@ -383,9 +440,11 @@ fn runs_end_even_if_lab_is_killed() {
 fn what_was_written_before_a_kill_is_valid() {
     let lab = Lab::new();
     let arguments = ["test", "TestCarelessCode", "--runs", "100000", "--format", "jsonl"];
-    let mut child = lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
+    let mut child =
+        lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
     let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
-    let first: Vec<String> = lines.by_ref().take(5).map(|line| line.expect("it can be read")).collect();
+    let first: Vec<String> =
+        lines.by_ref().take(5).map(|line| line.expect("it can be read")).collect();
     send(Signal::SIGKILL, child.id());
     child.wait().expect("it ends");
     let rest: Vec<String> = lines.map_while(Result::ok).collect();

@@ -36,9 +36,13 @@ fn machine(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
 
 /// The line about `what`, and the command that fixes it, which may be empty.
 fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
-    let mut lines = text.lines().skip_while(|line| line.get(10..).is_none_or(|rest| !rest.starts_with(what)));
+    let mut lines =
+        text.lines().skip_while(|line| line.get(10..).is_none_or(|rest| !rest.starts_with(what)));
     let line = lines.next().unwrap_or_else(|| panic!("no line about {what}:\n{text}"));
-    (line, lines.next().and_then(|next| next.trim_start().strip_prefix("fix: ")).unwrap_or_default())
+    (
+        line,
+        lines.next().and_then(|next| next.trim_start().strip_prefix("fix: ")).unwrap_or_default(),
+    )
 }
 
 #[track_caller]
@@ -84,7 +88,8 @@ fn an_empty_machine_lacks_everything() {
 
 #[test]
 fn the_package_manager_of_the_machine_fixes_it() {
-    for (manager, fix) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")] {
+    for (manager, fix) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")]
+    {
         let output = examine(&[(manager, "1.0")]);
         expect_line(&text(&output.stdout), "missing", "cc", fix);
     }
@@ -92,8 +97,12 @@ fn the_package_manager_of_the_machine_fixes_it() {
 
 #[test]
 fn versions_that_are_too_old_or_of_another_kind_are_missing() {
-    let present =
-        [("rustc", "rustc 1.60.0 (old)"), ("make", "bmake 2024"), ("cc", "cc 1"), ("cargo", "cargo 1")];
+    let present = [
+        ("rustc", "rustc 1.60.0 (old)"),
+        ("make", "bmake 2024"),
+        ("cc", "cc 1"),
+        ("cargo", "cargo 1"),
+    ];
     let output = examine(&present);
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
@@ -108,8 +117,12 @@ fn versions_that_are_too_old_or_of_another_kind_are_missing() {
 #[test]
 fn what_only_some_need_does_not_keep_anybody_from_beginning() {
     // As text, this version would come before the one that is needed.
-    let all =
-        [("rustc", "rustc 1.100.0-nightly"), ("make", "GNU Make 4.4"), ("cc", "cc 1"), ("cargo", "cargo 1")];
+    let all = [
+        ("rustc", "rustc 1.100.0-nightly"),
+        ("make", "GNU Make 4.4"),
+        ("cc", "cc 1"),
+        ("cargo", "cargo 1"),
+    ];
     let output = examine(&all);
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{text}");
@@ -153,5 +166,8 @@ fn program(name: &str) -> Option<PathBuf> {
 #[test]
 fn it_takes_no_arguments() {
     contains(&refused(2, &["doctor", "2A"]), &["Usage: lab doctor"]);
-    contains(&expect(0, &["doctor", "--help"]), &["Exit codes: 0 ready to begin, 1 something is missing"]);
+    contains(
+        &expect(0, &["doctor", "--help"]),
+        &["Exit codes: 0 ready to begin, 1 something is missing"],
+    );
 }

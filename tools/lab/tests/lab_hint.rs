@@ -8,12 +8,24 @@ use test_support::{Lab, contains, expect, refused, text};
 #[test]
 fn hints_come_level_by_level() {
     let first = expect(0, &["hint", "TestGOB"]);
-    contains(&first, &["labgob TestGOB", "1. what it checks", "next: make hint TEST=TestGOB LEVEL=2"]);
+    contains(
+        &first,
+        &["labgob TestGOB", "1. what it checks", "next: make hint TEST=TestGOB LEVEL=2"],
+    );
     assert!(!first.contains("2. what"), "one level at a time:\n{first}");
-    contains(&expect(0, &["hint", "labgob", "--level", "all"]), &["TestCapital", "3. where it says so"]);
+    contains(
+        &expect(0, &["hint", "labgob", "--level", "all"]),
+        &["TestCapital", "3. where it says so"],
+    );
     // The whole course, whatever is in this build, and names that are there twice.
-    contains(&expect(0, &["hint", "4A/TestBasic", "--level", "3"]), &["4A TestBasic", "Lab 4 page"]);
-    contains(&expect(0, &["hint", "labrpc/TestBasic"]), &["next: make hint TEST=labrpc/TestBasic LEVEL=2"]);
+    contains(
+        &expect(0, &["hint", "4A/TestBasic", "--level", "3"]),
+        &["4A TestBasic", "Lab 4 page"],
+    );
+    contains(
+        &expect(0, &["hint", "labrpc/TestBasic"]),
+        &["next: make hint TEST=labrpc/TestBasic LEVEL=2"],
+    );
 }
 
 #[test]
@@ -29,12 +41,17 @@ fn a_hint_that_is_not_there_is_refused() {
 fn a_test_of_ours_prints_its_goal() {
     let lab = Lab::new();
     let mut command = lab.command(&["hint", "TestHealedGetStrict3A"]);
-    let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
+    let output =
+        command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
     let printed = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{printed}");
     contains(
         &printed,
-        &["3A TestHealedGetStrict3A (ours", "Goal: an operation that was stuck", "fn healed_get_3a"],
+        &[
+            "3A TestHealedGetStrict3A (ours",
+            "Goal: an operation that was stuck",
+            "fn healed_get_3a",
+        ],
     );
 }
 
@@ -52,7 +69,10 @@ fn every_official_test_has_its_hint_and_every_hint_its_test() {
         assert_eq!(hinted, of_part.map(|case| format!("{part} {}", case.name)).collect::<Vec<_>>());
     }
     for case in official {
-        contains(&expect(0, &["hint", case.function_name()]), &[&format!("{} {}\n", case.part, case.name)]);
+        contains(
+            &expect(0, &["hint", case.function_name()]),
+            &[&format!("{} {}\n", case.part, case.name)],
+        );
     }
 }
 
@@ -62,17 +82,22 @@ fn every_test_of_ours_says_its_goal() {
     let hint = |pattern: &str| {
         let mut command = Lab::new().command(&["hint", pattern]);
         // Their goals are read from the sources.
-        let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
+        let output =
+            command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
         (output.status.code(), text(&output.stdout))
     };
-    for case in
-        test_support::cases().iter().filter(|case| matches!(case.kind, Kind::Threaded | Kind::Extra | Kind::Scenario))
+    for case in test_support::cases()
+        .iter()
+        .filter(|case| matches!(case.kind, Kind::Threaded | Kind::Extra | Kind::Scenario))
     {
         let (code, printed) = hint(case.name);
         assert_eq!(code, Some(0), "{} has no goal", case.name);
         contains(
             &printed,
-            &[&format!("{} {} (ours, not the course's: it has only this hint)", case.part, case.name)],
+            &[&format!(
+                "{} {} (ours, not the course's: it has only this hint)",
+                case.part, case.name
+            )],
         );
         assert!(printed.len() > 120, "{}: {printed}", case.name);
     }

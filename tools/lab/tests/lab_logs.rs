@@ -17,7 +17,12 @@ fn trace(folder: &Path, name: &str, lines: &[&str]) -> String {
 
 fn logs(arguments: &[&str]) -> Output {
     let lab = test_support::lab();
-    Command::new(lab).arg("logs").args(arguments).env("NO_COLOR", "1").output().expect("lab can be run")
+    Command::new(lab)
+        .arg("logs")
+        .args(arguments)
+        .env("NO_COLOR", "1")
+        .output()
+        .expect("lab can be run")
 }
 
 fn stdout(output: &Output) -> String {
@@ -74,12 +79,19 @@ fn a_trace_is_read_however_it_is_saved() {
     for (form, bytes) in test_support::saved(&format!("{HEADER}\n{elected}\n")) {
         fs::write(&path, bytes).expect("a file can be written");
         let shown = logs(&[&path.display().to_string()]);
-        assert!(stdout(&shown).contains("elected") && stderr(&shown).is_empty(), "{form}: {shown:?}");
+        assert!(
+            stdout(&shown).contains("elected") && stderr(&shown).is_empty(),
+            "{form}: {shown:?}"
+        );
     }
-    let cut = [HEADER.as_bytes(), b"\n", elected.as_bytes(), b"\n{\"t\":6,\"value\":\"caf\xC3"].concat();
+    let cut =
+        [HEADER.as_bytes(), b"\n", elected.as_bytes(), b"\n{\"t\":6,\"value\":\"caf\xC3"].concat();
     fs::write(&path, cut).expect("a file can be written");
     let shown = logs(&[&path.display().to_string()]);
-    assert!(stdout(&shown).contains("elected") && stderr(&shown).contains(":3: not an event"), "{shown:?}");
+    assert!(
+        stdout(&shown).contains("elected") && stderr(&shown).contains(":3: not an event"),
+        "{shown:?}"
+    );
 }
 
 #[test]
@@ -104,7 +116,8 @@ fn the_first_wrong_event_is_found_and_named() {
         ),
     ];
     for (events, wanted) in cases {
-        let lines: Vec<&str> = [HEADER].into_iter().chain(events.iter().map(String::as_str)).collect();
+        let lines: Vec<&str> =
+            [HEADER].into_iter().chain(events.iter().map(String::as_str)).collect();
         let output = logs(&[&trace(folder.path(), "bad.jsonl", &lines), "--first-bad"]);
         assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
         let text = stdout(&output);
@@ -119,7 +132,8 @@ fn what_the_referee_has_seen_is_marked_where_it_happened() {
     let events = [(1000, 1), (1000, 2), (9000, 1)]
         .map(|(t, server)| event(t, server, 1, "TIMER", "election timeout", ""));
     let failure = r#"{"t":5000000,"topic":"TEST","event":"failure","why":"server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s\nthen: no leader"}"#;
-    let file = trace(folder.path(), "bad.jsonl", &[HEADER, &events[0], &events[1], &events[2], failure]);
+    let file =
+        trace(folder.path(), "bad.jsonl", &[HEADER, &events[0], &events[1], &events[2], failure]);
     let text = stdout(&logs(&[&file, "--first-bad"]));
     assert!(
         text.contains(">>> server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s (line 2)"),
@@ -172,12 +186,18 @@ fn what_cannot_be_shown_is_explained() {
 fn a_failed_check_is_found_in_its_trace() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
-    let lab = |arguments: &[&str]| Command::new(test_support::lab()).args(arguments).output().expect("lab can be run");
+    let lab = |arguments: &[&str]| {
+        Command::new(test_support::lab()).args(arguments).output().expect("lab can be run")
+    };
     let run = lab(&["test", "TestFixtureCheck", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(1), "{}", stdout(&run));
     let found = logs(&["--first-bad", &file]);
     assert_eq!(found.status.code(), Some(1), "{}", stdout(&found));
-    assert!(stdout(&found).contains(">>> here the test noticed: one is not two"), "{}", stdout(&found));
+    assert!(
+        stdout(&found).contains(">>> here the test noticed: one is not two"),
+        "{}",
+        stdout(&found)
+    );
     assert_eq!(lab(&["view", &file]).status.code(), Some(0));
     let page = fs::read_to_string(folder.path().join("trace.html")).expect("the page is there");
     assert!(page.contains("FAILURE: one is not two") && !page.contains("\"failure\":null"));
@@ -188,8 +208,9 @@ fn a_failed_check_is_found_in_its_trace() {
 fn twelve_servers_are_not_too_many_for_a_finding() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
-    let run =
-        Command::new(test_support::lab()).args(["test", "TestStaticShards", "--seed", "1", "--trace", &file]).output();
+    let run = Command::new(test_support::lab())
+        .args(["test", "TestStaticShards", "--seed", "1", "--trace", &file])
+        .output();
     assert!(run.expect("lab can be run").status.success());
     let found = logs(&["--first-bad", &file]);
     assert_eq!(found.status.code(), Some(0), "{}", stderr(&found));
@@ -203,7 +224,9 @@ fn twelve_servers_are_not_too_many_for_a_finding() {
 fn a_refused_vote_says_why() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
-    let lab = |arguments: &[&str]| Command::new(test_support::lab()).args(arguments).output().expect("lab can be run");
+    let lab = |arguments: &[&str]| {
+        Command::new(test_support::lab()).args(arguments).output().expect("lab can be run")
+    };
     let run = lab(&["test", "TestBackup2B", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
     let votes = stdout(&logs(&[&file, "--topic", "vote", "--list"]));
@@ -230,7 +253,10 @@ fn a_leader_that_steps_down_says_why() {
     let leaders = stdout(&lab.run(&["logs", "run.jsonl", "--topic=leader", "--list"]));
     let why = "its term 1 is older than 2";
     assert!(leaders.contains(&format!("0: LEADER T2 steps down why={why}\n")), "{leaders}");
-    assert!(leaders.matches("steps down").count() < leaders.matches("elected").count(), "{leaders}");
+    assert!(
+        leaders.matches("steps down").count() < leaders.matches("elected").count(),
+        "{leaders}"
+    );
     assert_eq!(lab.run(&["view", "run.jsonl"]).status.code(), Some(0));
     let page = fs::read_to_string(lab.folder.path().join("run.html")).expect("the page is there");
     assert!(page.contains(&format!("steps down: {why}")), "the page says so too");
@@ -240,7 +266,9 @@ fn a_leader_that_steps_down_says_why() {
 #[test]
 fn a_key_a_shard_and_a_client_have_their_histories() {
     let lab = test_support::Lab::new();
-    assert!(lab.run(&["test", "4B/TestJoinLeave", "--seed=1", "--trace=run.jsonl"]).status.success());
+    assert!(
+        lab.run(&["test", "4B/TestJoinLeave", "--seed=1", "--trace=run.jsonl"]).status.success()
+    );
     let history = |option: &str| stdout(&lab.run(&["logs", "run.jsonl", option]));
     let key = history("--key=0");
     let lines = [
@@ -254,7 +282,10 @@ fn a_key_a_shard_and_a_client_have_their_histories() {
     ];
     test_support::contains(&key, &lines);
     assert!(lines.map(|line| key.find(line)).is_sorted(), "{key}");
-    test_support::contains(&history("--shard=8"), &["is answered by server-100-", "is answered by server-101-"]);
+    test_support::contains(
+        &history("--shard=8"),
+        &["is answered by server-100-", "is answered by server-101-"],
+    );
     test_support::contains(&history("--client=0"), &["), its call 1\n", "), its call 2\n"]);
     for unknown in ["--key=80", "--client=9"] {
         assert_eq!(lab.run(&["logs", "run.jsonl", unknown]).status.code(), Some(2), "{unknown}");

@@ -82,7 +82,11 @@ fn what_cannot_be_played_is_refused() {
         assert!(complaint.contains(words), "{arguments:?}: {complaint}");
     };
     refused(4, &["two-leader"], "did you mean: two-leaders?");
-    refused(4, &["TestBasicAgree2B"], "`TestBasicAgree2B`\n  scenarios in this build: crash-after-commit");
+    refused(
+        4,
+        &["TestBasicAgree2B"],
+        "`TestBasicAgree2B`\n  scenarios in this build: crash-after-commit",
+    );
     refused(2, &["two-leaders", "--seed", "x"], "--seed");
     fs::write(folder.path().join("file"), "").expect("it can be written");
     refused(2, &["two-leaders", "--out", "file/x"], "cannot write the trace to file/x.jsonl");

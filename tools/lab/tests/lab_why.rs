@@ -7,7 +7,8 @@ use test_support::{contains, expect, refused};
 const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestMine2B","seed":7,"clock":"virtual"}"#;
 
 /// A leader's first entry, and what it says when that is committed.
-const FIRST: &str = "Term=1 PrevLogIndex=0 PrevLogTerm=0 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0";
+const FIRST: &str =
+    "Term=1 PrevLogIndex=0 PrevLogTerm=0 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0";
 const AGAIN: &str = "Term=1 PrevLogIndex=1 PrevLogTerm=1 Entries[] LeaderCommit=1";
 
 /// A run of three servers, written by hand: times are milliseconds.
@@ -19,20 +20,29 @@ struct Run {
 impl Run {
     fn new() -> Self {
         let mut run = Run { lines: vec![HEADER.to_owned()], calls: 0 };
-        (0..3).for_each(|server| run.event(0, "CRASH", "start", &format!(r#""server":"{server}""#)));
+        (0..3)
+            .for_each(|server| run.event(0, "CRASH", "start", &format!(r#""server":"{server}""#)));
         run
     }
 
     fn event(&mut self, ms: u64, topic: &str, event: &str, more: &str) {
-        self.lines.push(format!(r#"{{"t":{},"topic":"{topic}","event":"{event}",{more}}}"#, ms * 1000));
+        self.lines
+            .push(format!(r#"{{"t":{},"topic":"{topic}","event":"{event}",{more}}}"#, ms * 1000));
     }
 
     /// A request, which arrives one millisecond later; its answer needs one more. Nothing comes back if `reply` is empty.
-    fn exchange(&mut self, ms: u64, [from, to]: [u64; 2], [method, request]: [&str; 2], reply: &str) {
+    fn exchange(
+        &mut self,
+        ms: u64,
+        [from, to]: [u64; 2],
+        [method, request]: [&str; 2],
+        reply: &str,
+    ) {
         self.calls += 1;
         let call = format!(r#""call":{}"#, self.calls);
-        let sent =
-            format!(r#"{call},"from":"{from}","to":"{to}","bytes":9,"method":"{method}","says":"{request}""#);
+        let sent = format!(
+            r#"{call},"from":"{from}","to":"{to}","bytes":9,"method":"{method}","says":"{request}""#
+        );
         self.event(ms, "NET", "send", &sent);
         if !reply.is_empty() {
             self.event(ms + 1, "NET", "deliver", &call);
@@ -43,7 +53,8 @@ impl Run {
 
     /// Names are not those of the reference, and no server says anything of itself.
     fn vote(&mut self, ms: u64, between: [u64; 2], term: u64, last: (u64, u64), reply: &str) {
-        let request = format!("term={term} candidate=9 lastLogIndex={} lastLogTerm={}", last.0, last.1);
+        let request =
+            format!("term={term} candidate=9 lastLogIndex={} lastLogTerm={}", last.0, last.1);
         self.exchange(ms, between, ["Peer.ask", &request], reply);
     }
 
@@ -95,7 +106,9 @@ fn a_refusal_has_its_reason() {
     let answer = run.answer(300);
     assert!(answer.contains("server 0 refused at 0.201 s: it had voted for server 1 in term 5 at 0.101 s (RequestVote 2; §5.2)\n"), "{answer}");
     assert!(
-        answer.contains("server 1 refused at 0.201 s: it was in term 6 already (RequestVote 1; §5.1)\n"),
+        answer.contains(
+            "server 1 refused at 0.201 s: it was in term 6 already (RequestVote 1; §5.1)\n"
+        ),
         "{answer}"
     );
 }
@@ -122,7 +135,8 @@ fn a_solution_with_other_names_is_not_explained() {
     run.exchange(200, [2, 1], ["Peer.canvass", "term=1 tip=0"], "term=1 yes=false");
     let answer = run.answer(300);
     assert!(
-        answer.starts_with("the rules of Figure 2 were not checked. ") && answer.contains(" canvass. "),
+        answer.starts_with("the rules of Figure 2 were not checked. ")
+            && answer.contains(" canvass. "),
         "{answer}"
     );
 }
@@ -155,7 +169,8 @@ fn who_does_not_stand_is_said_to_follow_or_to_be_down() {
         run.append(100, [0, 2], 1, (0, 0));
         run
     };
-    let follows = "it follows server 0, heard from last at 0.101 s; it has never stood for election\n";
+    let follows =
+        "it follows server 0, heard from last at 0.101 s; it has never stood for election\n";
     assert_eq!(follower().answer(300), format!("server 2 is not the leader at 0.300 s: {follows}"));
     let mut run = follower();
     run.event(150, "NET", "disconnect", r#""server":"2""#);
@@ -203,10 +218,9 @@ fn an_entry_lacks_a_majority_or_a_leader() {
          server 0 was cut off from 0.105 s on\n  \
          server 1 has not answered that it accepts it\n"
     );
-    assert!(
-        why(leader(&[1]), "1")
-            .ends_with("  that is a majority, and server 2 has not said since then that it is committed\n")
-    );
+    assert!(why(leader(&[1]), "1").ends_with(
+        "  that is a majority, and server 2 has not said since then that it is committed\n"
+    ));
     assert!(why(leader(&[1]), "2").ends_with("  server 2 has sent no entry 2\n"));
     let mut both = leader(&[1]);
     both.exchange(150, [2, 1], ["Peer.append", AGAIN], "Term=1 Success=true");
@@ -234,7 +248,10 @@ fn a_run_of_refusals_is_a_reason() {
     let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: the previous index has gone from 9 to 7, at most one entry a refusal (§5.3)\n";
     contains(&why(refused([2, 1], &[9, 8, 7])), &[&format!("  server 1 {slow}")]);
     contains(&why(refused([1, 2], &[9, 8, 7])), &[&format!("  server 2 {slow}")]);
-    contains(&why(refused([2, 1], &[9, 9])), &["the previous index stays 9: the leader does not go back"]);
+    contains(
+        &why(refused([2, 1], &[9, 9])),
+        &["the previous index stays 9: the leader does not go back"],
+    );
     contains(&why(refused([2, 1], &[9, 3])), &["the previous index has gone from 9 to 3\n"]);
     let mut over = refused([2, 1], &[9, 8, 7]);
     over.append(600, [2, 1], 2, (6, 1));

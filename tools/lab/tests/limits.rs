@@ -23,10 +23,15 @@ fn a_storm_of_messages_names_its_sender_and_its_request() {
     let printed = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{printed}");
     let whose = "20000 requests within one millisecond, 90 % of them string of server 2";
-    contains(&printed, &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"]);
+    contains(
+        &printed,
+        &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"],
+    );
     // It depends on the seed alone, so its events are kept, and show the same.
-    let file =
-        printed.lines().find_map(|line| line.trim().strip_prefix("events: ")).expect("its events are kept");
+    let file = printed
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("events: "))
+        .expect("its events are kept");
     let found = text(&lab.run(&["logs", file, "--first-bad"]).stdout);
     contains(&found, &["here the test noticed: a storm of messages", whose]);
     let twice = expect(1, &["test", "TestFixtureStorm", "--seed", "1", "--check-determinism"]);
@@ -53,7 +58,8 @@ fn without_proc_what_blocks_is_found_all_the_same() {
     let real = suite.with_extension("real");
     fs::rename(&suite, &real).expect("it is ours");
     let start = "mount -t tmpfs tmpfs /proc && exec \"$0\" \"$@\"";
-    let script = format!("#!/bin/sh\nexec unshare --mount sh -c '{start}' '{}' \"$@\"\n", real.display());
+    let script =
+        format!("#!/bin/sh\nexec unshare --mount sh -c '{start}' '{}' \"$@\"\n", real.display());
     fs::write(&suite, script).expect("it is ours");
     fs::set_permissions(&suite, Permissions::from_mode(0o755)).expect("it is ours");
     if !geteuid().is_root() {
@@ -92,7 +98,11 @@ fn the_test_of_speed_counts_work_on_the_virtual_clock() {
     let printed = expect(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
     contains(
         &printed,
-        &["Operations completed too slowly: after 20, 1", "ms/op > 33.333333ms/op", "kind: too slow"],
+        &[
+            "Operations completed too slowly: after 20, 1",
+            "ms/op > 33.333333ms/op",
+            "kind: too slow",
+        ],
     );
 }
 
@@ -115,7 +125,8 @@ impl Below {
         let lab = Lab::new();
         let folder = lab.folder.path();
         for name in ["lab", "ground-suite"] {
-            fs::copy(test_support::folder().join(name), folder.join(name)).expect("programs can be copied");
+            fs::copy(test_support::folder().join(name), folder.join(name))
+                .expect("programs can be copied");
         }
         fs::set_permissions(folder, Permissions::from_mode(0o777)).expect("it is ours");
         let program = folder.join("lab");
@@ -135,7 +146,8 @@ impl Below {
     fn sweep(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
         let mut blamed = 0;
         for limit in limits {
-            let output = self.run(limit, &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
+            let output =
+                self.run(limit, &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
             let printed = text(&output.stdout) + &text(&output.stderr);
             match output.status.code() {
                 Some(0) => {}
@@ -169,8 +181,9 @@ fn too_few_processes_are_the_machines_fault() {
     } else {
         "exec".to_owned()
     };
-    let limit =
-        |count| format!("ulimit -u {count}; set -- bash -c 'exec \"$@\"' bash \"$@\"; {other} \"$@\"");
+    let limit = |count| {
+        format!("ulimit -u {count}; set -- bash -c 'exec \"$@\"' bash \"$@\"; {other} \"$@\"")
+    };
     let limits: Vec<String> = (1..12).map(limit).collect();
     Below::new().sweep(
         &limits,
@@ -182,8 +195,8 @@ fn too_few_processes_are_the_machines_fault() {
 #[test]
 fn too_little_memory_is_the_machines_fault() {
     let below = Below::new();
-    let output =
-        below.run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
+    let output = below
+        .run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
     let printed = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
     contains(&printed, &["the machine lacks memory: "]);
@@ -196,7 +209,8 @@ impl Room {
     fn new(bytes: u64) -> Option<Self> {
         let name = format!("lab-limits-{}", std::process::id());
         // The second and the first version of control groups.
-        let groups = [("/sys/fs/cgroup", "memory.max"), ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")];
+        let groups =
+            [("/sys/fs/cgroup", "memory.max"), ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")];
         groups.into_iter().find_map(|(root, limit)| {
             let room = Self(PathBuf::from(root).join(&name));
             fs::create_dir(&room.0).ok()?;
@@ -239,5 +253,8 @@ fn too_little_room_for_files_is_the_machines_fault() {
     let output = command.env("TMPDIR", lab.folder.path()).output().expect("there is a bash");
     let printed = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
-    contains(&printed, &["the machine lacks room on the disk: ", "kind: fault of the machine", "fix: "]);
+    contains(
+        &printed,
+        &["the machine lacks room on the disk: ", "kind: fault of the machine", "fix: "],
+    );
 }

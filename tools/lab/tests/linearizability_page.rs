@@ -13,7 +13,8 @@ use linearizability::{
 const BUDGET: &str = "--virtual-time-budget=3000";
 
 /// Markup that would show up as an error or as an element if any text were taken for markup.
-const HOSTILE: &str = "</script><script>throw 1</script><img id='broken-out' src=x onerror='throw 2'><!--";
+const HOSTILE: &str =
+    "</script><script>throw 1</script><img id='broken-out' src=x onerror='throw 2'><!--";
 
 fn kv(client: usize, op: Op, text: &str, call: u64, ret: u64) -> Operation<Input, String> {
     let (value, output) = if op == Op::Get { ("", text) } else { (text, "") };
@@ -42,7 +43,12 @@ fn write_page(path: &Path, history: &[Operation<Input, String>], expected: Verdi
     assert_eq!(report.verdict, expected, "{report:?}");
     let annotations = [
         Annotation { at: 3, until: Some(8), text: HOSTILE.into(), kind: AnnotationKind::Partition },
-        Annotation { at: 5, until: None, text: "server 2 leads".into(), kind: AnnotationKind::Leader },
+        Annotation {
+            at: 5,
+            until: None,
+            text: "server 2 leads".into(),
+            kind: AnnotationKind::Leader,
+        },
     ];
     write_html(path, &KvModel, history, &report, &annotations, &Caption::titled(HOSTILE))
         .expect("a page in a temporary directory");
@@ -115,8 +121,13 @@ fn the_page_answers_its_reader() {
     assert_loaded_without_errors(&dom, &log);
     let body = &dom[dom.find("<body").expect("a body")..];
     let body = &body[..body.find("<header").expect("a header")];
-    assert!(body.contains("no order explains this answer") && body.contains("client 2, key k"), "{body}");
-    for shown in ["data-zoomed=\"true\"", "data-fitted=\"true\"", "data-all=\"true\"", "data-back=\"true\""] {
+    assert!(
+        body.contains("no order explains this answer") && body.contains("client 2, key k"),
+        "{body}"
+    );
+    for shown in
+        ["data-zoomed=\"true\"", "data-fitted=\"true\"", "data-all=\"true\"", "data-back=\"true\""]
+    {
         assert!(body.contains(shown), "{shown}: {body}");
     }
 }
@@ -125,11 +136,15 @@ fn the_page_answers_its_reader() {
 #[test]
 fn large_histories_load() {
     let shape = Shape { operations: 5_000, keys: 5, seed: 3, ..Shape::default() };
-    for (history, verdict) in [(linearizable(&shape), Verdict::Ok), (illegal(&shape), Verdict::Illegal)] {
+    for (history, verdict) in
+        [(linearizable(&shape), Verdict::Ok), (illegal(&shape), Verdict::Illegal)]
+    {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let page = directory.path().join("large.html");
         write_page(&page, &history, verdict);
-        let Some((dom, log)) = test_support::load(&page, directory.path(), &[BUDGET]) else { return };
+        let Some((dom, log)) = test_support::load(&page, directory.path(), &[BUDGET]) else {
+            return;
+        };
         assert_loaded_without_errors(&dom, &log);
         assert_eq!(dom.contains("id=\"first-bad\""), verdict == Verdict::Illegal);
     }

@@ -28,7 +28,8 @@ const fits = () => document.documentElement.scrollWidth <= window.innerWidth
 fn read(page: &Path, fragment: &str, script: &str, options: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let copy = page.with_extension("read.html");
-    let whole = fs::read_to_string(page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
+    let whole =
+        fs::read_to_string(page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
     let end = format!("<script>{READER}{script}</script></body>");
     fs::write(&copy, whole.replace("</body>", &end)).expect("a temporary directory");
     let address = PathBuf::from(format!("{}{fragment}", copy.display()));
@@ -84,13 +85,19 @@ fn history_and_view_lead_to_each_other() {
         &body,
         &["data-run=\"TestFixtureStale3A (3A) · seed 1 · virtual clock\"", "data-suspect=\"true\""],
     );
-    contains(&body, &["data-replay=\"make test-3A TEST=3A/TestFixtureStale3A SEED=1\"", "put('k', 'newer')"]);
+    contains(
+        &body,
+        &["data-replay=\"make test-3A TEST=3A/TestFixtureStale3A SEED=1\"", "put('k', 'newer')"],
+    );
     expect(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
     // The seconds are those of the trace.
     let called = attribute(&body, "called");
     let shown = logs(&lab, &trace, &["--list", "--topic=TEST"]);
     contains(&shown, &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"]);
-    contains(&body, &[&format!("from {:.3} s to ", called.parse::<f64>().expect("microseconds") / 1e6)]);
+    contains(
+        &body,
+        &[&format!("from {:.3} s to ", called.parse::<f64>().expect("microseconds") / 1e6)],
+    );
     // A reader who follows the link gets to a view, which exists, at this moment.
     let link = attribute(&body, "link");
     let (name, fragment) = link.split_at(link.find('#').expect("a moment"));
@@ -103,22 +110,29 @@ fn history_and_view_lead_to_each_other() {
         note('suspect', element('what').textContent);";
     let fragment = fragment.replace("&amp;", "&");
     let Some(body) = read(&trace.with_file_name(name), &fragment, script, &[]) else { return };
-    let moment: f64 = fragment["#t=".len()..].split('&').next().expect("a number").parse().expect("seconds");
+    let moment: f64 =
+        fragment["#t=".len()..].split('&').next().expect("a number").parse().expect("seconds");
     contains(
         &body,
-        &[&format!("data-moment=\"At {moment:.3} s\""), "fits into no order: client 1, get('k') -&gt; 'old'"],
+        &[
+            &format!("data-moment=\"At {moment:.3} s\""),
+            "fits into no order: client 1, get('k') -&gt; 'old'",
+        ],
     );
     let back = attribute(&body, "back");
     assert_eq!(back, format!("3A-TestFixtureStale3A-1-history.html#t={moment:.6}"));
     let script = "note('cursor', moment(view.cursor));";
-    let Some(body) = read(&history, &back[back.find('#').expect("a moment")..], script, &[]) else { return };
+    let Some(body) = read(&history, &back[back.find('#').expect("a moment")..], script, &[]) else {
+        return;
+    };
     let cursor: f64 = attribute(&body, "cursor").trim_end_matches(" s").parse().expect("seconds");
     assert!((cursor - moment).abs() < 0.01, "{cursor} is not {moment}");
 }
 
 fn attribute(body: &str, name: &str) -> String {
     let begin = format!("data-{name}=\"");
-    let at = body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
+    let at =
+        body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
     body[at..at + body[at..].find('"').expect("an end")].to_owned()
 }
 
@@ -173,13 +187,20 @@ fn two_minutes_of_failing_elections_are_a_few_lines() {
         press('s');
         note('suspect', view.selected === data.failure);
         note('fits', fits());";
-    let Some(body) = read(&view(&lab, &trace), "", script, &["--window-size=1000,900"]) else { return };
+    let Some(body) = read(&view(&lab, &trace), "", script, &["--window-size=1000,900"]) else {
+        return;
+    };
     for shown in ["fold", "further", "missing", "suspect", "fits"] {
         contains(&body, &[&format!("data-{shown}=\"true\"")]);
     }
     contains(
         &body,
-        &["data-servers=\"0 1 2 3 4 -\"", "data-server=\"4\"", "data-stays=\"4\"", "data-focus=\"search\""],
+        &[
+            "data-servers=\"0 1 2 3 4 -\"",
+            "data-server=\"4\"",
+            "data-stays=\"4\"",
+            "data-focus=\"search\"",
+        ],
     );
     contains(&body, &["data-found=\"votes for 1\"", "data-line=\"7\""]);
     let visible: u64 = attribute(&body, "visible").parse().expect("a number");
@@ -203,10 +224,16 @@ fn dark_schemes_and_paper() {
         for (scheme, shown) in
             [(DARK, "rgb(21, 24, 28) #1d2127"), ("--hide-scrollbars", "rgb(247, 247, 244) #ffffff")]
         {
-            let Some(body) = read(&page, "", script, &[scheme, "--window-size=1000,900"]) else { return };
+            let Some(body) = read(&page, "", script, &[scheme, "--window-size=1000,900"]) else {
+                return;
+            };
             contains(
                 &body,
-                &[&format!("data-scheme=\"{shown}\""), "data-paper=\"#ffffff\"", "data-fits=\"true\""],
+                &[
+                    &format!("data-scheme=\"{shown}\""),
+                    "data-paper=\"#ffffff\"",
+                    "data-fits=\"true\"",
+                ],
             );
             assert!(shown.ends_with(&attribute(&body, "after")), "{body}");
         }

@@ -75,7 +75,10 @@ fn lab_2c() {
         &[
             ("TestPersist12C", "Test (2C): basic persistence"),
             ("TestPersist22C", "Test (2C): more persistence"),
-            ("TestPersist32C", "Test (2C): partitioned leader and one follower crash, leader restarts"),
+            (
+                "TestPersist32C",
+                "Test (2C): partitioned leader and one follower crash, leader restarts",
+            ),
             ("TestFigure82C", "Test (2C): Figure 8"),
             ("TestUnreliableAgree2C", "Test (2C): unreliable agreement"),
             ("TestFigure8Unreliable2C", "Test (2C): Figure 8 (unreliable)"),
@@ -92,7 +95,10 @@ fn lab_2d() {
         &[
             ("TestSnapshotBasic2D", "Test (2D): snapshots basic"),
             ("TestSnapshotInstall2D", "Test (2D): install snapshots (disconnect)"),
-            ("TestSnapshotInstallUnreliable2D", "Test (2D): install snapshots (disconnect+unreliable)"),
+            (
+                "TestSnapshotInstallUnreliable2D",
+                "Test (2D): install snapshots (disconnect+unreliable)",
+            ),
             ("TestSnapshotInstallCrash2D", "Test (2D): install snapshots (crash)"),
             ("TestSnapshotInstallUnCrash2D", "Test (2D): install snapshots (unreliable+crash)"),
             ("TestSnapshotAllCrash2D", "Test (2D): crash and restart all servers"),
@@ -115,7 +121,10 @@ fn lab_3a() {
             ("TestManyPartitionsManyClients3A", "Test: partitions, many clients (3A)"),
             ("TestPersistOneClient3A", "Test: restarts, one client (3A)"),
             ("TestPersistConcurrent3A", "Test: restarts, many clients (3A)"),
-            ("TestPersistConcurrentUnreliable3A", "Test: unreliable net, restarts, many clients (3A)"),
+            (
+                "TestPersistConcurrentUnreliable3A",
+                "Test: unreliable net, restarts, many clients (3A)",
+            ),
             ("TestPersistPartition3A", "Test: restarts, partitions, many clients (3A)"),
             (
                 "TestPersistPartitionUnreliable3A",
@@ -158,7 +167,10 @@ fn lab_3b() {
 
 #[test]
 fn lab_4a() {
-    check("4A", &[("TestBasic", "Test: Basic leave/join"), ("TestMulti", "Test: Multi-group join/leave")]);
+    check(
+        "4A",
+        &[("TestBasic", "Test: Basic leave/join"), ("TestMulti", "Test: Multi-group join/leave")],
+    );
 }
 
 #[test]
@@ -186,7 +198,8 @@ fn lab_4b() {
 /// A pattern or a report that names a test must mean one test.
 #[test]
 fn names_are_unique_within_their_part() {
-    let mut names: Vec<_> = test_support::cases().iter().map(|case| (case.part, case.name)).collect();
+    let mut names: Vec<_> =
+        test_support::cases().iter().map(|case| (case.part, case.name)).collect();
     let count = names.len();
     names.sort_unstable();
     names.dedup();

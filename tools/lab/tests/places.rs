@@ -44,9 +44,15 @@ fn a_thread_that_was_put_to_sleep_gets_advice_on_how_a_task_waits() {
     let place = place(FIXTURES, "async fn sleep", "std::thread::sleep");
     contains(
         &text,
-        &[&format!("    the test's thread was at {place}"), "    it sleeps in std::thread::sleep: "],
+        &[
+            &format!("    the test's thread was at {place}"),
+            "    it sleeps in std::thread::sleep: ",
+        ],
     );
-    assert!(!expect(1, &["test", "TestFixtureDeadlock", "--timeout", "1"]).contains("std::thread::sleep"));
+    assert!(
+        !expect(1, &["test", "TestFixtureDeadlock", "--timeout", "1"])
+            .contains("std::thread::sleep")
+    );
 }
 
 #[test]
@@ -69,7 +75,8 @@ fn a_test_beyond_its_time_is_found_at_its_line_and_so_are_the_servers() {
 #[test]
 fn a_server_that_waits_for_its_service_is_found_there() {
     let text = expect(1, &["test", "TestFixtureNobodyApplies2B"]);
-    let send = place("raft/given/apply.rs", "pub async fn taken", "self.shared.taken.notified().await");
+    let send =
+        place("raft/given/apply.rs", "pub async fn taken", "self.shared.taken.notified().await");
     contains(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
 }
 
@@ -77,7 +84,9 @@ fn a_server_that_waits_for_its_service_is_found_there() {
 #[test]
 fn a_task_is_found_however_it_was_started() {
     let text = expect(1, &["test", "TestFixtureTasks"]);
-    for code in ["spawned.notified()", "of_module.notified()", "in_set.notified()", "tokio::select!"] {
+    for code in
+        ["spawned.notified()", "of_module.notified()", "in_set.notified()", "tokio::select!"]
+    {
         let place = place(FIXTURES, "async fn tasks_that_wait", code);
         contains(&text, &[&format!("    server 3 waits at {place}")]);
     }
@@ -96,15 +105,21 @@ fn what_never_wakes_anybody_is_called_that() {
 #[test]
 fn a_panic_in_a_given_crate_names_its_caller() {
     let caller = place(FIXTURES, "async fn panic_in_body", "net.make_end(\"twice\")");
-    let next = caller.rsplit_once(':').and_then(|(file, line)| Some((file, line.parse::<u32>().ok()? + 1)));
+    let next = caller
+        .rsplit_once(':')
+        .and_then(|(file, line)| Some((file, line.parse::<u32>().ok()? + 1)));
     let (file, line) = next.expect("a file and a line");
-    contains(&expect(1, &["test", "TestFixturePanic"]), &[&format!("    called from {file}:{line}")]);
+    contains(
+        &expect(1, &["test", "TestFixturePanic"]),
+        &[&format!("    called from {file}:{line}")],
+    );
 }
 
 #[test]
 fn a_panic_over_a_request_names_the_line_that_sent_it() {
     let text = expect(1, &["test", "TestFixtureNoService2A"]);
-    let sent = place(NODE, "async fn send_request_vote", ".request_vote(context::current(), args).await");
+    let sent =
+        place(NODE, "async fn send_request_vote", ".request_vote(context::current(), args).await");
     contains(
         &text,
         &[": labrpc: unknown service RaftService", &format!("    the request was sent at {sent}")],
@@ -132,7 +147,10 @@ fn the_whole_stack_is_there_for_who_asks() {
 #[test]
 fn a_server_that_never_reports_anything_is_not_called_busy() {
     let text = expect(1, &["test", "TestFixtureNoStatus2A"]);
-    contains(&text, &["    server 0: state unknown without the optional status() [disconnected]\n"]);
+    contains(
+        &text,
+        &["    server 0: state unknown without the optional status() [disconnected]\n"],
+    );
     assert!(!text.contains("busy"), "{text}");
 }
 
@@ -161,7 +179,10 @@ fn what_is_optional_and_absent_is_skipped_and_said() {
     );
     assert!(!many.contains("confidence"), "{many}");
     let lines = expect(0, &["test", "TestFixtureSkipped2A", "--format", "jsonl"]);
-    contains(&lines, &[r#""skipped":"this test needs the optional method Raft::status()"#, r#""skipped":1"#]);
+    contains(
+        &lines,
+        &[r#""skipped":"this test needs the optional method Raft::status()"#, r#""skipped":1"#],
+    );
 }
 
 /// Goal: nobody takes half a trace for the whole. Method: a disk that has room for its beginning.
@@ -180,6 +201,9 @@ fn events_that_are_not_all_kept_are_reported() {
     }
     contains(
         &printed,
-        &["a storm of messages", "its events are not all kept, the last ones are missing: No space left"],
+        &[
+            "a storm of messages",
+            "its events are not all kept, the last ones are missing: No space left",
+        ],
     );
 }

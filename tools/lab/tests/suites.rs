@@ -8,8 +8,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use test_support::{Lab, contains, text};
 use tempfile::TempDir;
+use test_support::{Lab, contains, text};
 
 fn folder() -> TempDir {
     tempfile::tempdir().expect("a temporary folder can be made")
@@ -36,8 +36,11 @@ fn a_suite_that_is_older_than_its_source_is_named() {
         .expect("it can be dated");
     let run = || text(&with_suites(folder.path(), &["test", "TestGOB"]).stderr);
     assert_eq!(run(), "", "without a list of sources nothing is known");
-    fs::write(program.with_extension("d"), format!("{}: {}\n", program.display(), source.display()))
-        .expect("it can be written");
+    fs::write(
+        program.with_extension("d"),
+        format!("{}: {}\n", program.display(), source.display()),
+    )
+    .expect("it can be written");
     contains(&run(), &["warning: ground-suite is older than", "rules.rs", "--bin ground-suite"]);
 }
 
@@ -48,7 +51,10 @@ fn what_is_no_suite_is_a_note() {
     fs::copy(test_support::folder().join("ground-suite"), folder.path().join("ground-suite"))
         .expect("it can be copied");
     script(&folder.path().join("dead-suite"), "exit 7");
-    script(&folder.path().join("future-suite"), "echo '{\"protocol\":99,\"seedable\":true,\"tests\":[]}'");
+    script(
+        &folder.path().join("future-suite"),
+        "echo '{\"protocol\":99,\"seedable\":true,\"tests\":[]}'",
+    );
     let output = with_suites(folder.path(), &["test", "TestGOB"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
     let notes = text(&output.stderr);
@@ -66,14 +72,23 @@ fn commands_of_other_programs_say_which_program_is_missing() {
         let mut lab = Command::new(&lab);
         lab.args(arguments).current_dir(folder.path()).output().expect("lab can be started")
     };
-    for (word, program) in
-        [("watch", "lab-watch"), ("check", "lab-check"), ("grade", "lab-staff"), ("zoo", "lab-staff")]
-    {
+    for (word, program) in [
+        ("watch", "lab-watch"),
+        ("check", "lab-check"),
+        ("grade", "lab-staff"),
+        ("zoo", "lab-staff"),
+    ] {
         let output = run(&[word]);
         assert_eq!(output.status.code(), Some(2), "{word}");
-        contains(&text(&output.stderr), &[program, &format!("cargo build --workspace --bin {program}")]);
+        contains(
+            &text(&output.stderr),
+            &[program, &format!("cargo build --workspace --bin {program}")],
+        );
     }
-    assert!(!text(&run(&["--help"]).stdout).contains("lab watch"), "what is not there is not offered");
+    assert!(
+        !text(&run(&["--help"]).stdout).contains("lab watch"),
+        "what is not there is not offered"
+    );
     contains(
         &text(&Lab::new().run(&["--help"]).stdout),
         &["lab watch, lab explore, lab shrink, lab check, lab hand-in, lab handout, lab grade"],
@@ -94,7 +109,10 @@ fn a_suite_runs_one_test_in_its_own_process() {
     contains(&printed, &["passed (seed 7, "]);
     let (code, printed, _) = run(&["debug", "TestFixtureCheck", "7"]);
     assert_eq!(code, Some(1), "{printed}");
-    contains(&printed, &["failed (seed 7, ", "fixtures.rs:", "one is not two", "server 0: a fixture"]);
+    contains(
+        &printed,
+        &["failed (seed 7, ", "fixtures.rs:", "one is not two", "server 0: a fixture"],
+    );
     for (code, arguments, words) in [
         (2, &["debug", "TestGOB", "x"][..], "`x` is no seed"),
         (4, &["debug", "TestGOBB"][..], "no test here is called `TestGOBB`"),
@@ -112,7 +130,10 @@ fn a_suite_runs_one_test_in_its_own_process() {
 fn a_debugger_gets_the_run() {
     let folder = folder();
     let debugger = folder.path().join("any-gdb");
-    script(&debugger, "echo \"$@\"; while [ \"$1\" != --args ]; do shift; done; shift; exec \"$@\"");
+    script(
+        &debugger,
+        "echo \"$@\"; while [ \"$1\" != --args ]; do shift; done; shift; exec \"$@\"",
+    );
     let lab = Lab::new();
     let debug = |arguments: &[&str]| {
         let mut command = lab.command(&[&["debug"], arguments].concat());
@@ -125,7 +146,11 @@ fn a_debugger_gets_the_run() {
     assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
     contains(
         &printed,
-        &["break simulator::context::Sim::note_failure", "debug labgob/TestGOB 7", "passed (seed 7, "],
+        &[
+            "break simulator::context::Sim::note_failure",
+            "debug labgob/TestGOB 7",
+            "passed (seed 7, ",
+        ],
     );
     let many = debug(&["labgob"]);
     assert_eq!(many.status.code(), Some(2));
@@ -146,7 +171,10 @@ fn suites_for_a_debugger_are_listed() {
     let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).env("CARGO", &cargo).output();
     let output = output.expect("lab can be started");
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    contains(&text(&output.stdout), &["/ground-suite debug TEST SEED\n", "/raft-suite debug TEST SEED\n"]);
+    contains(
+        &text(&output.stdout),
+        &["/ground-suite debug TEST SEED\n", "/raft-suite debug TEST SEED\n"],
+    );
 }
 
 /// Goal: the harnesses are built alike, as the documentation says: starting a server that is alive is a crash and a restart. Method: a fixture of
@@ -154,6 +182,9 @@ fn suites_for_a_debugger_are_listed() {
 #[test]
 fn a_server_that_is_alive_can_be_started_in_every_lab() {
     for part in ["3A", "4A", "4B"] {
-        test_support::expect(0, &["test", &format!("TestFixtureRestart{part}"), "--runs", "5", "--seed", "1"]);
+        test_support::expect(
+            0,
+            &["test", &format!("TestFixtureRestart{part}"), "--runs", "5", "--seed", "1"],
+        );
     }
 }

@@ -8,8 +8,8 @@ use std::{
     process::{Command, Output},
 };
 
-use test_support::load;
 use tempfile::TempDir;
+use test_support::load;
 
 /// Markup that would show up as an error or as an element if any text were taken for markup.
 const HOSTILE: &str = "</script><script>throw 1</script><img src=x onerror='throw 2'><!--";
@@ -50,7 +50,11 @@ note("cycle", `${Math.round(performance.now() - loadMs)}`);
 </script>"#;
 
 fn lab(folder: &TempDir, arguments: &[&str]) -> Output {
-    Command::new(test_support::lab()).args(arguments).current_dir(folder.path()).output().expect("lab can be started")
+    Command::new(test_support::lab())
+        .args(arguments)
+        .current_dir(folder.path())
+        .output()
+        .expect("lab can be started")
 }
 
 #[track_caller]
@@ -89,9 +93,12 @@ fn read(folder: &TempDir) -> Option<String> {
 /// The numbers the page notes under this name.
 fn noted(body: &str, name: &str) -> Vec<u64> {
     let begin = format!("data-{name}=\"");
-    let at = body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
+    let at =
+        body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
     let text = &body[at..at + body[at..].find('"').expect("an end")];
-    text.split(' ').map(|number| number.parse().unwrap_or_else(|_| panic!("{name}: {text}"))).collect()
+    text.split(' ')
+        .map(|number| number.parse().unwrap_or_else(|_| panic!("{name}: {text}")))
+        .collect()
 }
 
 /// Goal: a real run is on its page: the messages of the election are drawn as arrows, its LEADER event as a mark, and the state shows
@@ -169,11 +176,16 @@ fn a_failure_is_where_the_page_opens() {
     ));
     let (_, stderr) = expect(0, &folder, &["view", "run.jsonl", "--out=other.html"]);
     assert!(stderr.contains("run.jsonl, line 3: "), "{stderr}");
-    let Some((dom, log)) = load(&folder.path().join("other.html"), folder.path(), &[]) else { return };
+    let Some((dom, log)) = load(&folder.path().join("other.html"), folder.path(), &[]) else {
+        return;
+    };
     assert!(dom.contains("data-state=\"ready\"") && !log.contains("CONSOLE"), "{log}");
     assert!(dom.contains("FAILURE: &lt;/script&gt;"), "the failure is shown");
     assert!(dom.contains("<h2 id=\"moment\">At 9.000 s</h2>"), "and the page opens at it");
-    assert!(dom.contains("1 broken lines left out, the first is line 3"), "and says what is missing");
+    assert!(
+        dom.contains("1 broken lines left out, the first is line 3"),
+        "and says what is missing"
+    );
     assert!(!dom.contains("<img"), "text became markup");
 }
 
@@ -181,7 +193,8 @@ fn a_failure_is_where_the_page_opens() {
 #[test]
 fn bad_files_are_refused() {
     let folder = folder("{\"trace\":99}\n");
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).expect("a file");
+    let write =
+        |name: &str, text: &str| std::fs::write(folder.path().join(name), text).expect("a file");
     write("prose.txt", "no trace at all\n");
     write("good.jsonl", &format!("{HEADER}\n"));
     write("good.html", &format!("{HEADER}\n"));
@@ -202,6 +215,8 @@ fn bad_files_are_refused() {
 fn an_empty_trace_is_an_empty_page() {
     let folder = folder(&format!("{HEADER}\n"));
     expect(0, &folder, &["view", "run.jsonl"]);
-    let Some((dom, log)) = load(&folder.path().join("run.html"), folder.path(), &[]) else { return };
+    let Some((dom, log)) = load(&folder.path().join("run.html"), folder.path(), &[]) else {
+        return;
+    };
     assert!(dom.contains("data-state=\"ready\"") && !log.contains("CONSOLE"), "{log}");
 }

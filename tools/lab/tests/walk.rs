@@ -22,8 +22,15 @@ fn workspace() -> PathBuf {
 fn typed(line: &str) -> (bool, String) {
     let mut command = Command::new("sh");
     command.args(["-c", line]).current_dir(workspace());
-    for name in ["LAB_SEED", "LAB_RUNS", "LAB_JOBS", "LAB_CLOCK", "RUST_BACKTRACE", "MAKEFLAGS", "MAKELEVEL"]
-    {
+    for name in [
+        "LAB_SEED",
+        "LAB_RUNS",
+        "LAB_JOBS",
+        "LAB_CLOCK",
+        "RUST_BACKTRACE",
+        "MAKEFLAGS",
+        "MAKELEVEL",
+    ] {
         command.env_remove(name);
     }
     // What hangs need not hang for twenty seconds here.
@@ -56,12 +63,14 @@ fn walk(fault: &Fault) {
     contains(&report, first);
     let mut read = report.clone();
     // 2. The same run again: the same words but for wall times.
-    let replay = after(&report, "replay").unwrap_or_else(|| panic!("no line replays it:\n{report}"));
+    let replay =
+        after(&report, "replay").unwrap_or_else(|| panic!("no line replays it:\n{report}"));
     let (passed, again) = typed(replay);
     assert!(!passed, "{again}");
     contains(&again, first);
     // 3. What the run has left, and the first event that is wrong by itself.
-    if let Some(events) = after(&report, "events").filter(|events| !events.starts_with("not kept")) {
+    if let Some(events) = after(&report, "events").filter(|events| !events.starts_with("not kept"))
+    {
         // It ends with 1 if something is wrong, as grep would with 0.
         let (_, printed) = typed(&format!("make logs FILE={events} ARGS=--first-bad"));
         contains(&printed, &[">>> "]);
@@ -127,7 +136,9 @@ fn a_wait_for_what_never_comes() {
         part: "sim",
         test: "TestFixtureHang",
         first: &["every task waits for something that never comes", "kind: deadlock"],
-        cause: &["waiting for an event that never comes at tests/suites/ground-suite/src/sim/fixtures.rs:"],
+        cause: &[
+            "waiting for an event that never comes at tests/suites/ground-suite/src/sim/fixtures.rs:",
+        ],
     });
 }
 
@@ -181,7 +192,10 @@ fn a_storm_of_messages() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureStorm",
-        first: &["a storm of messages: 20000 requests within one millisecond", "kind: storm of messages"],
+        first: &[
+            "a storm of messages: 20000 requests within one millisecond",
+            "kind: storm of messages",
+        ],
         cause: &[
             "90 % of them string of server 2",
             "the last of them was sent at tests/suites/ground-suite/src/sim/fixtures.rs:",
@@ -206,7 +220,8 @@ fn a_fault_of_the_machine() {
     let (passed, printed) = typed("make test-sim TEST=TestCarelessCode SEED=1");
     assert!(passed, "{printed}");
     let lab = test_support::lab().display().to_string();
-    let short = format!("ulimit -S -n 9; '{lab}' test TestCarelessCode --seed 1 --clock real --jobs 1");
+    let short =
+        format!("ulimit -S -n 9; '{lab}' test TestCarelessCode --seed 1 --clock real --jobs 1");
     let (passed, printed) = typed(&format!("{short}; test $? -eq 5 && exit 5"));
     assert!(!passed, "{printed}");
     contains(&printed, &["the machine lacks open files: ", "fix: "]);

@@ -8,7 +8,8 @@ use std::{
 /// Opens the address if there is a display and a program to open it. Failures are silent, because
 /// the address is printed anyway.
 pub(crate) fn open(address: &str) {
-    let has_screen = ["DISPLAY", "WAYLAND_DISPLAY"].into_iter().any(|name| env::var_os(name).is_some());
+    let has_screen =
+        ["DISPLAY", "WAYLAND_DISPLAY"].into_iter().any(|name| env::var_os(name).is_some());
     let opener = match env::consts::OS {
         "macos" => "open",
         _ if has_screen => "xdg-open",

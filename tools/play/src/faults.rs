@@ -29,7 +29,9 @@ pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
     for tick in order.chunk_by(|one, other| millisecond(one) == millisecond(other)) {
         for event in tick {
             match messages.of(event) {
-                Some(message) => faults.offer_message(event, message, millisecond(order[message.sent])),
+                Some(message) => {
+                    faults.offer_message(event, message, millisecond(order[message.sent]))
+                }
                 None => faults.follow(event),
             }
         }
@@ -45,7 +47,8 @@ pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
 fn thinned(found: Vec<(String, Fault)>) -> Vec<Fault> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     found.iter().for_each(|(kind, _)| *counts.entry(kind.clone()).or_default() += 1);
-    let fits = |most: &usize| counts.values().map(|count| count.min(most)).sum::<usize>() <= EACH_MAX;
+    let fits =
+        |most: &usize| counts.values().map(|count| count.min(most)).sum::<usize>() <= EACH_MAX;
     let most = (1..=found.len()).rev().find(fits).unwrap_or(1);
     let mut seen: HashMap<String, usize> = HashMap::new();
     let is_kept = |(kind, fault): (String, Fault)| {
@@ -103,13 +106,17 @@ impl<'a> Faults<'a> {
         let acts = if message.from.starts_with("client ") { 3 } else { 2 };
         let (about, kind, at_ms, acts) = match event.name() {
             "deliver" => (name, kind, sent_ms, acts),
-            "reply" => (format!("reply to {name}"), format!("reply to {kind}"), millisecond(event), 2),
+            "reply" => {
+                (format!("reply to {name}"), format!("reply to {kind}"), millisecond(event), 2)
+            }
             _ => return,
         };
         if self.offered.insert((kind.clone(), at_ms / AGAIN_AFTER)) {
             for act in &["lost", "waits 1000 ms", "again after 400 ms"][..acts] {
-                self.messages
-                    .push((format!("{kind}{act}"), Fault { at_ms, line: format!("{about}: {act}") }));
+                self.messages.push((
+                    format!("{kind}{act}"),
+                    Fault { at_ms, line: format!("{about}: {act}") },
+                ));
             }
         }
     }

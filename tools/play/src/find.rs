@@ -52,7 +52,11 @@ pub(crate) fn from_here(
     })
 }
 
-async fn search(program: &Program, order: &Order, send: impl Fn(String) + Send) -> io::Result<News> {
+async fn search(
+    program: &Program,
+    order: &Order,
+    send: impl Fn(String) + Send,
+) -> io::Result<News> {
     let folder = tempfile::tempdir()?;
     let schedule = folder.path().join("schedule");
     fs::write(&schedule, program.whole(order))?;
@@ -66,7 +70,9 @@ async fn search(program: &Program, order: &Order, send: impl Fn(String) + Send) 
     };
     let mut search = Search::new(&wanted, [(program.case, &program.suite)]);
     Ok(match search.all_levels(send).await? {
-        Some((_, found)) => News::Found { schedule: found.schedule, failure: message_of(found.failure) },
+        Some((_, found)) => {
+            News::Found { schedule: found.schedule, failure: message_of(found.failure) }
+        }
         None => News::Nothing(search.sentence()),
     })
 }

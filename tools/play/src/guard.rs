@@ -17,7 +17,10 @@ pub(crate) struct Guard {
 impl Guard {
     /// Creates a guard with a new secret.
     pub(crate) fn new(port: u16) -> Self {
-        Guard { host: format!("127.0.0.1:{port}"), secret: format!("{:032x}", rand::random::<u128>()) }
+        Guard {
+            host: format!("127.0.0.1:{port}"),
+            secret: format!("{:032x}", rand::random::<u128>()),
+        }
     }
 
     /// Returns the address of the page.
@@ -29,8 +32,8 @@ impl Guard {
     pub(crate) fn asked<'a>(&self, path: &'a str, headers: &HeaderMap) -> Option<&'a str> {
         let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
         let is_here = text(header::HOST) == Some(&self.host);
-        let is_ours =
-            text(header::ORIGIN).is_none_or(|origin| origin.strip_prefix("http://") == Some(&self.host));
+        let is_ours = text(header::ORIGIN)
+            .is_none_or(|origin| origin.strip_prefix("http://") == Some(&self.host));
         let asked = path.strip_prefix('/')?.strip_prefix(&*self.secret)?.strip_prefix('/')?;
         (is_here && is_ours).then_some(asked)
     }
@@ -56,7 +59,11 @@ mod tests {
         for path in ["/", "/abc", "/abd/run", "/run", "//abc/run"] {
             assert_eq!(asked(path, "127.0.0.1:7", None), None, "{path}");
         }
-        assert_eq!(asked("/abc/run", "evil.example:7", None), None, "another name for this machine");
+        assert_eq!(
+            asked("/abc/run", "evil.example:7", None),
+            None,
+            "another name for this machine"
+        );
         for origin in ["http://evil.example", "http://127.0.0.1:8", "null", "https://127.0.0.1:7"] {
             assert_eq!(asked("/abc/run", "127.0.0.1:7", Some(origin)), None, "{origin}");
         }

@@ -18,8 +18,10 @@ struct Names {
 /// Derives the names. For example, `leader dies` in part 2A becomes `TestMineLeaderDies2A` in the
 /// file `played_leader_dies_2a.rs`.
 fn names(wanted: &str, part: &str) -> Option<Names> {
-    let words: Vec<&str> =
-        wanted.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let words: Vec<&str> = wanted
+        .split(|c: char| !c.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect();
     let capital = |word: &&str| word[..1].to_uppercase() + &word[1..];
     let test = format!("TestMine{}{part}", words.iter().map(capital).collect::<String>());
     let module = format!("played_{}_{part}", words.join("_")).to_lowercase();
@@ -38,8 +40,8 @@ pub(crate) fn as_test(
     wanted: &str,
 ) -> io::Result<String> {
     let no = |why: String| io::Error::other(why);
-    let names =
-        names(wanted, case.part).ok_or_else(|| no("a test has a name of letters and digits".to_owned()))?;
+    let names = names(wanted, case.part)
+        .ok_or_else(|| no("a test has a name of letters and digits".to_owned()))?;
     let list = root.join(SUITE);
     let file = list.with_file_name(format!("{}.rs", names.module));
     if file.exists() {
@@ -88,13 +90,17 @@ mod tests {
     #[test]
     fn a_test_is_called_what_it_was_called() {
         let found = names("the leader, dies!", "2A").expect("there are words");
-        assert_eq!((&*found.test, &*found.module), ("TestMineTheLeaderDies2A", "played_the_leader_dies_2a"));
+        assert_eq!(
+            (&*found.test, &*found.module),
+            ("TestMineTheLeaderDies2A", "played_the_leader_dies_2a")
+        );
         assert_eq!(names(" ../", "2A"), None);
     }
 
     #[test]
     fn a_module_is_added_to_the_list() {
-        let text = "mod a;\nmod b;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all\n}\n";
+        let text =
+            "mod a;\nmod b;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all\n}\n";
         let longer = "mod a;\nmod b;\nmod c;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all.extend(c::cases());\n    all\n}\n";
         assert_eq!(listed(text, "c").as_deref(), Some(longer));
         assert_eq!(listed("fn main() {}", "c"), None);

@@ -24,7 +24,12 @@ const SCRIPTS: &str = concat!(
 
 /// Returns the page with its first run embedded. For a page without a server, `runs` holds every
 /// run that can be requested. See `pages`.
-pub(crate) fn page(first: &First, answer: &Answer, chance: usize, runs: &str) -> serde_json::Result<String> {
+pub(crate) fn page(
+    first: &First,
+    answer: &Answer,
+    chance: usize,
+    runs: &str,
+) -> serde_json::Result<String> {
     let First { case, order, outline, .. } = first;
     let play = json!({
         "test": case.name, "part": case.part, "seed": order.seed.to_string(), "schedule": order.schedule, "answer": answer, "chance": chance,

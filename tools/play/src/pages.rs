@@ -66,7 +66,12 @@ const MARK: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
 /// # Errors
 /// Fails if the schedule is invalid, a run cannot be executed, or the path holds something other
 /// than such a page.
-pub(crate) async fn save(program: &Program, first: &First, faults_max: usize, file: &Path) -> io::Result<()> {
+pub(crate) async fn save(
+    program: &Program,
+    first: &First,
+    faults_max: usize,
+    file: &Path,
+) -> io::Result<()> {
     may_replace(file, MARK).map_err(io::Error::other)?;
     let answer = program.run(&first.order).await?;
     if let Some((line, why)) = &answer.error {
@@ -83,7 +88,11 @@ pub(crate) async fn save(program: &Program, first: &First, faults_max: usize, fi
 ///
 /// # Errors
 /// Fails if a run cannot be executed.
-pub(crate) async fn all_runs(program: &Program, order: &Order, outline: &Step) -> io::Result<String> {
+pub(crate) async fn all_runs(
+    program: &Program,
+    order: &Order,
+    outline: &Step,
+) -> io::Result<String> {
     let (mut page, mut said, mut count) = (String::new(), Said::default(), 1);
     let added = Added { lines: String::new(), from_ms: 0, left: order.faults, step: Some(outline) };
     let first = Run::new(program.traced(order).await?, order.schedule.clone(), added, &mut said)?;
@@ -129,12 +138,15 @@ impl<'a> Run<'a> {
         };
         let mut faults = if added.left > 0 { faults(&trace, command) } else { Vec::new() };
         faults.retain(is_next);
-        let mut news = json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
+        let mut news =
+            json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
         // Zero the timing, so that the same sources produce the same page.
         news["answer"]["milliseconds"] = 0.into();
         let has_text = added.step.is_some_and(|step| !step.text.is_empty());
         if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| has_text) {
-            return Err(io::Error::other(format!("the text is wrong: this never came about: {line}")));
+            return Err(io::Error::other(format!(
+                "the text is wrong: this never came about: {line}"
+            )));
         }
         Ok(Run { added, schedule, news, faults })
     }
@@ -168,8 +180,12 @@ fn rest(before: &Value, run: &Value) -> Value {
         (Value::Array(before), Value::Array(items)) => {
             let is_same = |(one, other): &(&Value, &Value)| one == other;
             let first = before.iter().zip(items).take_while(is_same).count();
-            let last =
-                before[first..].iter().rev().zip(items[first..].iter().rev()).take_while(is_same).count();
+            let last = before[first..]
+                .iter()
+                .rev()
+                .zip(items[first..].iter().rev())
+                .take_while(is_same)
+                .count();
             let own = items[first..items.len() - last].iter().cloned();
             [first.into(), last.into()].into_iter().chain(own).collect()
         }
@@ -182,8 +198,9 @@ fn rest(before: &Value, run: &Value) -> Value {
 fn columns(runs: &[Value]) -> Value {
     match runs.first() {
         Some(Value::Object(fields)) => {
-            let column =
-                |name: &String| columns(&runs.iter().map(|run| run[name].clone()).collect::<Vec<_>>());
+            let column = |name: &String| {
+                columns(&runs.iter().map(|run| run[name].clone()).collect::<Vec<_>>())
+            };
             fields.keys().map(|name| (name.clone(), column(name))).collect()
         }
         _ => runs.into(),

@@ -2,7 +2,9 @@
 
 use std::{fs, io, path::Path, time::Instant};
 
-use protocol::{Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode, schedule::Schedule};
+use protocol::{
+    Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode, schedule::Schedule,
+};
 use runner::{
     child,
     exit::{NOTHING_MATCHED, USAGE},
@@ -81,12 +83,16 @@ impl First {
     pub(crate) fn new(question: &cli::Play) -> Result<First, Refusal> {
         let usage = |why: String| Refusal { why, code: USAGE };
         let all = suites::cases();
-        let stage = all.iter().find(|case| case.name == format!("TestPlay{}", question.test.to_uppercase()));
-        let cases = match stage {
-            Some(stage) => vec![*stage],
-            None => select(&all, std::slice::from_ref(&question.test), true)
-                .map_err(|unmatched| Refusal { why: unmatched.to_string(), code: NOTHING_MATCHED })?,
-        };
+        let stage = all
+            .iter()
+            .find(|case| case.name == format!("TestPlay{}", question.test.to_uppercase()));
+        let cases =
+            match stage {
+                Some(stage) => vec![*stage],
+                None => select(&all, std::slice::from_ref(&question.test), true).map_err(
+                    |unmatched| Refusal { why: unmatched.to_string(), code: NOTHING_MATCHED },
+                )?,
+            };
         let [case] = cases[..] else {
             let names: Vec<String> =
                 cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();
@@ -156,12 +162,20 @@ pub(crate) struct Program {
 impl Program {
     /// Finds the suite next to this executable that contains the test.
     pub(crate) fn of(case: &TestCase) -> Option<Program> {
-        Some(Program { suite: with(case, &suites::folder().ok()?)?, case: *case, chance: String::new() })
+        Some(Program {
+            suite: with(case, &suites::folder().ok()?)?,
+            case: *case,
+            chance: String::new(),
+        })
     }
 
     /// Returns the same test in a newly built program.
     pub(crate) fn rebuilt(&self, folder: &Path) -> Option<Program> {
-        Some(Program { suite: with(&self.case, folder)?, case: self.case, chance: self.chance.clone() })
+        Some(Program {
+            suite: with(&self.case, folder)?,
+            case: self.case,
+            chance: self.chance.clone(),
+        })
     }
 
     /// Executes a run with random decisions, and records them for all later runs.

@@ -105,7 +105,13 @@ impl Shared {
             (&Method::POST, "all-runs") => self.all_runs(request).await,
             (&Method::POST, "test") => self.keep(request).await,
             (&Method::GET, "code") => self.code(request.uri().query()).await,
-            _ => return response(StatusCode::NOT_FOUND, "text/plain", "There is no such thing here."),
+            _ => {
+                return response(
+                    StatusCode::NOT_FOUND,
+                    "text/plain",
+                    "There is no such thing here.",
+                );
+            }
         };
         answered.unwrap_or_else(|error| {
             response(StatusCode::INTERNAL_SERVER_ERROR, "text/plain", error.to_string())
@@ -133,7 +139,8 @@ impl Shared {
 
     async fn keep(&self, request: Request<Incoming>) -> io::Result<Answer> {
         let order = read(request).await?;
-        let root = workspace::find().ok_or_else(|| io::Error::other("there is no workspace here"))?;
+        let root =
+            workspace::find().ok_or_else(|| io::Error::other("there is no workspace here"))?;
         let schedule = self.live.program().whole(&order);
         let command = keep::as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
         Ok(response(StatusCode::OK, "text/plain", command))
@@ -148,18 +155,24 @@ impl Shared {
 
     /// Returns all runs that a page without a server needs.
     async fn all_runs(&self, request: Request<Incoming>) -> io::Result<Answer> {
-        let runs = pages::all_runs(&self.live.program(), &read(request).await?, &Step::default()).await?;
+        let runs =
+            pages::all_runs(&self.live.program(), &read(request).await?, &Step::default()).await?;
         Ok(response(StatusCode::OK, "text/plain", runs))
     }
 
     async fn run(&self, request: Request<Incoming>) -> io::Result<Answer> {
         let order = read(request).await?;
-        Ok(response(StatusCode::OK, "application/json", page::news(&self.live.program().run(&order).await?)?))
+        Ok(response(
+            StatusCode::OK,
+            "application/json",
+            page::news(&self.live.program().run(&order).await?)?,
+        ))
     }
 }
 
 async fn read(request: Request<Incoming>) -> io::Result<Order> {
-    let body = Limited::new(request.into_body(), BODY_MAX).collect().await.map_err(io::Error::other)?;
+    let body =
+        Limited::new(request.into_body(), BODY_MAX).collect().await.map_err(io::Error::other)?;
     Ok(serde_json::from_slice(&body.to_bytes())?)
 }
 

@@ -28,8 +28,10 @@ impl Step {
     /// Returns the time of the step's earliest line, in milliseconds on the run's clock.
     pub(crate) fn begins_ms(&self) -> u64 {
         let schedule = Schedule::read(&self.schedule).unwrap_or_default();
-        let moments =
-            schedule.decisions().iter().filter_map(|decision| Some(decision.moment()?.1.as_millis()));
+        let moments = schedule
+            .decisions()
+            .iter()
+            .filter_map(|decision| Some(decision.moment()?.1.as_millis()));
         moments.min().and_then(|moment| u64::try_from(moment).ok()).unwrap_or(0)
     }
 }
@@ -62,7 +64,11 @@ pub(crate) fn read(file: &str) -> Step {
     }
     let (_, mut whole) = open.pop().expect("it begins with one");
     // The text before the first step is either empty or the whole schedule.
-    if whole.next.len() == 1 && whole.schedule.trim().is_empty() { whole.next.remove(0) } else { whole }
+    if whole.next.len() == 1 && whole.schedule.trim().is_empty() {
+        whole.next.remove(0)
+    } else {
+        whole
+    }
 }
 
 #[cfg(test)]

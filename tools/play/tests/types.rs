@@ -24,7 +24,8 @@ fn scripts_keep_to_their_types() {
     check.args(["--noEmit", "--allowJs", "--checkJs", "--pretty", "false"]);
     check.args(["--target", "es2023", "--lib", "es2023,dom,dom.iterable"]);
     for folder in FOLDERS {
-        let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).expect("it is there");
+        let files =
+            fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).expect("it is there");
         let files = files.map(|file| file.expect("it is there").path());
         check.args(files.filter(|file| file.extension().is_some_and(|kind| kind == "js")));
     }
@@ -41,7 +42,8 @@ fn compiler() -> Option<PathBuf> {
     }
     fs::create_dir_all(&folder).expect("cargo has a folder for tests");
     let mut npm = Command::new("npm");
-    npm.args(["install", "--no-audit", "--no-fund", "--ignore-scripts", TYPESCRIPT]).current_dir(&folder);
+    npm.args(["install", "--no-audit", "--no-fund", "--ignore-scripts", TYPESCRIPT])
+        .current_dir(&folder);
     let missing = match npm.output() {
         Ok(output) if output.status.success() => return Some(program),
         Ok(output) => text(&output.stderr),

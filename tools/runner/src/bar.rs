@@ -66,7 +66,10 @@ impl Bar {
             *last = Instant::now();
             let of = self.bar.length().map_or_else(String::new, |length| format!(" of {length}"));
             let message = if message.is_empty() { message } else { format!(", {message}") };
-            note(&format!("{done}{of} {unit}{message}, after {}", HumanDuration(self.bar.elapsed())));
+            note(&format!(
+                "{done}{of} {unit}{message}, after {}",
+                HumanDuration(self.bar.elapsed())
+            ));
         }
     }
 

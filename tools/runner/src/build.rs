@@ -24,7 +24,10 @@ pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
 /// crate the same features whichever programs are built, so it is compiled only once. The build
 /// driver does the same.
 pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
-    ["build", "--workspace"].into_iter().chain(programs.iter().flat_map(|name| ["--bin", *name])).collect()
+    ["build", "--workspace"]
+        .into_iter()
+        .chain(programs.iter().flat_map(|name| ["--bin", *name]))
+        .collect()
 }
 
 /// Builds these programs in the workspace at `root`, and returns their folder. Returns `None` if
@@ -129,13 +132,14 @@ async fn program_of(mut command: Command) -> io::Result<Option<PathBuf>> {
     // The JSON messages give the paths of the executables. Errors are still rendered as text.
     command.arg(JSON_MESSAGES);
     // Use `spawn`, because `output` would capture the errors instead of showing them.
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().map_err(|error| {
-        let program = command.as_std().get_program().display();
-        io::Error::new(
-            error.kind(),
-            format!("`{program}`, which builds everything, cannot be started: {error}"),
-        )
-    })?;
+    let child =
+        command.stdout(Stdio::piped()).stderr(Stdio::inherit()).spawn().map_err(|error| {
+            let program = command.as_std().get_program().display();
+            io::Error::new(
+                error.kind(),
+                format!("`{program}`, which builds everything, cannot be started: {error}"),
+            )
+        })?;
     let output = child.wait_with_output().await?;
     Ok(if output.status.success() { last_executable(&output.stdout) } else { None })
 }
@@ -148,7 +152,10 @@ mod tests {
     fn only_what_the_tests_need_is_built() {
         assert_eq!(programs(["raft-suite", "raft-suite"]), ["raft-suite"]);
         let both = programs(["shardkv-suite", "mapreduce-suite"]);
-        assert_eq!(both, ["mapreduce-suite", "mrcoordinator", "mrsequential", "mrworker", "shardkv-suite"]);
+        assert_eq!(
+            both,
+            ["mapreduce-suite", "mrcoordinator", "mrsequential", "mrworker", "shardkv-suite"]
+        );
         assert_eq!(arguments(&["a", "b"]), ["build", "--workspace", "--bin", "a", "--bin", "b"]);
     }
 }

@@ -48,7 +48,8 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     let mut command = tokio::process::Command::new(program);
     // Run from the workspace root, as `make` does, because file names are relative to it.
     command.current_dir(workspace::find().unwrap_or_else(|| Path::new(".").to_owned()));
-    let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be built");
+    let runtime =
+        Builder::new_current_thread().enable_all().build().expect("a runtime can be built");
     let ended = runtime.block_on(child::run(command, &spec, None));
     print!("{}", ended.output.text());
     if let Some(warning) = &ended.record.warning {
@@ -66,10 +67,12 @@ pub fn run(program: &str, part: &str, identifier: &str) {
 
 /// Panics unless `here` lists exactly the program's official tests.
 pub fn compare(program: &str, here: &[(&str, &str)]) {
-    let here: Vec<(&str, String)> = here.iter().map(|(part, identifier)| (*part, name(identifier))).collect();
+    let here: Vec<(&str, String)> =
+        here.iter().map(|(part, identifier)| (*part, name(identifier))).collect();
     let cases = cases(program);
     let official = cases.iter().filter(|case| case.kind == Kind::Official);
-    let there: Vec<(&str, String)> = official.map(|case| (case.part, case.name.to_owned())).collect();
+    let there: Vec<(&str, String)> =
+        official.map(|case| (case.part, case.name.to_owned())).collect();
     assert_eq!(here, there, "what can be called by name, and what the program has");
 }
 
@@ -78,8 +81,11 @@ fn name(identifier: &str) -> String {
 }
 
 fn cases(program: &str) -> Vec<TestCase> {
-    let output = Command::new(program).arg(LIST_ARGUMENT).output().expect("cargo has built the program");
-    Listing::from_json(&String::from_utf8_lossy(&output.stdout)).expect("a suite lists its tests").tests
+    let output =
+        Command::new(program).arg(LIST_ARGUMENT).output().expect("cargo has built the program");
+    Listing::from_json(&String::from_utf8_lossy(&output.stdout))
+        .expect("a suite lists its tests")
+        .tests
 }
 
 fn seed_of_environment() -> u64 {

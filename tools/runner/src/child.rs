@@ -62,7 +62,9 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
     let killed = killed_for_memory();
     let mut process = match Process::start(command, spec) {
         Ok(process) => process,
-        Err(error) => return Ended { record: not_started(spec, &error), output: Output::default() },
+        Err(error) => {
+            return Ended { record: not_started(spec, &error), output: Output::default() };
+        }
     };
     let mut exit = process.watch(spec, live).await;
     if exit.is_by_force() && killed_for_memory() > killed {

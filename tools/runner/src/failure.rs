@@ -81,12 +81,18 @@ fn explained(failure: &Failure) -> String {
         }
         FailureKind::TimeLimit => "the test exceeded the course's time limit on its own clock",
         FailureKind::Deadlock => "no task can ever run again",
-        FailureKind::Hang => "nothing gets on: an endless loop, or a call that blocks and never returns",
+        FailureKind::Hang => {
+            "nothing gets on: an endless loop, or a call that blocks and never returns"
+        }
         FailureKind::Slow => "it got on, but used up the processor time that a run may use",
         FailureKind::Storm => "a task sends again and again without ever waiting",
         FailureKind::Died => "the process ended before the test did: exit, abort or a signal",
-        FailureKind::Harness => "the test framework has an error, or the code under test escapes its control",
-        FailureKind::Machine => "it lacks what every run needs; this says nothing of the code under test",
+        FailureKind::Harness => {
+            "the test framework has an error, or the code under test escapes its control"
+        }
+        FailureKind::Machine => {
+            "it lacks what every run needs; this says nothing of the code under test"
+        }
     };
     format!("{} ({meaning})", name(failure.kind))
 }

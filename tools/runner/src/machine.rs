@@ -112,13 +112,15 @@ impl Lack {
     pub fn shown_by(text: &str) -> Option<Self> {
         // Match both the `Display` form of an error and the `Debug` form that `unwrap` prints.
         let has = |number: i32| {
-            text.contains(&format!("(os error {number})")) || text.contains(&format!("Os {{ code: {number},"))
+            text.contains(&format!("(os error {number})"))
+                || text.contains(&format!("Os {{ code: {number},"))
         };
         let numbered = ERRORS.iter().find(|(error, _)| has(*error as i32));
         let worded = || WORDS.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack);
         let lack = numbered.map(|(_, lack)| *lack).or_else(worded)?;
         // A thread without memory for its stack fails with the same error as one over the limit.
-        let is_memory = lack == Self::Processes && !Self::Processes.is_scarce() && Self::Memory.is_scarce();
+        let is_memory =
+            lack == Self::Processes && !Self::Processes.is_scarce() && Self::Memory.is_scarce();
         Some(if is_memory { Self::Memory } else { lack })
     }
 
@@ -160,7 +162,9 @@ impl Lack {
             return limit.raise(hard, geteuid().is_root());
         }
         let fix = match self {
-            Self::Disk if full().is_some_and(|folder| folder == env::temp_dir()) => "export TMPDIR=/var/tmp",
+            Self::Disk if full().is_some_and(|folder| folder == env::temp_dir()) => {
+                "export TMPDIR=/var/tmp"
+            }
             Self::Disk => "cargo clean",
             _ => "end other programs, or fewer runs at the same time: JOBS=1",
         };
@@ -185,7 +189,8 @@ pub fn free_bytes(folder: &Path) -> io::Result<f64> {
 
 /// Returns the temporary folder or the current folder, if it is short of space.
 fn full() -> Option<PathBuf> {
-    let has_no_room = |folder: &PathBuf| free_bytes(folder).is_ok_and(|free| free < DISK_MIN as f64);
+    let has_no_room =
+        |folder: &PathBuf| free_bytes(folder).is_ok_and(|free| free < DISK_MIN as f64);
     [env::temp_dir(), PathBuf::from(".")].into_iter().find(has_no_room)
 }
 
@@ -200,7 +205,8 @@ pub(crate) fn killed_for_memory() -> Option<u64> {
 pub(crate) fn largest_so_far() -> u64 {
     // Linux counts kilobytes.
     let unit = if cfg!(target_os = "macos") { 1 } else { 1024 };
-    getrusage(UsageWho::RUSAGE_CHILDREN).map_or(0, |usage| u64::try_from(usage.max_rss()).unwrap_or(0) * unit)
+    getrusage(UsageWho::RUSAGE_CHILDREN)
+        .map_or(0, |usage| u64::try_from(usage.max_rss()).unwrap_or(0) * unit)
 }
 
 /// If an error is caused by a lack of resources, describes the lack and its fix.
@@ -242,7 +248,11 @@ mod tests {
     fn a_lack_is_found_in_the_words_of_an_error() {
         for (error, lack) in ERRORS {
             let error = io::Error::from_raw_os_error(error as i32);
-            assert_eq!(Lack::shown_by(&format!("cannot do it: {error}; sorry")), Some(lack), "{error}");
+            assert_eq!(
+                Lack::shown_by(&format!("cannot do it: {error}; sorry")),
+                Some(lack),
+                "{error}"
+            );
             assert_eq!(Lack::shown_by(&format!("{error:?}")), Some(lack), "{error:?}");
             assert!(lack_of(&error).is_some_and(|lack| lack.contains("\nfix: ")), "{error}");
         }
@@ -255,8 +265,12 @@ mod tests {
     #[test]
     fn a_fix_keeps_within_the_hard_limit() {
         let files = Lack::Files.limits().next().expect("there is one");
-        let fixes =
-            ["ulimit -n 1024", "ulimit -n 512", "ulimit -n 256", "sudo prlimit --pid $$ --nofile=1024"];
+        let fixes = [
+            "ulimit -n 1024",
+            "ulimit -n 512",
+            "ulimit -n 256",
+            "sudo prlimit --pid $$ --nofile=1024",
+        ];
         assert_eq!([4096, 512, 256, 255].map(|hard| files.raise(hard, false)), fixes);
         assert_eq!(files.raise(255, true), "ulimit -n 1024");
     }

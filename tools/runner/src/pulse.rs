@@ -22,7 +22,8 @@ pub(crate) fn of(group: Pid) -> Pulse {
 /// Asks `ps`, for systems without `/proc` such as macOS.
 fn from_ps(group: Pid) -> Pulse {
     let mut pulse = Pulse::default();
-    let Ok(table) = Command::new("ps").args(["-A", "-o", "pgid=", "-o", "state=", "-o", "time="]).output()
+    let Ok(table) =
+        Command::new("ps").args(["-A", "-o", "pgid=", "-o", "state=", "-o", "time="]).output()
     else {
         return pulse;
     };
@@ -32,7 +33,8 @@ fn from_ps(group: Pid) -> Pulse {
         {
             pulse.is_awake |= state.starts_with('R');
             // The time is `M:SS.cc` or `HH:MM:SS`.
-            let seconds = time.split(':').fold(0.0, |sum, part| sum * 60.0 + part.parse().unwrap_or(0.0));
+            let seconds =
+                time.split(':').fold(0.0, |sum, part| sum * 60.0 + part.parse().unwrap_or(0.0));
             pulse.used += Duration::try_from_secs_f64(seconds).unwrap_or_default();
         }
     }
@@ -42,7 +44,9 @@ fn from_ps(group: Pid) -> Pulse {
 fn from_proc(group: Pid) -> Pulse {
     let (mut pulse, mut ticks) = (Pulse::default(), 0);
     for process in folders(Path::new("/proc")) {
-        let Some(stat) = stat(&process).filter(|stat| stat.group == group.as_raw()) else { continue };
+        let Some(stat) = stat(&process).filter(|stat| stat.group == group.as_raw()) else {
+            continue;
+        };
         ticks += stat.ticks;
         pulse.is_awake |= folders(&process.join("task")).iter().any(|thread| is_awake(thread));
     }
@@ -95,7 +99,8 @@ mod tests {
                 Command::new("sh").args(["-c", script]).process_group(0).spawn().expect("a shell");
             let group = Pid::from_raw(child.id().cast_signed());
             let start = Instant::now();
-            let is_seen = |pulse: Pulse| pulse.is_awake == works && (!works || pulse.used > Duration::ZERO);
+            let is_seen =
+                |pulse: Pulse| pulse.is_awake == works && (!works || pulse.used > Duration::ZERO);
             while !is_seen(of(group)) && start.elapsed() < Duration::from_secs(60) {
                 thread::sleep(Duration::from_millis(10));
             }

@@ -8,7 +8,8 @@ pub const TRACE: &str = "{\"trace\":";
 /// The text near the top of a page of `lab view`.
 pub const VIEW_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Trace</title>";
 /// The text near the top of a page about a history.
-pub const HISTORY_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Linearizability</title>";
+pub const HISTORY_PAGE: &str =
+    "<link rel=\"icon\" href=\"data:,\">\n<title>Linearizability</title>";
 
 /// A result's marker is within this many bytes of the start of the file.
 const TOP_BYTES: u64 = 1024;
@@ -49,7 +50,8 @@ mod tests {
         let file = folder.path().join("file");
         assert_eq!(may_replace(&file, TRACE), Ok(()));
         assert_eq!(may_replace(Path::new("/dev/null"), TRACE), Ok(()));
-        for (text, is_free) in [("", true), ("{\"trace\":1,", true), ("my notes", false), (VIEW_PAGE, false)]
+        for (text, is_free) in
+            [("", true), ("{\"trace\":1,", true), ("my notes", false), (VIEW_PAGE, false)]
         {
             std::fs::write(&file, text).expect("it can be written");
             assert_eq!(may_replace(&file, TRACE).is_ok(), is_free, "{text}");

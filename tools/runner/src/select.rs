@@ -44,7 +44,11 @@ impl fmt::Display for Unmatched {
                 if !nearest.is_empty() {
                     write!(f, "\n  did you mean: {}?", nearest.join(", "))?;
                 }
-                write!(f, "\n  parts in this build: {}; all names: lab list --extra", parts.join(", "))
+                write!(
+                    f,
+                    "\n  parts in this build: {}; all names: lab list --extra",
+                    parts.join(", ")
+                )
             }
         }
     }
@@ -55,7 +59,11 @@ impl fmt::Display for Unmatched {
 ///
 /// # Errors
 /// If one of the patterns matches no test.
-pub fn select(all: &[TestCase], patterns: &[String], extra: bool) -> Result<Vec<TestCase>, Unmatched> {
+pub fn select(
+    all: &[TestCase],
+    patterns: &[String],
+    extra: bool,
+) -> Result<Vec<TestCase>, Unmatched> {
     if patterns.is_empty() {
         return Ok(keep(all, |case| in_part(case, extra)));
     }
@@ -126,7 +134,11 @@ fn within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     let Some((part, rest)) = pattern.split_once('/') else { return Vec::new() };
     let there = indices(all, |case| belongs_to(case, part));
     let cases: Vec<TestCase> = there.iter().map(|&index| all[index]).collect();
-    matching(&cases, rest, extra).unwrap_or_default().into_iter().map(|index| there[index]).collect()
+    matching(&cases, rest, extra)
+        .unwrap_or_default()
+        .into_iter()
+        .map(|index| there[index])
+        .collect()
 }
 
 fn of_function(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
@@ -147,7 +159,11 @@ fn of_expression(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatche
 fn nothing(all: &[TestCase], pattern: &str) -> Unmatched {
     // Suggest names from all parts, because the test may be in another part than the one given.
     let name = pattern.split_once('/').map_or(pattern, |(_, rest)| rest);
-    Unmatched::Nothing { pattern: pattern.to_owned(), nearest: nearest(all, name), parts: parts(all) }
+    Unmatched::Nothing {
+        pattern: pattern.to_owned(),
+        nearest: nearest(all, name),
+        parts: parts(all),
+    }
 }
 
 fn parts(all: &[TestCase]) -> Vec<String> {
@@ -197,7 +213,8 @@ pub fn pattern<'a>(case: &TestCase, known: impl IntoIterator<Item = &'a TestCase
 /// Returns the name that `typed` was probably meant to be, or `None` if no name is similar.
 pub fn most_alike<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> Option<&'a str> {
     let scored = names.map(|name| (likeness(name, typed), name));
-    let nearest = scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score >= LIKENESS_MIN);
+    let nearest =
+        scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score >= LIKENESS_MIN);
     nearest.map(|(_, name)| name)
 }
 
@@ -208,14 +225,20 @@ fn likeness(name: &str, pattern: &str) -> f64 {
     if pattern.len() > 2 && name.contains(&pattern) {
         return 1.0;
     }
-    strsim::normalized_damerau_levenshtein(&name, &pattern).max(strsim::jaro_winkler(&name, &pattern) - 0.05)
+    strsim::normalized_damerau_levenshtein(&name, &pattern)
+        .max(strsim::jaro_winkler(&name, &pattern) - 0.05)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const fn case(part: &'static str, kind: Kind, name: &'static str, function: &'static str) -> TestCase {
+    const fn case(
+        part: &'static str,
+        kind: Kind,
+        name: &'static str,
+        function: &'static str,
+    ) -> TestCase {
         TestCase { part, name, function, title: "", kind, real_clock: false, early: false }
     }
 

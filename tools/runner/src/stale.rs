@@ -54,8 +54,11 @@ mod tests {
         for file in [&program, &source] {
             fs::write(file, "").expect("it can be written");
         }
-        fs::write(dir.path().join("x-suite.d"), format!("{}: {}\n", program.display(), source.display()))
-            .expect("it can be written");
+        fs::write(
+            dir.path().join("x-suite.d"),
+            format!("{}: {}\n", program.display(), source.display()),
+        )
+        .expect("it can be written");
         let date = |path: &Path, time| {
             let file = fs::File::options().append(true).open(path).expect("it is there");
             file.set_modified(time).expect("it can be dated");

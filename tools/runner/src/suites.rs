@@ -105,7 +105,9 @@ impl Image {
         if let (Ok(opened), Ok(current)) = (self.file.metadata(), fs::metadata(&self.path))
             && (opened.len(), opened.mtime()) != (current.len(), current.mtime())
         {
-            NOTED.call_once(|| note("note: the tests were rebuilt; the remaining runs use the new code"));
+            NOTED.call_once(|| {
+                note("note: the tests were rebuilt; the remaining runs use the new code")
+            });
         }
     }
 }
@@ -180,7 +182,8 @@ fn complain(place: &Path, error: &str) {
 fn programs(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let is_suite = |path: &PathBuf| {
-        path.is_file() && path.file_name().is_some_and(|name| name.to_string_lossy().ends_with("-suite"))
+        path.is_file()
+            && path.file_name().is_some_and(|name| name.to_string_lossy().ends_with("-suite"))
     };
     let mut programs: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(is_suite).collect();
     programs.sort_by_key(|path| {
@@ -215,7 +218,8 @@ impl Question {
         let output = self.child.wait_with_output().map_err(|error| error.to_string())?;
         if !output.status.success() {
             let said = String::from_utf8_lossy(&output.stderr);
-            let said: Vec<&str> = said.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+            let said: Vec<&str> =
+                said.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
             return Err(format!("{}: {}", output.status, said.join(" ")));
         }
         let listing = Listing::from_json(&String::from_utf8_lossy(&output.stdout))?;

@@ -34,8 +34,9 @@ pub fn clock() -> impl TypedValueParser<Value = Clock> {
         Clock::Real => "Several threads in real time, as the course runs its tests",
     };
     let values = Clock::ALL.map(|clock| PossibleValue::new(clock.name()).help(help(clock)));
-    PossibleValuesParser::new(values)
-        .map(|name| Clock::ALL.into_iter().find(|clock| clock.name() == name).unwrap_or(Clock::Virtual))
+    PossibleValuesParser::new(values).map(|name| {
+        Clock::ALL.into_iter().find(|clock| clock.name() == name).unwrap_or(Clock::Virtual)
+    })
 }
 
 /// Adds the usage to errors about a bad value, where clap omits it. The command may be only one

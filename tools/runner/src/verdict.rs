@@ -86,7 +86,8 @@ impl Talk {
     }
 
     fn accept(&mut self, record: &RunRecord, spec: &RunSpec) {
-        let ours = record.nonce == spec.nonce && record.test == spec.test && record.seed == spec.seed;
+        let ours =
+            record.nonce == spec.nonce && record.test == spec.test && record.seed == spec.seed;
         if !ours {
             self.forged = true;
         } else if self.record.is_none() {
@@ -95,10 +96,17 @@ impl Talk {
     }
 
     /// Builds the record of a failure that the parent detected. Only the current section is known.
-    fn failed(self, kind: FailureKind, message: String, spec: &RunSpec, wall: Duration) -> RunRecord {
+    fn failed(
+        self,
+        kind: FailureKind,
+        message: String,
+        spec: &RunSpec,
+        wall: Duration,
+    ) -> RunRecord {
         // Avoid `sum`, which returns -0 for an empty list.
         let seconds = self.sections.iter().fold(0.0, |sum, section| sum + section.seconds);
-        let running = self.begun.filter(|title| self.sections.last().is_none_or(|last| last.title != *title));
+        let running =
+            self.begun.filter(|title| self.sections.last().is_none_or(|last| last.title != *title));
         let message = if self.forged { message + "; it sent a forged result" } else { message };
         let step = running.map(|title| format!("{title} ...")).unwrap_or_default();
         let failure = Failure { step, ..Failure::new(kind, message, seconds) };
@@ -107,13 +115,20 @@ impl Talk {
 }
 
 /// Returns the final result of a run. A lack of resources is blamed on the machine, not the code.
-pub(crate) fn judge(spec: &RunSpec, talk: Talk, exit: &Exit, printed: &str, wall: Duration) -> RunRecord {
+pub(crate) fn judge(
+    spec: &RunSpec,
+    talk: Talk,
+    exit: &Exit,
+    printed: &str,
+    wall: Duration,
+) -> RunRecord {
     let mut record = believed(spec, talk, exit, wall);
     if let Some(failure) = &mut record.failure {
         let before_it_began = failure.kind == FailureKind::Machine;
         let said = format!("{}\n{printed}", failure.message);
         if let Some(lack) = machine::lack_in(&said, before_it_began) {
-            failure.message = if before_it_began { lack } else { format!("{lack}\n{}", failure.message) };
+            failure.message =
+                if before_it_began { lack } else { format!("{lack}\n{}", failure.message) };
             failure.kind = FailureKind::Machine;
         } else if before_it_began {
             // No resource was lacking, so the fault must be the test framework's.
@@ -132,10 +147,16 @@ fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunR
     };
     let problem = match exit {
         Exit::Ended(Ok(status)) if status.success() => None,
-        Exit::Ended(Ok(status)) => Some((FailureKind::Died, format!("its process ended with {status}"))),
-        Exit::Ended(Err(error)) => Some((FailureKind::Harness, format!("its end was not seen: {error}"))),
+        Exit::Ended(Ok(status)) => {
+            Some((FailureKind::Died, format!("its process ended with {status}")))
+        }
+        Exit::Ended(Err(error)) => {
+            Some((FailureKind::Harness, format!("its end was not seen: {error}")))
+        }
         Exit::OutOfMemory(held) => Some(out_of_memory(*held)),
-        Exit::Killed => Some((FailureKind::Hang, "its process did not end and was killed".to_owned())),
+        Exit::Killed => {
+            Some((FailureKind::Hang, "its process did not end and was killed".to_owned()))
+        }
     };
     match problem {
         Some((kind, problem)) if record.failure.is_none() => {
@@ -148,9 +169,10 @@ fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunR
 /// Classifies a run that ended without reporting a result.
 fn silent(exit: &Exit, wall: Duration) -> (FailureKind, String) {
     match exit {
-        Exit::Ended(Ok(status)) => {
-            (FailureKind::Died, format!("the process ended with {status} and had reported no result"))
-        }
+        Exit::Ended(Ok(status)) => (
+            FailureKind::Died,
+            format!("the process ended with {status} and had reported no result"),
+        ),
         Exit::Ended(Err(error)) => {
             (FailureKind::Harness, format!("the end of the process was not seen: {error}"))
         }

@@ -10,7 +10,8 @@ pub use xtask::files::{is_debris, sources};
 /// Returns the root of the workspace that contains the current folder.
 pub fn find() -> Option<PathBuf> {
     let here = env::current_dir().ok()?.canonicalize().ok()?;
-    let is_root =
-        |folder: &&Path| folder.join("Cargo.toml").is_file() && folder.join("labrpc/Cargo.toml").is_file();
+    let is_root = |folder: &&Path| {
+        folder.join("Cargo.toml").is_file() && folder.join("labrpc/Cargo.toml").is_file()
+    };
     here.ancestors().find(is_root).map(Path::to_owned)
 }

@@ -88,9 +88,9 @@ impl Shrink {
 
 /// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
 pub(crate) fn parse() -> Command {
-    let command = ["explore", "shrink"]
-        .into_iter()
-        .fold(Cli::command(), |command, name| command.mut_subcommand(name, usage::without_empty_variables));
+    let command = ["explore", "shrink"].into_iter().fold(Cli::command(), |command, name| {
+        command.mut_subcommand(name, usage::without_empty_variables)
+    });
     usage::parse::<Cli>(command).command
 }
 

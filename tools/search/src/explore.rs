@@ -39,7 +39,8 @@ pub(crate) async fn explore(question: &cli::Explore) -> io::Result<u8> {
         Some((case, found)) => Some(play(case, question.seed, found, None).await?),
         None => None,
     };
-    let sentence = if found.is_some() { String::new() } else { format!("{name}: {}", search.sentence()) };
+    let sentence =
+        if found.is_some() { String::new() } else { format!("{name}: {}", search.sentence()) };
     Answer::new(account, search.runs(), started.elapsed(), sentence).say(question.json)?;
     Ok(if found.is_some() { FAILED } else { PASSED })
 }
@@ -50,8 +51,9 @@ fn scenarios(patterns: &[String]) -> Vec<TestCase> {
         let is_lab = pattern.len() == 1 && case.part.starts_with(pattern);
         is_lab || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern
     };
-    let is_meant =
-        |case: &TestCase| case.kind == Kind::World && patterns.iter().any(|pattern| means(case, pattern));
+    let is_meant = |case: &TestCase| {
+        case.kind == Kind::World && patterns.iter().any(|pattern| means(case, pattern))
+    };
     suites::cases().into_iter().filter(is_meant).collect()
 }
 

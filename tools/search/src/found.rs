@@ -67,7 +67,8 @@ pub(crate) async fn play(
 ) -> io::Result<Account> {
     let events = trace::folder().join(trace::file_name(case.part, case.name, seed, trace::SHRUNK));
     let schedule = events.with_extension("schedule");
-    let (replay, message) = (replay_line(case, seed, &schedule), first_line(&found.failure.message));
+    let (replay, message) =
+        (replay_line(case, seed, &schedule), first_line(&found.failure.message));
     spare_edited(&schedule, &events)?;
     keep(&schedule, &format!("# {message}\n# {replay}\n{}", found.schedule))?;
     let (play, mode) = (Play::Schedule(schedule.clone()), TraceMode::File(events.clone()));
@@ -105,15 +106,22 @@ pub(crate) async fn play(
 }
 
 /// Executes one run of a test.
-pub(crate) async fn run(case: &TestCase, seed: u64, play: Play, trace: TraceMode, limits: Limits) -> Ended {
+pub(crate) async fn run(
+    case: &TestCase,
+    seed: u64,
+    play: Play,
+    trace: TraceMode,
+    limits: Limits,
+) -> Ended {
     let suite = suites::of(case).expect("the caller has it from a suite");
     search::run(suite, case, seed, play, trace, limits).await
 }
 
 /// Writes a file, creating its folder if necessary.
 pub(crate) fn keep(file: &Path, text: &str) -> io::Result<()> {
-    let cannot =
-        |error: io::Error| io::Error::new(error.kind(), format!("cannot write {}: {error}", file.display()));
+    let cannot = |error: io::Error| {
+        io::Error::new(error.kind(), format!("cannot write {}: {error}", file.display()))
+    };
     if let Some(folder) = file.parent() {
         fs::create_dir_all(folder).map_err(cannot)?;
     }
@@ -127,7 +135,8 @@ fn spare_edited(schedule: &Path, events: &Path) -> io::Result<()> {
     if written(schedule) <= written(events) {
         return Ok(());
     }
-    let mut names = (1..).map(|number| schedule.with_extension(format!("edited-{number}.schedule")));
+    let mut names =
+        (1..).map(|number| schedule.with_extension(format!("edited-{number}.schedule")));
     let spared = names.find(|name| !name.exists()).unwrap_or_default();
     fs::rename(schedule, &spared)?;
     note(&format!("note: {} was edited, and is now {}", schedule.display(), spared.display()));
@@ -147,7 +156,11 @@ impl Account {
         let mut text = format!("--- FAIL: {} ({decisions}, {runs})\n", self.test);
         text += &indented(&self.message, 4);
         if !self.decisions.is_empty() {
-            let own = if self.without_test_faults { ", except where the test restarts a server" } else { "" };
+            let own = if self.without_test_faults {
+                ", except where the test restarts a server"
+            } else {
+                ""
+            };
             if self.is_unfinished {
                 text += "    the time is over, and not all of these may be needed:\n";
             } else {
@@ -156,7 +169,8 @@ impl Account {
             let shown = self.decisions.len().min(SHOWN_MAX);
             text += &lines(&self.decisions[..shown]);
             if self.decisions.len() > shown {
-                text += &lines(&[format!("… {} more in the schedule", self.decisions.len() - shown)]);
+                text +=
+                    &lines(&[format!("… {} more in the schedule", self.decisions.len() - shown)]);
             }
         }
         if self.delays > 0 {
@@ -173,8 +187,9 @@ impl Account {
             );
         }
         if let Some(otherwise) = &self.otherwise {
-            text +=
-                &format!("    NOT DETERMINISTIC: played again, this schedule ends otherwise: {otherwise}\n");
+            text += &format!(
+                "    NOT DETERMINISTIC: played again, this schedule ends otherwise: {otherwise}\n"
+            );
         }
         if let Some(message) = &self.own_message {
             text += &format!("    this smaller run fails with: {}\n", shortened(message));
@@ -185,9 +200,16 @@ impl Account {
         if !self.cause.is_empty() {
             text += &format!("    what is wrong:\n{}", lines(&self.cause));
         }
-        text +=
-            &format!("    events: {}\n    schedule: {}\n", self.events.display(), self.schedule.display());
-        text + &format!("    replay: {}\n    page: make view FILE={}", self.replay, shell::path(&self.events))
+        text += &format!(
+            "    events: {}\n    schedule: {}\n",
+            self.events.display(),
+            self.schedule.display()
+        );
+        text + &format!(
+            "    replay: {}\n    page: make view FILE={}",
+            self.replay,
+            shell::path(&self.events)
+        )
     }
 }
 
@@ -295,9 +317,13 @@ mod tests {
     #[test]
     fn a_message_is_not_cut_before_what_it_announces() {
         let value = "x".repeat(500);
-        let printed = shortened(&format!("Get(0): expected:\n{value}\nreceived:\n\nasked by client 0"));
+        let printed =
+            shortened(&format!("Get(0): expected:\n{value}\nreceived:\n\nasked by client 0"));
         let lines: Vec<&str> = printed.lines().collect();
-        assert!(lines[0].starts_with("Get(0): expected: xxx") && lines[0].ends_with("x…"), "{printed}");
+        assert!(
+            lines[0].starts_with("Get(0): expected: xxx") && lines[0].ends_with("x…"),
+            "{printed}"
+        );
         assert_eq!(lines[1..], ["received: ", "asked by client 0"]);
         assert_eq!(shortened("no leader"), "no leader");
     }

@@ -67,7 +67,8 @@ impl Level<'_> {
             report: folder.path().join(share.to_string()),
             start: self.wanted.start.clone(),
         };
-        let mut searches: FuturesUnordered<_> = (0..shares).map(|share| self.share(order(share))).collect();
+        let mut searches: FuturesUnordered<_> =
+            (0..shares).map(|share| self.share(order(share))).collect();
         let mut all = Outcome { is_whole: true, ..Outcome::default() };
         while let Some(share) = searches.next().await {
             let share = share?;
@@ -92,8 +93,9 @@ impl Level<'_> {
             failure => {
                 let found = failure.map(|failure| Found { schedule: String::new(), failure });
                 let mut sections = ended.record.sections.iter();
-                let skipped = sections
-                    .find_map(|section| Some(format!("{}: {}", section.title, section.why_skipped()?)));
+                let skipped = sections.find_map(|section| {
+                    Some(format!("{}: {}", section.title, section.why_skipped()?))
+                });
                 let tried = u64::from(skipped.is_none());
                 Ok(Outcome { tried, is_whole: true, found, skipped, ..Outcome::default() })
             }
@@ -127,7 +129,9 @@ fn read(report: &Path) -> io::Result<Option<Outcome>> {
     let (mut outcome, mut has_ended) = (Outcome::default(), false);
     for line in text.lines() {
         match Searched::from_line(line.as_bytes())? {
-            Searched::Found { schedule, failure } => outcome.found = Some(Found { schedule, failure }),
+            Searched::Found { schedule, failure } => {
+                outcome.found = Some(Found { schedule, failure })
+            }
             Searched::Ended { tried, is_whole } => {
                 (outcome.tried, outcome.is_whole, has_ended) = (tried, is_whole, true);
             }

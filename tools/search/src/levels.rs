@@ -78,14 +78,24 @@ pub struct Search<'a> {
 impl<'a> Search<'a> {
     /// Creates a search, whose time limit starts now. Each test is given with the suite that
     /// contains it.
-    pub fn new(wanted: &'a Wanted, scenarios: impl IntoIterator<Item = (TestCase, &'a Suite)>) -> Self {
+    pub fn new(
+        wanted: &'a Wanted,
+        scenarios: impl IntoIterator<Item = (TestCase, &'a Suite)>,
+    ) -> Self {
         // The run in which the search starts has already been executed.
         let known = wanted.start.as_ref().map(|_| Tried { tried: 1, there_are: 1, is_whole: true });
         let schedules: Vec<u64> = known.iter().map(|level| level.tried).collect();
         let scenario = |(case, suite)| Scenario { case, suite, schedules: schedules.clone() };
         let scenarios = scenarios.into_iter().map(scenario).collect();
         let (until, rate) = (Instant::now() + wanted.time, USUAL_RATE * wanted.jobs as f64);
-        Search { wanted, scenarios, until, rate, levels: known.into_iter().collect(), skipped: Vec::new() }
+        Search {
+            wanted,
+            scenarios,
+            until,
+            rate,
+            levels: known.into_iter().collect(),
+            skipped: Vec::new(),
+        }
     }
 
     /// Searches with an increasing number of faults, until it finds a failure or time runs out.
@@ -98,7 +108,8 @@ impl<'a> Search<'a> {
         progress: impl Fn(String) + Send,
     ) -> io::Result<Option<(TestCase, Found)>> {
         for faults in self.levels.len()..=self.wanted.faults {
-            let (started, mut tried) = (Instant::now(), Tried { is_whole: true, ..Tried::default() });
+            let (started, mut tried) =
+                (Instant::now(), Tried { is_whole: true, ..Tried::default() });
             let found = self.level(faults, &mut tried).await?;
             let (runs, took) = (tried.tried, started.elapsed().as_secs_f64());
             let is_over = !tried.is_whole || self.scenarios.is_empty();
@@ -130,7 +141,11 @@ impl<'a> Search<'a> {
 
     /// Searches all scenarios with this many faults. Each gets an equal share of the remaining
     /// time.
-    async fn level(&mut self, faults: usize, all: &mut Tried) -> io::Result<Option<(TestCase, Found)>> {
+    async fn level(
+        &mut self,
+        faults: usize,
+        all: &mut Tried,
+    ) -> io::Result<Option<(TestCase, Found)>> {
         let (count, mut skipped) = (self.scenarios.len(), Vec::new());
         for place in 0..count {
             let expected = expected(&self.scenarios[place].schedules);
@@ -143,7 +158,8 @@ impl<'a> Search<'a> {
             let time = left / (count - place) as u32;
             let part = self.part(expected, time);
             let Scenario { case, suite, .. } = self.scenarios[place];
-            let outcome = Level { case, suite, wanted: self.wanted, faults, part, time }.search().await?;
+            let outcome =
+                Level { case, suite, wanted: self.wanted, faults, part, time }.search().await?;
             all.tried += outcome.tried;
             if let Some(found) = outcome.found {
                 return Ok(Some((case, found)));
@@ -182,8 +198,12 @@ fn sentence(levels: &[Tried]) -> String {
         _ => format!("all {} schedules with at most {} tried", grouped(all), plural(whole - 1)),
     };
     if let Some(part) = levels.get(whole) {
-        text +=
-            &format!(", and {} of about {} {}", grouped(part.tried), grouped(part.there_are), with(whole));
+        text += &format!(
+            ", and {} of about {} {}",
+            grouped(part.tried),
+            grouped(part.there_are),
+            with(whole)
+        );
     }
     text + ", none breaks an invariant"
 }
@@ -217,6 +237,9 @@ mod tests {
 
     #[test]
     fn what_is_to_come_is_estimated() {
-        assert_eq!([expected(&[]), expected(&[1, 100]), expected(&[1, 100, 5000])], [1, 5000, 166_666]);
+        assert_eq!(
+            [expected(&[]), expected(&[1, 100]), expected(&[1, 100, 5000])],
+            [1, 5000, 166_666]
+        );
     }
 }

@@ -40,7 +40,10 @@ mod tests {
     #[test]
     fn numbers_do_not_matter_and_words_do() {
         let same = |one: &str, other: &str| shape(&failure(one)) == shape(&failure(other));
-        assert!(same("one(17) failed to reach agreement\naccepted once", "one(4) failed to reach agreement"));
+        assert!(same(
+            "one(17) failed to reach agreement\naccepted once",
+            "one(4) failed to reach agreement"
+        ));
         assert!(same(
             "Election Safety (Figure 3, §5.2): servers 0 and 1 have both led term 2",
             "Election Safety (Figure 3, §5.2): 2 has voted twice"

@@ -37,7 +37,8 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
     };
     let [case] = cases[..] else {
         // Two labs may have a test of the same name.
-        let names: Vec<String> = cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();
+        let names: Vec<String> =
+            cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();
         note(&format!(
             "error: one test is shrunk at a time, and `{}` means {}",
             question.test,
@@ -46,7 +47,10 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
         return Ok(USAGE);
     };
     if case.real_clock {
-        note(&format!("error: {} runs on the real clock, where no run can be done again", case.name));
+        note(&format!(
+            "error: {} runs on the real clock, where no run can be done again",
+            case.name
+        ));
         return Ok(USAGE);
     }
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
@@ -54,7 +58,10 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
     let (play_noted, mode) = (Play::Noted(noted.clone()), TraceMode::File(events.clone()));
     let first = run(&case, question.seed, play_noted, mode, Limits::default()).await;
     let Some(failure) = first.record.failure else {
-        note(&format!("{} passes with SEED={}: there is nothing to shrink", case.name, question.seed));
+        note(&format!(
+            "{} passes with SEED={}: there is nothing to shrink",
+            case.name, question.seed
+        ));
         return Ok(PASSED);
     };
     if failure.kind.is_fault() {
@@ -63,8 +70,13 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
     }
     let noted = Schedule::open(&noted)?;
     let until = started + question.seconds;
-    let shrinker =
-        Shrinker::new(question, case, folder.path(), (&noted, failure), (until, first.record.wall_seconds));
+    let shrinker = Shrinker::new(
+        question,
+        case,
+        folder.path(),
+        (&noted, failure),
+        (until, first.record.wall_seconds),
+    );
     let smallest = shrinker.smallest(noted.decisions()).await?;
     if smallest.is_none() && !shrinker.is_late() {
         note(
@@ -73,11 +85,13 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
         return Ok(HARNESS_FAULT);
     }
     // If there was no time for even one replay, report the original run and its trace.
-    let (schedule, traced) = smallest.map_or((noted.clone(), Some(&*events)), |smallest| (smallest, None));
+    let (schedule, traced) =
+        smallest.map_or((noted.clone(), Some(&*events)), |smallest| (smallest, None));
     let found = Found { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
     let mut account = play(&case, question.seed, &found, traced).await?;
     account.is_unfinished = shrinker.is_unfinished.get();
-    Answer::new(Some(account), shrinker.runs.get(), started.elapsed(), String::new()).say(question.json)?;
+    Answer::new(Some(account), shrinker.runs.get(), started.elapsed(), String::new())
+        .say(question.json)?;
     Ok(FAILED)
 }
 
@@ -135,7 +149,8 @@ impl<'a> Shrinker<'a> {
     /// Returns the smallest schedule found in time, or `None` if not even the full schedule fails
     /// in the same way.
     async fn smallest(&self, all: &[Decision]) -> io::Result<Option<Schedule>> {
-        let is_meant = |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
+        let is_meant =
+            |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
         let all: Vec<Decision> = all.iter().filter(is_meant).cloned().collect();
         if self.is_late() || self.first_alike(std::slice::from_ref(&all)).await?.is_none() {
             return Ok(None);
@@ -152,7 +167,11 @@ impl<'a> Shrinker<'a> {
 
     /// Shrinks `all` as far as time allows, while keeping `others`. Also returns whether there was
     /// time to try every removal.
-    async fn fewest(&self, all: Vec<Decision>, others: &[Decision]) -> io::Result<(Vec<Decision>, bool)> {
+    async fn fewest(
+        &self,
+        all: Vec<Decision>,
+        others: &[Decision],
+    ) -> io::Result<(Vec<Decision>, bool)> {
         let mut shrinking = Shrinking::new(all);
         loop {
             let candidates = shrinking.candidates(self.jobs);
@@ -199,12 +218,14 @@ impl<'a> Shrinker<'a> {
     fn limits(&self) -> Limits {
         const LATER: f64 = 1.5;
         const AT_LEAST: f64 = 5.0;
-        let is_of_time = matches!(self.failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
+        let is_of_time =
+            matches!(self.failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
         let seconds = (!is_of_time).then_some(self.failure.seconds * LATER + AT_LEAST);
         let left = self.until.saturating_duration_since(Instant::now());
         // The first replay repeats the original run, and shows whether there is anything to shrink.
         let is_same = self.runs.get() == 1;
-        let most = if is_same { left } else { left.min(Duration::from_secs_f64(2.0 * self.wall_seconds)) };
+        let most =
+            if is_same { left } else { left.min(Duration::from_secs_f64(2.0 * self.wall_seconds)) };
         Limits { seconds, wall: Some(most.max(Duration::from_secs(1))) }
     }
 
@@ -215,7 +236,13 @@ impl<'a> Shrinker<'a> {
         for (place, candidate) in candidates.iter().enumerate() {
             let file = self.folder.join(format!("candidate-{place}"));
             keep(&file, &self.schedule(candidate).to_string())?;
-            plays.push(run(&self.case, self.seed, Play::Schedule(file), TraceMode::Off, self.limits()));
+            plays.push(run(
+                &self.case,
+                self.seed,
+                Play::Schedule(file),
+                TraceMode::Off,
+                self.limits(),
+            ));
         }
         self.runs.set(self.runs.get() + plays.len() as u64);
         let wanted = shape(&self.failure);

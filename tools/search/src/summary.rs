@@ -53,7 +53,8 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
 fn lines(trace: &Trace) -> Vec<Line<'_>> {
     // The run that wrote the trace could parse this schedule, so it is valid.
     let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
-    let (faults, messages, mut away) = (faults(&schedule), Messages::new(&trace.events), Away::default());
+    let (faults, messages, mut away) =
+        (faults(&schedule), Messages::new(&trace.events), Away::default());
     let begin = trace.events.iter().position(|event| matches!(event.what(), What::Begins { .. }));
     let mut lines = Vec::new();
     for (place, event) in trace.events.iter().enumerate() {
@@ -82,7 +83,8 @@ fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
             last.event.micros().abs_diff(line.event.micros()) < SAME_MICROS
                 && last.sentence.plural == line.sentence.plural
         };
-        let (Some(last), Some(plural)) = (joined.last_mut().filter(is_same), &line.sentence.plural) else {
+        let (Some(last), Some(plural)) = (joined.last_mut().filter(is_same), &line.sentence.plural)
+        else {
             joined.push(line);
             continue;
         };
@@ -98,11 +100,14 @@ fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
 /// Returns the index of the recent line in which the same server did the same thing for another
 /// entry. Minor events and other series do not interrupt a series.
 fn series(earlier: &[Line<'_>], line: &Line<'_>) -> Option<usize> {
-    let recent = earlier.iter().enumerate().rev().take(if line.sentence.is_series { LOOK_BACK } else { 0 });
-    let mut recent =
-        recent.take_while(|(_, other)| other.sentence.is_series || other.sentence.weight <= Weight::Minor);
-    let (place, _) =
-        recent.find(|(_, other)| other.servers == line.servers && other.event.name() == line.event.name())?;
+    let recent =
+        earlier.iter().enumerate().rev().take(if line.sentence.is_series { LOOK_BACK } else { 0 });
+    let mut recent = recent.take_while(|(_, other)| {
+        other.sentence.is_series || other.sentence.weight <= Weight::Minor
+    });
+    let (place, _) = recent.find(|(_, other)| {
+        other.servers == line.servers && other.event.name() == line.event.name()
+    })?;
     Some(place)
 }
 
@@ -178,7 +183,9 @@ const HELD_UP: &str = "is held up";
 fn camel(method: &str) -> String {
     let word = |word: &str| {
         let mut letters = word.chars();
-        letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+        letters
+            .next()
+            .map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
     };
     method.split('_').map(word).collect()
 }
@@ -194,9 +201,12 @@ mod tests {
     fn trace(schedule: &[&str], events: &[Value]) -> Trace {
         let schedule = schedule.iter().map(|&line| line.to_owned()).collect();
         let (part, test) = ("2A".into(), "TestX".into());
-        let header = Header { trace: VERSION, part, test, seed: 1, clock: Clock::Virtual, schedule };
-        let event =
-            |fields: &Value| Event { line: 0, fields: fields.as_object().expect("an object").clone().into() };
+        let header =
+            Header { trace: VERSION, part, test, seed: 1, clock: Clock::Virtual, schedule };
+        let event = |fields: &Value| Event {
+            line: 0,
+            fields: fields.as_object().expect("an object").clone().into(),
+        };
         Trace { header, events: events.iter().map(event).collect(), broken: Vec::new() }
     }
 
@@ -229,8 +239,13 @@ mod tests {
     fn what_repeats_is_printed_once() {
         let vote = |t: u64, server: &str| json!({"t": t, "topic": "VOTE", "event": "asked for a vote", "server": server, "term": 2, "candidate": 0, "vote_granted": true});
         let commit = |t: u64, index: u64| json!({"t": t, "topic": "COMMIT", "event": "by majority", "server": "0", "index": index, "entry_term": 1});
-        let events =
-            [vote(1_000, "1"), vote(1_000, "2"), vote(2_000, "3"), commit(9_000, 1), commit(19_000, 2)];
+        let events = [
+            vote(1_000, "1"),
+            vote(1_000, "2"),
+            vote(2_000, "3"),
+            commit(9_000, 1),
+            commit(19_000, 2),
+        ];
         let expected = [
             "   0.001 s  S1, S2, S3 vote for S0 in term 2",
             "   0.019 s  S0 commits entry 2, which is of term 1",
@@ -252,7 +267,8 @@ mod tests {
     /// Here a key's shard moves while all servers of a group crash.
     #[test]
     fn where_shards_move_the_summary_is_about_the_key() {
-        let crash = |server: &str| json!({"t": 30, "topic": "CRASH", "server": server, "event": "crash"});
+        let crash =
+            |server: &str| json!({"t": 30, "topic": "CRASH", "server": server, "event": "crash"});
         let events = [
             json!({"t": 1, "topic": "SHARD", "event": "configuration", "num": 1, "shards": format!("{:?}", [100; 10])}),
             json!({"t": 2, "topic": "LEADER", "event": "leads", "server": "server-100-0", "term": 1}),

@@ -3,9 +3,9 @@
 use std::{fs, time::Duration};
 
 use protocol::Start;
-use test_support::{Lab, contains, refused, saved, text};
 use runner::suites;
 use search::{Search, Wanted};
+use test_support::{Lab, contains, refused, saved, text};
 
 /// Runs `lab`, checks how it ends, and returns all that it has printed.
 #[track_caller]
@@ -44,7 +44,8 @@ fn one_fault_is_found_and_can_be_played_again() {
         ],
     );
     let schedule = file(&report, "schedule: ");
-    let played = output_of(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
+    let played =
+        output_of(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
     contains(&played, &["it counts 3", "SEED=1 ARGS='--schedule "]);
     let edited = "# mine\n";
     fs::write(&schedule, edited).expect("it can be written");
@@ -53,9 +54,15 @@ fn one_fault_is_found_and_can_be_played_again() {
     let spared = spared.lines().next().expect("a name");
     assert_eq!(fs::read_to_string(lab.folder.path().join(spared)).expect("it is there"), edited);
     let trace = fs::read_to_string(file(&report, "events: ")).expect("it is there");
-    contains(trace.lines().next().unwrap_or_default(), &["\"reply to add 1 from client to counter: lost\""]);
+    contains(
+        trace.lines().next().unwrap_or_default(),
+        &["\"reply to add 1 from client to counter: lost\""],
+    );
     let json = output_of(&lab, 1, &["explore", "TestWorldCounter", "--jobs=1", "--json"]);
-    contains(&json, &["\"headline\":", "\"story\":[", "\"without_accidents\":", "\"sentence\":\"\""]);
+    contains(
+        &json,
+        &["\"headline\":", "\"story\":[", "\"without_accidents\":", "\"sentence\":\"\""],
+    );
 }
 
 /// Goal: a schedule is a file that people write. Method: another decision does no harm, one that never comes about is named, and a slip is refused.
@@ -65,10 +72,16 @@ fn a_schedule_can_be_written_by_hand() {
     let file = lab.folder.path().join("by-hand");
     let file = file.to_str().expect("a plain name");
     let play = ["test", "TestWorldCounter", "--seed=1", "--schedule", file];
-    fs::write(file, "# harmless\nadd 1 from client to counter: lost\nadd 9 from client to counter: lost\n")
-        .expect("it can be written");
+    fs::write(
+        file,
+        "# harmless\nadd 1 from client to counter: lost\nadd 9 from client to counter: lost\n",
+    )
+    .expect("it can be written");
     let passed = output_of(&lab, 0, &play);
-    contains(&passed, &["of the schedule, this never came about: add 9 from client to counter: lost"]);
+    contains(
+        &passed,
+        &["of the schedule, this never came about: add 9 from client to counter: lost"],
+    );
     assert!(!passed.contains("add 1 from"), "{passed}");
     fs::write(file, "add 1 from client to counter: eaten").expect("it can be written");
     contains(
@@ -90,11 +103,20 @@ fn a_schedule_can_be_written_by_hand() {
 fn a_schedule_is_read_however_it_is_saved() {
     let lab = Lab::new();
     let file = lab.folder.path().join("by-hand");
-    let play = ["test", "TestWorldCounter", "--seed=1", "--schedule", file.to_str().expect("a plain name")];
+    let play = [
+        "test",
+        "TestWorldCounter",
+        "--seed=1",
+        "--schedule",
+        file.to_str().expect("a plain name"),
+    ];
     for (form, bytes) in saved("reply to add 1 from client to counter: Lost\n# that is all\n") {
         fs::write(&file, bytes).expect("it can be written");
         let played = output_of(&lab, 1, &play);
-        assert!(played.contains("it counts 3") && !played.contains("never came about"), "{form}: {played}");
+        assert!(
+            played.contains("it counts 3") && !played.contains("never came about"),
+            "{form}: {played}"
+        );
     }
     fs::write(&file, vec![b'#'; 64_000_001]).expect("it can be written");
     contains(&refused(2, &play), &["by-hand cannot be read: larger than the limit of 64 MB"]);
@@ -108,7 +130,9 @@ fn two_faults_are_found_where_one_is_not_enough() {
     // Three calls; of each the request is lost, late or doubled, soon or late, and the answer lost or late.
     contains(
         &all,
-        &["TestWorldPatience: all 19 schedules with at most 1 fault tried, none breaks an invariant"],
+        &[
+            "TestWorldPatience: all 19 schedules with at most 1 fault tried, none breaks an invariant",
+        ],
     );
     let report = output_of(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
     contains(&report, &["2 decisions", "both answers are missing after the first"]);
@@ -131,8 +155,15 @@ fn what_is_skipped_is_not_tried() {
     let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
     let alone = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
     contains(&alone, &["TestWorldAbsent: no scenario fits this solution", skipped]);
-    let both = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"]);
-    contains(&both, &["all 19 schedules with at most 1 fault tried, none breaks an invariant", skipped]);
+    let both = output_of(
+        &Lab::new(),
+        0,
+        &["explore", "TestWorldAbsent", "TestWorldPatience", "--faults=1"],
+    );
+    contains(
+        &both,
+        &["all 19 schedules with at most 1 fault tried, none breaks an invariant", skipped],
+    );
 }
 
 /// Goal: what has just been said, in a state that is the same, is not tried again, nor what a test has done before; a user who doubts that can have all. Method:
@@ -143,7 +174,9 @@ fn repetitions_are_tried_on_demand() {
     let few = output_of(&Lab::new(), 0, &explore);
     contains(
         &few,
-        &["TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant"],
+        &[
+            "TestWorldRepetitions: all 7 schedules with at most 1 fault tried, none breaks an invariant",
+        ],
     );
     let all = output_of(&Lab::new(), 0, &[&explore[..], &["--unreduced"]].concat());
     contains(&all, &["all 25 schedules"]);
@@ -153,17 +186,24 @@ fn repetitions_are_tried_on_demand() {
 /// deceives the counter, from several moments on; a call and its answer take two milliseconds.
 #[tokio::test]
 async fn a_search_begins_in_the_middle_of_a_run() {
-    let (folder, suites) =
-        (tempfile::tempdir().expect("a folder can be made"), suites::in_folder(test_support::folder()));
+    let (folder, suites) = (
+        tempfile::tempdir().expect("a folder can be made"),
+        suites::in_folder(test_support::folder()),
+    );
     let of_suite = |suite: &suites::Suite| {
         suite.listing.tests.iter().find(|case| case.name == "TestWorldCounter").copied()
     };
-    let scenario = suites.iter().find_map(|suite| Some((of_suite(suite)?, suite))).expect("it is there");
+    let scenario =
+        suites.iter().find_map(|suite| Some((of_suite(suite)?, suite))).expect("it is there");
     let file = folder.path().join("schedule");
     for (schedule, at_ms, found) in [
         ("", 0, "reply to add 1 from client to counter: lost\n"),
         ("", 3, "reply to add 2 from client to counter: lost\n"),
-        ("add 1 from client to counter: waits 9 ms", 3, "reply to add 1 from client to counter: lost\n"),
+        (
+            "add 1 from client to counter: waits 9 ms",
+            3,
+            "reply to add 1 from client to counter: lost\n",
+        ),
         ("", 5, ""),
     ] {
         fs::write(&file, schedule).expect("it can be written");
@@ -210,13 +250,21 @@ fn a_saved_test_keeps_its_servers_while_it_shrinks() {
 /// Goal: a user who comes back to a soak that has failed finds the cause, and not a seed only. Method: some seeds of the same.
 #[test]
 fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
-    let soaked =
-        output_of(&Lab::new(), 1, &["test", "TestFixtureRepetition", "--runs=3", "--seed=1", "--jobs=1"]);
-    let (_, cause) =
-        soaked.split_once("the smallest cause of the first failure, SEED=1:\n").expect("it is printed");
+    let soaked = output_of(
+        &Lab::new(),
+        1,
+        &["test", "TestFixtureRepetition", "--runs=3", "--seed=1", "--jobs=1"],
+    );
+    let (_, cause) = soaked
+        .split_once("the smallest cause of the first failure, SEED=1:\n")
+        .expect("it is printed");
     contains(
         cause,
-        &["  --- FAIL: TestFixtureRepetition (1 decision, ", "reply to add ", "runs: 0 passed, 3 failed"],
+        &[
+            "  --- FAIL: TestFixtureRepetition (1 decision, ",
+            "reply to add ",
+            "runs: 0 passed, 3 failed",
+        ],
     );
 }
 
@@ -224,7 +272,8 @@ fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
 #[test]
 fn the_page_of_a_run_is_that_of_its_smallest_cause() {
     let lab = Lab::new();
-    let trace = file(&output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]), "events: ");
+    let trace =
+        file(&output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]), "events: ");
     let page = |arguments: &[&str]| {
         let printed = output_of(&lab, 0, &[&["view", &trace], arguments].concat());
         let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");
@@ -242,10 +291,16 @@ fn wrong_questions_are_refused() {
         &refused(4, &["explore", "9Z"]),
         &["there is no scenario to explore for `9Z`", "TestWorldCounter"],
     );
-    contains(&refused(4, &["shrink", "TestNothing", "--seed=1"]), &["no test matches `TestNothing`"]);
+    contains(
+        &refused(4, &["shrink", "TestNothing", "--seed=1"]),
+        &["no test matches `TestNothing`"],
+    );
     contains(&refused(2, &["shrink", "TestWorldCounter"]), &["--seed"]);
     // Two labs have a `TestBasic`, so a name alone may not be enough.
     let several = refused(2, &["shrink", "TestWorld.*", "--seed=1"]);
-    contains(&several, &["one test is shrunk at a time, and `TestWorld.*` means ", "/TestWorldCounter"]);
+    contains(
+        &several,
+        &["one test is shrunk at a time, and `TestWorld.*` means ", "/TestWorldCounter"],
+    );
     contains(&refused(2, &["explore", "2A", "--seconds=0"]), &["must be above 0"]);
 }

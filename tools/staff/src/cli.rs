@@ -11,7 +11,11 @@ use runner::usage;
 use crate::hand_out;
 
 #[derive(Parser)]
-#[command(name = "lab", version, about = "Hands labs out, grades what comes back, and tests the tests")]
+#[command(
+    name = "lab",
+    version,
+    about = "Hands labs out, grades what comes back, and tests the tests"
+)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

@@ -19,7 +19,8 @@ pub(crate) struct Question {
 /// Makes the handout that was asked for, and returns the exit code.
 pub(crate) fn hand_out(options: &Question) -> io::Result<u8> {
     let lab = options.handout.lab();
-    let rules = options.policy.as_deref().map(|file| grading::rules_for_students(file, lab)).transpose();
+    let rules =
+        options.policy.as_deref().map(|file| grading::rules_for_students(file, lab)).transpose();
     match rules {
         Ok(rules) => command::hand_out(&options.handout, rules.as_ref()),
         Err(problem) => {

@@ -21,12 +21,14 @@ const BUGS: [&str; 5] = [
 fn the_first_wrong_event_of_known_bugs_is_named() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut zoo = Command::new(folder().join("lab-staff"));
-    let output = zoo.arg("zoo").args(BUGS).current_dir(&root).output().expect("lab-staff can be started");
+    let output =
+        zoo.arg("zoo").args(BUGS).current_dir(&root).output().expect("lab-staff can be started");
     let said = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{said}{}", text(&output.stderr));
     for bug in BUGS {
         let trace = root.join("target/zoo/traces").join(bug.replace('/', "-") + ".jsonl");
-        let view = Command::new(lab()).arg("view").arg(&trace).output().expect("lab can be started");
+        let view =
+            Command::new(lab()).arg("view").arg(&trace).output().expect("lab can be started");
         assert_eq!(view.status.code(), Some(0), "{bug}: {}", text(&view.stderr));
         let page = fs::read_to_string(trace.with_extension("html")).expect("the page is there");
         assert!(
@@ -43,7 +45,10 @@ fn the_first_wrong_event_of_known_bugs_is_named() {
 fn a_missing_compiler_is_named(root: &Path) {
     let empty = tempfile::tempdir().expect("a folder");
     let mut zoo = Command::new(folder().join("lab-staff"));
-    zoo.args(["zoo", "raft/conflicts-kept"]).current_dir(root).env_remove("CARGO").env_remove("CARGO_HOME");
+    zoo.args(["zoo", "raft/conflicts-kept"])
+        .current_dir(root)
+        .env_remove("CARGO")
+        .env_remove("CARGO_HOME");
     let output = zoo.env("PATH", empty.path()).env("HOME", empty.path()).output();
     let output = output.expect("lab-staff can be started");
     let said = text(&output.stderr);
@@ -55,7 +60,8 @@ fn a_missing_compiler_is_named(root: &Path) {
 /// about, in the same copy of the workspace; the reference passes with the same schedule.
 fn figure_8_is_found_and_played(root: &Path) {
     let mut search = Command::new(folder().join("lab-staff"));
-    let output = search.args(["zoo", "--search", "raft/figure8-rule-missing"]).current_dir(root).output();
+    let output =
+        search.args(["zoo", "--search", "raft/figure8-rule-missing"]).current_dir(root).output();
     let output = output.expect("lab-staff can be started");
     let said = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{said}{}", text(&output.stderr));
@@ -69,7 +75,8 @@ fn figure_8_is_found_and_played(root: &Path) {
             "--schedule",
             "docs/examples/figure-8.schedule",
         ]);
-        let output = play.current_dir(root).env("LAB_SUITES", suites).output().expect("lab can be started");
+        let output =
+            play.current_dir(root).env("LAB_SUITES", suites).output().expect("lab can be started");
         let said = text(&output.stdout);
         assert_eq!(output.status.code(), Some(code), "{said}");
         assert_eq!(said.contains("No commit of an older term by counting"), code == 1, "{said}");
@@ -84,12 +91,16 @@ fn figure_8_is_played_by_clicks(root: &Path) {
     let mut play = Command::new(lab());
     play.args(["play", "--no-browser", "2A"]).current_dir(zoo.join("workspace"));
     play.env("LAB_SUITES", zoo.join("target/debug"));
-    play.env("CARGO_BUILD_BUILD_DIR", root.join("target")).env("CARGO_TARGET_DIR", zoo.join("target"));
+    play.env("CARGO_BUILD_BUILD_DIR", root.join("target"))
+        .env("CARGO_TARGET_DIR", zoo.join("target"));
     let served = Served::by(play);
     let Some(mut stage) = Stage::open(&served) else { return };
     let said = figure_8(&mut stage);
     assert!(said.contains("No commit of an older term by counting"), "{said}");
     fs::copy(root.join(rules), zoo.join("workspace").join(rules)).expect("it can be written");
     stage.shows("element('outcome').textContent === '✓ no invariant is broken'");
-    assert!(stage.holds("view.parted !== null"), "the diagram marks from when on it is another run");
+    assert!(
+        stage.holds("view.parted !== null"),
+        "the diagram marks from when on it is another run"
+    );
 }

@@ -38,7 +38,8 @@ impl Saved {
     /// # Errors
     /// Fails if `root` cannot be listed.
     pub fn below(root: &Path) -> io::Result<Self> {
-        fs::read_dir(root).map_err(|error| io::Error::other(format!("cannot watch the sources: {error}")))?;
+        fs::read_dir(root)
+            .map_err(|error| io::Error::other(format!("cannot watch the sources: {error}")))?;
         Ok(Self { root: root.to_owned(), known: scan(root) })
     }
 
@@ -78,7 +79,8 @@ fn scan(root: &Path) -> Snapshot {
     let real_root = root.canonicalize().unwrap_or_default();
     // A link to a folder is followed once, and only if it leaves the workspace.
     let mut is_new = |link: &Path| {
-        let is_outside = |target: &Path| !target.starts_with(&real_root) && !real_root.starts_with(target);
+        let is_outside =
+            |target: &Path| !target.starts_with(&real_root) && !real_root.starts_with(target);
         link.canonicalize().is_ok_and(|target| is_outside(&target) && links.insert(target))
     };
     while let Some(folder) = folders.pop() {
@@ -111,12 +113,14 @@ mod tests {
     /// A write through a hard link in another folder sends no event to the watched folder.
     #[tokio::test(start_paused = true)]
     async fn a_save_without_an_event_is_reported_once() {
-        let [watched, other] = [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder can be made"));
+        let [watched, other] =
+            [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder can be made"));
         let (file, link) = (watched.path().join("rules.rs"), other.path().join("link"));
         fs::write(&file, "one").expect("it can be written");
         fs::hard_link(&file, &link).expect("a link can be made");
         let mut saved = Saved::below(watched.path()).expect("it can be watched");
-        let mut next = async || tokio::time::timeout(Duration::from_secs(10), saved.next()).await.ok();
+        let mut next =
+            async || tokio::time::timeout(Duration::from_secs(10), saved.next()).await.ok();
 
         fs::write(&link, "changed").expect("it can be written");
         assert_eq!(next().await.as_ref(), Some(&file));
@@ -130,8 +134,13 @@ mod tests {
     fn only_sources_are_watched() {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let sources = ["Cargo.toml", "raft/src/page.js", "raft/src/rules.rs"];
-        let others =
-            ["target/made.rs", ".git/config.toml", "raft/src/.#rules.rs", "raft/src/rules.rs~", "Cargo.lock"];
+        let others = [
+            "target/made.rs",
+            ".git/config.toml",
+            "raft/src/.#rules.rs",
+            "raft/src/rules.rs~",
+            "Cargo.lock",
+        ];
         for name in sources.iter().chain(&others) {
             let path = folder.path().join(name);
             fs::create_dir_all(path.parent().expect("it is in a folder")).expect("it can be made");

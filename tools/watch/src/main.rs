@@ -55,8 +55,10 @@ fn watch(question: cli::Watch) -> io::Result<u8> {
 async fn conduct(question: cli::Watch, root: PathBuf) -> io::Result<u8> {
     let mut signals = Signals::new()?;
     let mut saved = Saved::below(&root)?;
-    let programs = build::programs(question.patterns.iter().flat_map(|pattern| suites::of_pattern(pattern)));
-    let mut watch = Watch { question, root, programs, memory: Memory::default(), keyboard: Keyboard::new() };
+    let programs =
+        build::programs(question.patterns.iter().flat_map(|pattern| suites::of_pattern(pattern)));
+    let mut watch =
+        Watch { question, root, programs, memory: Memory::default(), keyboard: Keyboard::new() };
     tokio::select! {
         // Dropping the other side ends whatever it has started.
         code = signals.next() => Ok(code),

@@ -35,11 +35,18 @@ fn plain_lab() -> io::Result<Command> {
 
 /// One level of the hint for a test.
 pub(super) async fn hint(root: &Path, test: &str, level: usize) -> io::Result<Output> {
-    plain_lab()?.args(["hint", "--level", &level.to_string(), "--", test]).current_dir(root).output().await
+    plain_lab()?
+        .args(["hint", "--level", &level.to_string(), "--", test])
+        .current_dir(root)
+        .output()
+        .await
 }
 
 /// The tests that are meant, in the course's order, as the new build knows them; or its complaint and exit code.
-pub(super) async fn tests(folder: &Path, question: &cli::Watch) -> io::Result<Result<Vec<String>, Output>> {
+pub(super) async fn tests(
+    folder: &Path,
+    question: &cli::Watch,
+) -> io::Result<Result<Vec<String>, Output>> {
     let mut command = lab(folder)?;
     command.args(["list", "--format", "jsonl"]);
     if question.extra {
@@ -52,14 +59,21 @@ pub(super) async fn tests(folder: &Path, question: &cli::Watch) -> io::Result<Re
     let lines = output.stdout.split(|byte| *byte == b'\n');
     let values = lines.filter_map(|line| serde_json::from_slice::<Value>(line).ok());
     Ok(Ok(values
-        .filter_map(|value| Some(format!("{}/{}", value["part"].as_str()?, value["name"].as_str()?)))
+        .filter_map(|value| {
+            Some(format!("{}/{}", value["part"].as_str()?, value["name"].as_str()?))
+        })
         .collect()))
 }
 
 /// Looks into bounded scenarios for some seconds: what it has found, as text; nothing if that is nothing, or there are none.
-pub(super) async fn explore(root: &Path, folder: &Path, question: &cli::Watch) -> io::Result<Option<String>> {
+pub(super) async fn explore(
+    root: &Path,
+    folder: &Path,
+    question: &cli::Watch,
+) -> io::Result<Option<String>> {
     // Who watches one test wants to know of that test.
-    let parts: Vec<&String> = question.patterns.iter().filter(|pattern| pattern.len() <= 2).collect();
+    let parts: Vec<&String> =
+        question.patterns.iter().filter(|pattern| pattern.len() <= 2).collect();
     if parts.is_empty() {
         return Ok(None);
     }
@@ -73,7 +87,16 @@ pub(super) async fn explore(root: &Path, folder: &Path, question: &cli::Watch) -
 /// Does one run. If the future is dropped, the run is ended.
 pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> io::Result<Output> {
     let mut command = lab(folder)?;
-    command.args(["test", "--runs=1", "--clock", clock, "--seed", &run.seed.to_string(), "--", &run.test]);
+    command.args([
+        "test",
+        "--runs=1",
+        "--clock",
+        clock,
+        "--seed",
+        &run.seed.to_string(),
+        "--",
+        &run.test,
+    ]);
     command.current_dir(root).output().await
 }
 

@@ -72,7 +72,8 @@ impl Watched {
         script(&root.join("bin/lab"), LAB);
         let program = root.join("bin/lab-watch");
         // By a process of its own: what this one has open to write, the children of other tests have, too, and then it cannot be started.
-        let copied = Command::new("cp").arg(test_support::folder().join("lab-watch")).arg(&program).status();
+        let copied =
+            Command::new("cp").arg(test_support::folder().join("lab-watch")).arg(&program).status();
         assert!(copied.is_ok_and(|status| status.success()), "it can be copied");
         let output = File::create(root.join("output")).expect("it can be written");
         let mut command = Command::new(program);
@@ -128,7 +129,8 @@ impl Watched {
     }
 
     fn end(mut self) -> Option<i32> {
-        let process = Pid::from_raw(i32::try_from(self.child.id()).expect("process numbers are small"));
+        let process =
+            Pid::from_raw(i32::try_from(self.child.id()).expect("process numbers are small"));
         kill(process, Signal::SIGINT).expect("it is still alive");
         self.child.wait().expect("it ends").code()
     }
@@ -237,7 +239,8 @@ fn debris_does_not_matter() {
         link("..", "raft/src/up");
         for closed in ["raft/src/closed", "private"] {
             fs::create_dir(root.join(closed)).expect("it can be made");
-            fs::set_permissions(root.join(closed), Permissions::from_mode(0o000)).expect("it is ours");
+            fs::set_permissions(root.join(closed), Permissions::from_mode(0o000))
+                .expect("it is ours");
         }
         if Uid::effective().is_root() {
             fs::set_permissions(root, Permissions::from_mode(0o755)).expect("it is ours");
@@ -246,7 +249,9 @@ fn debris_does_not_matter() {
         }
     });
     watched.waiting(1);
-    for debris in ["raft/src/rules.rs~", "raft/src/#rules.rs#", "raft/src/.rules.rs.swp", "raft/src/4913"] {
+    for debris in
+        ["raft/src/rules.rs~", "raft/src/#rules.rs#", "raft/src/.rules.rs.swp", "raft/src/4913"]
+    {
         watched.save(debris, "x");
     }
     watched.save("raft/src/rules.rs", "broken");
@@ -260,8 +265,11 @@ fn debris_does_not_matter() {
 fn there_must_be_something_to_watch() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let mut command = Command::new(test_support::lab());
-    let output =
-        command.args(["watch", "2A"]).current_dir(folder.path()).output().expect("lab can be started");
+    let output = command
+        .args(["watch", "2A"])
+        .current_dir(folder.path())
+        .output()
+        .expect("lab can be started");
     let complaint = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{complaint}");
     assert!(complaint.contains("no workspace"), "{complaint}");

@@ -67,7 +67,9 @@ impl Build {
         let replacements = replacements(request)?;
         let on_disk = request.is_on("DISK");
         if on_disk && !Path::new(REAL_SERVERS).is_dir() {
-            return Err(Failure::usage("DISK=1 needs the real servers, which are not part of a handout"));
+            return Err(Failure::usage(
+                "DISK=1 needs the real servers, which are not part of a handout",
+            ));
         }
         if let Some(other) = replacements.first().filter(|_| on_disk) {
             let variable = other.name.to_uppercase();
@@ -75,9 +77,11 @@ impl Build {
                 "DISK=1 needs the reference solution, so it cannot be used with {variable}="
             )));
         }
-        let metadata = Metadata::of(Path::new(".")).map_err(|error| Failure::new(BUILD_FAILED, error))?;
+        let metadata =
+            Metadata::of(Path::new(".")).map_err(|error| Failure::new(BUILD_FAILED, error))?;
         let (root, target_dir) = (metadata.root.clone(), metadata.target_dir.clone());
-        let mut build = Self { metadata, root, target_dir, features: None, environment: Vec::new() };
+        let mut build =
+            Self { metadata, root, target_dir, features: None, environment: Vec::new() };
         build.clean_if_moved()?;
         if on_disk {
             build = build.in_target_dir(build.target_dir.join("on-disk"));
@@ -98,7 +102,8 @@ impl Build {
     /// Prepares the build of the suites for `ISOLATE=1`. They are linked with stubs that forward
     /// every call to another process, and so contain none of the code under test.
     pub(crate) fn isolated(&self) -> Result<Self> {
-        let stub = |name| Replacement { name, folder: Path::new("tests/isolation/stand-ins").join(name) };
+        let stub =
+            |name| Replacement { name, folder: Path::new("tests/isolation/stand-ins").join(name) };
         let mut build = self.of_copy("isolated", &replaceable().map(stub).collect::<Vec<_>>())?;
         build.environment.push(("CARGO_PROFILE_DEV_OPT_LEVEL", "3".into()));
         Ok(build)
@@ -106,11 +111,15 @@ impl Build {
 
     fn of_copy(&self, name: &str, replacements: &[Replacement]) -> Result<Self> {
         let folder = self.metadata.target_dir.join("with-labs").join(name);
-        let build = Self { root: folder.join("workspace"), ..self.in_target_dir(folder.join("target")) };
+        let build =
+            Self { root: folder.join("workspace"), ..self.in_target_dir(folder.join("target")) };
         WorkspaceCopy::new(&self.metadata.root, replacements)
             .and_then(|copy| copy.write(&build.root, name, &|path| fs::read(path)))
             .map_err(|error| {
-                Failure::usage(format!("cannot copy the workspace to {}: {error}", build.root.display()))
+                Failure::usage(format!(
+                    "cannot copy the workspace to {}: {error}",
+                    build.root.display()
+                ))
             })?;
         build.clean_if_moved()?;
         Ok(build)
@@ -143,7 +152,10 @@ impl Build {
             Err(_) => {}
         }
         self.record_root().map_err(|error| {
-            Failure::new(MACHINE_FAULT, format!("cannot write to {}: {error}", self.target_dir.display()))
+            Failure::new(
+                MACHINE_FAULT,
+                format!("cannot write to {}: {error}", self.target_dir.display()),
+            )
         })
     }
 
@@ -151,7 +163,10 @@ impl Build {
         if !self.target_dir.is_dir() {
             // Cargo adds this mark only to a folder that it creates itself.
             fs::create_dir_all(&self.target_dir)?;
-            fs::write(self.target_dir.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")?;
+            fs::write(
+                self.target_dir.join("CACHEDIR.TAG"),
+                "Signature: 8a477f597d28d172789f06886806bc55\n",
+            )?;
         }
         // The rename keeps a concurrent make from reading half a path.
         let temporary = self.target_dir.join(format!("{BUILT_FROM}-{}", std::process::id()));
@@ -191,8 +206,10 @@ impl Build {
         cargo.args(["--workspace", cargo::JSON_MESSAGES]).args(flags);
         cargo.args(self.features.iter().map(|features| option("features", features)));
         let messages = cargo.args(names.iter().flat_map(|name| ["--bin", name])).build_output()?;
-        let folder = cargo::last_executable(&messages).and_then(|program| Some(program.parent()?.to_owned()));
-        let folder = folder.ok_or_else(|| Failure::new(BUILD_FAILED, "cargo did not report any program"))?;
+        let folder = cargo::last_executable(&messages)
+            .and_then(|program| Some(program.parent()?.to_owned()));
+        let folder =
+            folder.ok_or_else(|| Failure::new(BUILD_FAILED, "cargo did not report any program"))?;
         Ok(Programs { folder, environment: self.environment.clone() })
     }
 }
@@ -219,8 +236,10 @@ pub(crate) fn replacements(request: &Request) -> Result<Vec<Replacement>> {
     for name in replaceable() {
         let variable = name.to_uppercase();
         let Some(value) = request.get(&variable) else { continue };
-        let candidates =
-            [PathBuf::from(value), Path::new(SOLUTIONS).join(format!("{}-{name}", value.display()))];
+        let candidates = [
+            PathBuf::from(value),
+            Path::new(SOLUTIONS).join(format!("{}-{name}", value.display())),
+        ];
         let Some(folder) = candidates.into_iter().find(|folder| has_crate(folder, name)) else {
             return Err(Failure::usage(format!(
                 "{variable}={}: this is not a folder with a crate named {name}{}",
@@ -237,7 +256,8 @@ fn has_crate(folder: &Path, name: &str) -> bool {
     let manifest = fs::read(folder.join("Cargo.toml")).unwrap_or_default();
     let manifest = String::from_utf8_lossy(&manifest);
     let mut settings = manifest.lines().filter_map(|line| line.split_once('='));
-    settings.any(|(key, value)| key.trim() == "name" && value.split(['"', '\'']).nth(1) == Some(name))
+    settings
+        .any(|(key, value)| key.trim() == "name" && value.split(['"', '\'']).nth(1) == Some(name))
 }
 
 /// Lists the alternative solutions of a crate, as the end of an error message.
@@ -248,17 +268,28 @@ fn short_names(name: &str) -> String {
     };
     let mut names: Vec<String> = folders.filter_map(short).collect();
     names.sort();
-    if names.is_empty() { String::new() } else { format!(", nor one of these names: {}", names.join(", ")) }
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!(", nor one of these names: {}", names.join(", "))
+    }
 }
 
 /// Returns a name for the copy that is valid both as a file name and as part of a version.
 fn copy_name(replacements: &[Replacement]) -> String {
     const MAX_LENGTH: usize = 150;
     let folders: Vec<_> = replacements.iter().map(|other| other.folder.to_string_lossy()).collect();
-    let joined =
-        folders.iter().map(|folder| folder.trim_matches('/')).collect::<Vec<_>>().join("-").replace('/', "-");
-    let name: String =
-        joined.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).take(MAX_LENGTH).collect();
+    let joined = folders
+        .iter()
+        .map(|folder| folder.trim_matches('/'))
+        .collect::<Vec<_>>()
+        .join("-")
+        .replace('/', "-");
+    let name: String = joined
+        .chars()
+        .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
+        .take(MAX_LENGTH)
+        .collect();
     if name == joined {
         return name;
     }

@@ -22,7 +22,10 @@ pub fn command() -> Command {
 /// Returns the last executable in the output of a cargo command run with [`JSON_MESSAGES`].
 pub fn last_executable(messages: &[u8]) -> Option<PathBuf> {
     let messages = String::from_utf8_lossy(messages);
-    messages.lines().rev().find_map(|line| Json::parse(line)?.string("executable").map(PathBuf::from))
+    messages
+        .lines()
+        .rev()
+        .find_map(|line| Json::parse(line)?.string("executable").map(PathBuf::from))
 }
 
 /// What `cargo metadata` reports about a workspace.
@@ -72,8 +75,9 @@ impl Metadata {
             let message = String::from_utf8_lossy(&output.stderr);
             return Err(io::Error::other(message.trim().trim_start_matches("error: ")));
         }
-        Self::parse(&String::from_utf8_lossy(&output.stdout))
-            .ok_or_else(|| io::Error::other("the output of `cargo metadata` is not in the expected format"))
+        Self::parse(&String::from_utf8_lossy(&output.stdout)).ok_or_else(|| {
+            io::Error::other("the output of `cargo metadata` is not in the expected format")
+        })
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -106,7 +110,8 @@ mod tests {
 
     #[test]
     fn the_executable_is_found_among_the_messages() {
-        let messages = br#"{"reason":"compiler-artifact","target":{"name":"labgob"},"executable":null}
+        let messages =
+            br#"{"reason":"compiler-artifact","target":{"name":"labgob"},"executable":null}
 {"reason":"compiler-artifact","target":{"name":"raft-suite"},"executable":"/t/debug/raft-suite"}
 {"reason":"build-finished","success":true}
 "#;

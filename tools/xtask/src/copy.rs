@@ -42,7 +42,8 @@ impl WorkspaceCopy {
     /// Fails if a folder cannot be listed.
     pub fn new(root: &Path, replacements: &[Replacement]) -> io::Result<Self> {
         let replaced: Vec<_> = replacements.iter().map(|other| other.name).collect();
-        let skip = |path: &Path| LEFT_OUT.iter().chain(&replaced).any(|name| path == Path::new(name));
+        let skip =
+            |path: &Path| LEFT_OUT.iter().chain(&replaced).any(|name| path == Path::new(name));
         let mut files = files::list(root, Path::new(""), &skip)?;
         for Replacement { name, folder } in replacements {
             files.extend(files::list(&root.join(folder), Path::new(name), &|_| false)?);
@@ -77,7 +78,8 @@ impl WorkspaceCopy {
                 content => content?,
             };
             if name.ends_with(MANIFEST) {
-                content = self.adapt_manifest(name, &String::from_utf8_lossy(&content), tag).into_bytes();
+                content =
+                    self.adapt_manifest(name, &String::from_utf8_lossy(&content), tag).into_bytes();
             }
             mirror.write(name, &content)?;
         }
@@ -88,12 +90,16 @@ impl WorkspaceCopy {
         let is_in = |folder: &str| name.parent() == Some(Path::new(folder));
         // The white-box tests of Labs 3 and 4 rely on the design of the reference's key/value
         // service, and those of Lab 4 also on the design of its controller.
-        let is_relied_on = |name| ["kvraft", "shardctrler"].contains(&name) && self.replaced.contains(&name);
+        let is_relied_on =
+            |name| ["kvraft", "shardctrler"].contains(&name) && self.replaced.contains(&name);
         let mut affected = LABS.iter().skip_while(|lab| !is_relied_on(lab.solution));
         if is_in("") {
             with_version_tag(manifest, tag)
         } else if self.replaced.iter().any(|folder| is_in(folder)) {
-            with_features_of(&fs::read_to_string(self.root.join(name)).unwrap_or_default(), manifest)
+            with_features_of(
+                &fs::read_to_string(self.root.join(name)).unwrap_or_default(),
+                manifest,
+            )
         } else if affected.any(|lab| is_in(lab.suite_folder)) {
             without_white_box_tests(manifest)
         } else {
@@ -111,7 +117,8 @@ pub fn without_white_box_tests(manifest: &str) -> String {
 /// replacement may have any version.
 fn with_version_tag(manifest: &str, tag: &str) -> String {
     let adapt = |line: &str| {
-        if let Some((version, rest)) = line.strip_prefix("version = \"").and_then(|rest| rest.split_once('"'))
+        if let Some((version, rest)) =
+            line.strip_prefix("version = \"").and_then(|rest| rest.split_once('"'))
         {
             return format!("version = \"{version}+{tag}\"{rest}\n");
         }
@@ -137,7 +144,8 @@ fn with_features_of(reference: &str, manifest: &str) -> String {
     if !manifest.lines().any(is_features_header) {
         return format!("{manifest}\n[features]\n{added}");
     }
-    let extend = |line| format!("{line}\n{}", if is_features_header(line) { &added[..] } else { "" });
+    let extend =
+        |line| format!("{line}\n{}", if is_features_header(line) { &added[..] } else { "" });
     manifest.lines().map(extend).collect()
 }
 
@@ -146,8 +154,10 @@ fn is_features_header(line: &str) -> bool {
 }
 
 fn features(manifest: &str) -> Vec<&str> {
-    let table = manifest.lines().skip_while(|line| !is_features_header(line)).skip(1).map(str::trim);
-    let entries = table.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with('#'));
+    let table =
+        manifest.lines().skip_while(|line| !is_features_header(line)).skip(1).map(str::trim);
+    let entries =
+        table.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with('#'));
     entries.filter_map(|line| Some(line.split_once('=')?.0.trim())).collect()
 }
 
@@ -170,7 +180,8 @@ mod tests {
     #[test]
     fn only_our_own_versions_change() {
         let manifest = "version = \"0.1.0\"\r\na = { path = \"a\", version = \"0.1.0\" }\nb = { x = 1, version = \"2\" }\n";
-        let expected = "version = \"0.1.0+t\"\na = { path = \"a\" }\nb = { x = 1, version = \"2\" }\n";
+        let expected =
+            "version = \"0.1.0+t\"\na = { path = \"a\" }\nb = { x = 1, version = \"2\" }\n";
         assert_eq!(with_version_tag(manifest, "t"), expected);
     }
 }

@@ -66,7 +66,9 @@ fn note_unreadable(path: &Path) {
 /// Returns whether `link` leads to `folder`, or to a folder on the way to it.
 fn leads_back(folder: &Path, link: &Path) -> bool {
     let contains = |target: PathBuf| {
-        folder.ancestors().any(|above| above.canonicalize().is_ok_and(|above| above.starts_with(&target)))
+        folder
+            .ancestors()
+            .any(|above| above.canonicalize().is_ok_and(|above| above.starts_with(&target)))
     };
     link.is_symlink() && link.canonicalize().is_ok_and(contains)
 }
@@ -174,8 +176,14 @@ mod tests {
     fn debris_is_no_source() {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let place = |name: &str| folder.path().join(name);
-        for name in ["rules.rs", "rules.rs~", "#rules.rs#", ".rules.rs.swp", "rules.rs.orig", "rules.rs.bak"]
-        {
+        for name in [
+            "rules.rs",
+            "rules.rs~",
+            "#rules.rs#",
+            ".rules.rs.swp",
+            "rules.rs.orig",
+            "rules.rs.bak",
+        ] {
             fs::write(place(name), "x").expect("it can be written");
         }
         fs::create_dir(place("deep")).expect("it can be made");
@@ -199,7 +207,11 @@ mod tests {
             fs::write(folder.path().join(name).join("file"), "").expect("it can be written");
             symlink(other, folder.path().join(name).join("other")).expect("a link can be made");
         }
-        let files = list(&folder.path().join("a"), Path::new(""), &|_| false).expect("it can be listed");
-        assert_eq!(files.into_keys().collect::<Vec<_>>(), ["file", "other/file"].map(PathBuf::from));
+        let files =
+            list(&folder.path().join("a"), Path::new(""), &|_| false).expect("it can be listed");
+        assert_eq!(
+            files.into_keys().collect::<Vec<_>>(),
+            ["file", "other/file"].map(PathBuf::from)
+        );
     }
 }

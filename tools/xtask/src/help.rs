@@ -50,8 +50,11 @@ fn overview() -> String {
 }
 
 fn explanation(name: &str, target: &Target) -> String {
-    let rows: String =
-        target.variables.iter().map(|(example, meaning)| format!("  {example:22} {meaning}\n")).collect();
+    let rows: String = target
+        .variables
+        .iter()
+        .map(|(example, meaning)| format!("  {example:22} {meaning}\n"))
+        .collect();
     let heading = if rows.is_empty() { "" } else { "\nVariables:\n" };
     format!("make {name}\n  {}\n{heading}{rows}", target.summary)
 }

@@ -65,7 +65,11 @@ fn field(input: &mut Input<'_>) -> Option<(String, Json)> {
     eat(input, ':').then_some((key, value(input)?))
 }
 
-fn list<T>(input: &mut Input<'_>, end: char, element: fn(&mut Input<'_>) -> Option<T>) -> Option<Vec<T>> {
+fn list<T>(
+    input: &mut Input<'_>,
+    end: char,
+    element: fn(&mut Input<'_>) -> Option<T>,
+) -> Option<Vec<T>> {
     let mut elements = Vec::new();
     while !eat(input, end) {
         if !elements.is_empty() && !eat(input, ',') {
@@ -88,7 +92,9 @@ fn string(input: &mut Input<'_>) -> Option<String> {
                 'n' => '\n',
                 'r' => '\r',
                 't' => '\t',
-                'u' => char::from_u32(u32::from_str_radix(&input.take(4).collect::<String>(), 16).ok()?)?,
+                'u' => char::from_u32(
+                    u32::from_str_radix(&input.take(4).collect::<String>(), 16).ok()?,
+                )?,
                 other => other,
             },
             other => other,
@@ -106,7 +112,10 @@ mod tests {
         let json = Json::parse(text).expect("it is JSON");
         assert_eq!(json.string("path"), Some("/it's \"ü\"\\\t\u{1}"));
         assert_eq!(json.array("a")[1].string("b"), Some("x"));
-        assert_eq!((json.is_true("yes"), json.is_true("no"), json.string("no")), (true, false, None));
+        assert_eq!(
+            (json.is_true("yes"), json.is_true("no"), json.string("no")),
+            (true, false, None)
+        );
     }
 
     #[test]

@@ -85,6 +85,9 @@ pub fn present() -> impl Iterator<Item = &'static Lab> {
 
 /// Returns what may follow `test-` in the current folder: parts, and whole labs after their parts.
 pub fn part_names() -> Vec<&'static str> {
-    let all = ["1", "2A", "2B", "2C", "2D", "2", "3A", "3B", "3", "4A", "4B", "4", "labrpc", "labgob", "sim"];
+    let all = [
+        "1", "2A", "2B", "2C", "2D", "2", "3A", "3B", "3", "4A", "4B", "4", "labrpc", "labgob",
+        "sim",
+    ];
     all.into_iter().filter(|name| present().any(|lab| lab.is_named(name))).collect()
 }

@@ -82,7 +82,9 @@ fn run(request: &Request) -> Result {
 
 /// Finds the target that `name` selects, and the part that it names, if any.
 fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
-    if let Some(target) = targets::all().find(|target| target.name == name && !name.ends_with("PART")) {
+    if let Some(target) =
+        targets::all().find(|target| target.name == name && !name.ends_with("PART"))
+    {
         if !target.is_present() {
             return Err(Failure::usage(format!(
                 "`make {name}` is not part of this handout; see `make help`"

@@ -54,13 +54,19 @@ pub(crate) fn print(line: impl Display) {
 pub(crate) fn check(status: ExitStatus) -> Result {
     match status.code().or(status.signal().map(|signal| 128 + signal)) {
         Some(0) => Ok(()),
-        code => Err(Failure { code: code.and_then(|code| code.try_into().ok()).unwrap_or(1), message: None }),
+        code => Err(Failure {
+            code: code.and_then(|code| code.try_into().ok()).unwrap_or(1),
+            message: None,
+        }),
     }
 }
 
 /// Returns the failure for a program that cannot be started.
 pub(crate) fn not_started(command: &Command, error: &io::Error) -> Failure {
-    Failure::new(MACHINE_FAULT, format!("{} cannot be started: {error}", command.get_program().display()))
+    Failure::new(
+        MACHINE_FAULT,
+        format!("{} cannot be started: {error}", command.get_program().display()),
+    )
 }
 
 /// Returns whether `program --version` succeeds.
@@ -89,7 +95,8 @@ impl Run for Command {
     }
 
     fn build_output(&mut self) -> Result<Vec<u8>> {
-        let output = self.stderr(Stdio::inherit()).output().map_err(|error| not_started(self, &error))?;
+        let output =
+            self.stderr(Stdio::inherit()).output().map_err(|error| not_started(self, &error))?;
         check(output.status).map_err(|failure| Failure { code: BUILD_FAILED, ..failure })?;
         Ok(output.stdout)
     }

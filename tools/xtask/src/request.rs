@@ -22,7 +22,8 @@ pub(crate) struct Request {
 impl Request {
     pub(crate) fn from_arguments() -> Result<Self> {
         let mut arguments = env::args_os().skip(1);
-        let target = arguments.next().map_or("help".into(), |target| target.to_string_lossy().into_owned());
+        let target =
+            arguments.next().map_or("help".into(), |target| target.to_string_lossy().into_owned());
         let mut variables = BTreeMap::new();
         for setting in arguments.by_ref().take_while(|argument| argument != "--") {
             let bytes = setting.as_bytes();
@@ -62,10 +63,12 @@ impl Request {
 
     /// Fails if one of these variables names a missing file. A typo should not cost a build.
     pub(crate) fn check_paths(&self, names: &[&str]) -> Result {
-        match names.iter().find(|name| self.get(name).is_some_and(|path| !Path::new(path).exists())) {
-            Some(name) => {
-                Err(Failure::usage(format!("{name}={}: there is no such file or folder", self.text(name))))
-            }
+        match names.iter().find(|name| self.get(name).is_some_and(|path| !Path::new(path).exists()))
+        {
+            Some(name) => Err(Failure::usage(format!(
+                "{name}={}: there is no such file or folder",
+                self.text(name)
+            ))),
             None => Ok(()),
         }
     }
@@ -73,7 +76,10 @@ impl Request {
     /// Turns each of these variables that is set into an option: `SEED=1` becomes `--seed=1`.
     /// The program that gets the option checks its value.
     pub(crate) fn options(&self, names: &[&str]) -> Vec<OsString> {
-        names.iter().filter_map(|name| Some(option(&name.to_lowercase(), self.get(name)?))).collect()
+        names
+            .iter()
+            .filter_map(|name| Some(option(&name.to_lowercase(), self.get(name)?)))
+            .collect()
     }
 
     /// Returns the request with these `NAME=value` settings, which override the user's.
@@ -91,7 +97,11 @@ impl Request {
 
     /// Returns the request with a value for `name`, unless the user has given one.
     pub(crate) fn with_default(&self, name: &str, value: &str) -> Self {
-        if self.get(name).is_some() { self.clone() } else { self.with(&[&format!("{name}={value}")]) }
+        if self.get(name).is_some() {
+            self.clone()
+        } else {
+            self.with(&[&format!("{name}={value}")])
+        }
     }
 
     /// Runs other targets with the variables of this request, and stops at the first failure.

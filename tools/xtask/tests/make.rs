@@ -53,7 +53,8 @@ impl Workspace {
         workspace.write("tests/suites/raft-suite/README.md", "");
         workspace.add_raft("raft", "reference");
         for name in ["Makefile", "tools"] {
-            symlink(repository().join(name), workspace.root.join(name)).expect("a link can be made");
+            symlink(repository().join(name), workspace.root.join(name))
+                .expect("a link can be made");
         }
         workspace
     }
@@ -76,7 +77,9 @@ impl Workspace {
         let mut shell = Command::new("sh");
         shell.args(["-c", line]).current_dir(&self.root).env_clear();
         shell.envs(env::vars_os().filter(|(name, _)| {
-            ["PATH", "HOME", "TMPDIR", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"].iter().any(|kept| name == kept)
+            ["PATH", "HOME", "TMPDIR", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"]
+                .iter()
+                .any(|kept| name == kept)
         }));
         // The user's own cargo configuration must not redirect these builds.
         shell.env("CARGO_HOME", self.root.with_file_name("cargo"));
@@ -97,7 +100,11 @@ impl Workspace {
 fn variables_and_exit_codes_pass_through() {
     let workspace = Workspace::new();
     let line = r#"SEED=7 make test-2B TEST='Test.*$ it"s' CHECK=1 RUNS= ARGS="--a 'b c'""#;
-    workspace.expect(0, line, r#": test|--seed=7|--check-determinism|--a|b c|--|2B/Test.*$|2B/it"s"#);
+    workspace.expect(
+        0,
+        line,
+        r#": test|--seed=7|--check-determinism|--a|b c|--|2B/Test.*$|2B/it"s"#,
+    );
     workspace.write("src/bin/lab-search.rs", "fn main() {}");
     workspace.expect(0, "make soak-2", ": test|--runs=1000|--strict|--|2\n");
     workspace.expect(2, "make test-2A ARGS=--fail", "Error 4");
@@ -105,7 +112,11 @@ fn variables_and_exit_codes_pass_through() {
     workspace.expect(2, "make test-3A", "there is no part 3A to test");
     workspace.expect(2, "make grade", "not part of this handout");
     workspace.expect(2, "make tset", "there is no target tset");
-    workspace.expect(2, "make watch-2A RAFT=raft", "RAFT=folder cannot be used with `make watch-2A`");
+    workspace.expect(
+        2,
+        "make watch-2A RAFT=raft",
+        "RAFT=folder cannot be used with `make watch-2A`",
+    );
     workspace.write("raft/src/lib.rs", "broken");
     workspace.expect(2, "make test-2A", "Error 3");
     workspace.write("raft/Cargo.toml", "broken");
@@ -128,10 +139,17 @@ fn a_target_dir_in_a_config_file_never_runs_stale_programs() {
 #[test]
 fn a_moved_or_copied_workspace_is_rebuilt_once() {
     let workspace = Workspace::new();
-    workspace.shell(0, "make test-2A && cp -Rp . ../copied && cp -Rp . ../other && mv ../other ../moved");
+    workspace.shell(
+        0,
+        "make test-2A && cp -Rp . ../copied && cp -Rp . ../other && mv ../other ../moved",
+    );
     for name in ["copied", "moved"] {
         let line = format!("cd ../{name} && make test-2A");
-        workspace.expect(0, &line, &format!("in {}:", workspace.root.with_file_name(name).display()));
+        workspace.expect(
+            0,
+            &line,
+            &format!("in {}:", workspace.root.with_file_name(name).display()),
+        );
         assert!(!workspace.shell(0, &line).contains("first build"));
     }
 }
@@ -145,9 +163,17 @@ fn another_crate_is_found_by_folder_or_by_name() {
     workspace.expect(0, "make test-2A RAFT=mine", "first in");
     // Cargo would miss a change that comes with an old modification time.
     workspace.add_raft("mine", "restored");
-    workspace.expect(0, "touch -t 200001010000 mine/src/lib.rs && make test-2A RAFT=mine", "restored in");
+    workspace.expect(
+        0,
+        "touch -t 200001010000 mine/src/lib.rs && make test-2A RAFT=mine",
+        "restored in",
+    );
     workspace.expect(0, "make test-2A", "reference in");
-    workspace.expect(2, "make test-2A RAFT=src", "a crate named raft, nor one of these names: minimal");
+    workspace.expect(
+        2,
+        "make test-2A RAFT=src",
+        "a crate named raft, nor one of these names: minimal",
+    );
 }
 
 #[test]
@@ -158,7 +184,10 @@ fn debris_stays_out_of_the_copy() {
         ln -s me@here:1 '.#lib.rs' && touch lib.rs~ lib.rs.orig '#lib.rs#' && mkfifo pipe";
     workspace.shell(0, &format!("cd mine/src && {debris} && ln -s ../../src/main.rs linked.rs"));
     assert!(!workspace.shell(0, "make test-2A RAFT=mine").contains("note:"));
-    assert_eq!(workspace.shell(0, "ls -A target/with-labs/mine/workspace/raft/src"), "lib.rs\nlinked.rs\n");
+    assert_eq!(
+        workspace.shell(0, "ls -A target/with-labs/mine/workspace/raft/src"),
+        "lib.rs\nlinked.rs\n"
+    );
 }
 
 #[test]
@@ -173,20 +202,29 @@ fn unreadable_files_are_left_out_with_a_note() {
     // Another user may be unable to reach the real cargo and driver.
     workspace.write("cargo", "#!/bin/sh\necho \"{\\\"workspace_root\\\":\\\"$PWD\\\",\\\"target_directory\\\":\\\"$PWD/target\\\"}\"");
     symlink(env!("CARGO_BIN_EXE_xtask"), workspace.root.join("link")).expect("a link can be made");
-    workspace
-        .shell(0, "cp link driver && rm link && chmod -R a+rwx . && chmod 0 mine/closed mine/private.rs");
+    workspace.shell(
+        0,
+        "cp link driver && rm link && chmod -R a+rwx . && chmod 0 mine/closed mine/private.rs",
+    );
     let mut driver = Command::new(workspace.root.join("driver"));
     driver.args(["test-2A", "RAFT=mine"]).current_dir(&workspace.root).env("CARGO", "./cargo");
     if fs::metadata(&workspace.root).expect("it exists").uid() == 0 {
         driver.uid(NOBODY);
     }
-    let notes = String::from_utf8_lossy(&driver.output().expect("it can be started").stderr).into_owned();
+    let notes =
+        String::from_utf8_lossy(&driver.output().expect("it can be started").stderr).into_owned();
     fs::set_permissions(workspace.root.join("mine/closed"), Permissions::from_mode(0o700))
         .expect("it is ours");
     for name in ["mine/closed", "mine/private.rs"] {
-        assert!(notes.contains(&format!("{name} is left out: no permission to read it")), "{notes}");
+        assert!(
+            notes.contains(&format!("{name} is left out: no permission to read it")),
+            "{notes}"
+        );
     }
-    assert!(workspace.root.join("target/with-labs/mine/workspace/raft/src/lib.rs").is_file(), "{notes}");
+    assert!(
+        workspace.root.join("target/with-labs/mine/workspace/raft/src/lib.rs").is_file(),
+        "{notes}"
+    );
 }
 
 /// The third-party crate comes from a local folder, so the test needs no network.
@@ -199,12 +237,15 @@ fn reuse_copies_only_third_party_crates_in_both_layouts() {
     );
     workspace.write("../vendor/third-party/src/lib.rs", "");
     workspace.write("../vendor/third-party/.cargo-checksum.json", r#"{"files":{}}"#);
-    let config = "[source.crates-io]\nreplace-with = \"local\"\n[source.local]\ndirectory = \"vendor\"\n";
+    let config =
+        "[source.crates-io]\nreplace-with = \"local\"\n[source.local]\ndirectory = \"vendor\"\n";
     workspace.write("../.cargo/config.toml", config);
     workspace.write("Cargo.toml", &format!("{MANIFEST}third-party = \"1\"\n"));
     // The copy's sources are older than the original's artifacts, so cargo would accept those.
-    workspace
-        .shell(0, "cp -R . ../copy && echo 'pub const NAME: &str = \"copy\";' > ../copy/raft/src/lib.rs");
+    workspace.shell(
+        0,
+        "cp -R . ../copy && echo 'pub const NAME: &str = \"copy\";' > ../copy/raft/src/lib.rs",
+    );
     workspace.shell(0, &format!("make test-2A && {NEW_LAYOUT} make test-2A"));
     workspace.expect(2, "make reuse FROM=.", "must be another copy");
     for layout in ["", NEW_LAYOUT] {
@@ -212,7 +253,10 @@ fn reuse_copies_only_third_party_crates_in_both_layouts() {
             "from=$PWD && cd ../copy && {layout} make reuse \"FROM=$from\" && {layout} cargo run --bin lab"
         );
         let text = workspace.shell(0, &line);
-        assert!(text.contains("copy in") && !text.contains("Compiling third-party"), "{layout}\n{text}");
+        assert!(
+            text.contains("copy in") && !text.contains("Compiling third-party"),
+            "{layout}\n{text}"
+        );
     }
 }
 

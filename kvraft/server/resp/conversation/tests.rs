@@ -96,7 +96,10 @@ async fn answers<const DIVIDED: bool>(store: Slow<DIVIDED>, commands: &[&str]) -
     answers_of(door(store), commands).await
 }
 
-async fn answers_of<const DIVIDED: bool>(door: Arc<Door<Slow<DIVIDED>>>, commands: &[&str]) -> Vec<String> {
+async fn answers_of<const DIVIDED: bool>(
+    door: Arc<Door<Slow<DIVIDED>>>,
+    commands: &[&str],
+) -> Vec<String> {
     let (mut client, server) = duplex(1 << 20);
     tokio::spawn(door.converse(Box::new(server)));
     client.write_all((commands.join("\r\n") + "\r\nQUIT\r\n").as_bytes()).await.expect("room");
@@ -123,7 +126,11 @@ async fn nothing_overtakes_what_concerns_the_same_key() {
     assert_eq!(order(Some(1), &[set, get, get], &[1, 0, 0]).await, [0, 1, 2]);
     assert_eq!(order(Some(1), &[set, get, set], &[2, 1, 0]).await, [0, 1, 2]);
     assert_eq!(order(None, &[set, set], &[1, 0]).await, [0, 1], "at another server");
-    assert_eq!(order(Some(1), &["MSET j v k v", get], &[1, 0]).await, [0, 1], "the second of two keys");
+    assert_eq!(
+        order(Some(1), &["MSET j v k v", get], &[1, 0]).await,
+        [0, 1],
+        "the second of two keys"
+    );
     assert_eq!(order(Some(1), &[set, "DBSIZE", set], &[2, 1, 0]).await, [0, 1, 2], "all keys");
 }
 
@@ -247,7 +254,10 @@ async fn a_transaction_without_one_of_its_parts_is_not_begun() {
     let store = Slow::<true> { term: Some(1), ..Slow::default() };
     let refused = answers(store.clone(), &["MULTI", "SET a 1", "MSET a 1 b 2", "EXEC"]).await;
     assert_eq!(refused[..2], ["+OK", "+QUEUED"]);
-    assert!(refused[2].starts_with("-CROSSSLOT ") && refused[3].starts_with("-EXECABORT "), "{refused:?}");
+    assert!(
+        refused[2].starts_with("-CROSSSLOT ") && refused[3].starts_with("-EXECABORT "),
+        "{refused:?}"
+    );
     let refused = answers(store, &["MULTI", "SET a 1", "SET b 2", "EXEC"]).await;
     assert!(refused[3].starts_with("-CROSSSLOT "), "{refused:?}");
 }
@@ -255,7 +265,8 @@ async fn a_transaction_without_one_of_its_parts_is_not_begun() {
 /// Goal: whatever a client says, the server goes on.
 #[tokio::test(start_paused = true)]
 async fn a_transaction_may_be_about_no_key() {
-    let answers = answers(Slow::<true>::default(), &["MULTI", "EXEC", "MULTI", "PING", "EXEC"]).await;
+    let answers =
+        answers(Slow::<true>::default(), &["MULTI", "EXEC", "MULTI", "PING", "EXEC"]).await;
     assert_eq!(answers, ["+OK", "*0", "+OK", "+QUEUED", "*1", "+PONG", "+OK"]);
 }
 
@@ -270,7 +281,11 @@ async fn nothing_overtakes_a_write_to_a_store_that_seems_full() {
     let commands = ["SET a 12345", "SET k 12345", "SET k x"];
     let answers = answers_of(door_with(store.clone(), persister, false), &commands).await;
     assert_eq!(answers, ["+OK"; 4]);
-    assert_eq!(*store.done.lock().expect("no panic"), [3, 2, 1, 0], "what was asked first is done first");
+    assert_eq!(
+        *store.done.lock().expect("no panic"),
+        [3, 2, 1, 0],
+        "what was asked first is done first"
+    );
 }
 
 /// Goal: each answer is in the version of the protocol that was spoken when its command came, and nothing is done for
@@ -279,7 +294,8 @@ async fn nothing_overtakes_a_write_to_a_store_that_seems_full() {
 async fn a_command_is_for_the_client_as_it_was_then() {
     let times = Arc::new(Mutex::new([Duration::ZERO].into()));
     let store = Slow::<false> { times, term: Some(1), ..Slow::default() };
-    let answers = answers(store, &["CONFIG GET x", "HELLO 3", "CONFIG GET x", "QUIT", "SET k v"]).await;
+    let answers =
+        answers(store, &["CONFIG GET x", "HELLO 3", "CONFIG GET x", "QUIT", "SET k v"]).await;
     assert_eq!(
         (&*answers[0], &answers[answers.len() - 2..]),
         ("*0", &["%0".to_owned(), "+OK".to_owned()][..])
@@ -301,7 +317,10 @@ async fn a_shutdown_waits_for_answers_and_holds_up_commands() {
     let ending = door.answering.write().await;
     client.write_all(b"SET k v\r\n").await.expect("room");
     tokio::time::sleep(SECOND).await;
-    assert!(store.done.lock().expect("no panic").is_empty(), "it is done, and may never be answered");
+    assert!(
+        store.done.lock().expect("no panic").is_empty(),
+        "it is done, and may never be answered"
+    );
     drop(ending);
     client.read_exact(&mut [0; "+OK\r\n".len()]).await.expect("an answer");
 }

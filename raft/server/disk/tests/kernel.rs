@@ -1,7 +1,10 @@
 //! Goal: a save is over when the kernel has been asked to make it durable: that file, with all its bytes. Method:
 //! this program has `fdatasync` and `fsync` of its own, which write down what they are called for, and pass it on.
 
-#![allow(unsafe_code, reason = "a C symbol can only be defined and a system call only be made this way")]
+#![allow(
+    unsafe_code,
+    reason = "a C symbol can only be defined and a system call only be made this way"
+)]
 
 use std::{
     ffi::c_int,
@@ -20,7 +23,8 @@ fn note(file: c_int) {
         && let Ok(about) = fs::metadata(&path)
     {
         // SAFETY: it takes numbers, and moves nothing.
-        let length = if about.is_dir() { 0 } else { unsafe { libc::lseek(file, 0, libc::SEEK_CUR) as u64 } };
+        let length =
+            if about.is_dir() { 0 } else { unsafe { libc::lseek(file, 0, libc::SEEK_CUR) as u64 } };
         SYNCS.lock().unwrap_or_else(PoisonError::into_inner).push((path, length));
     }
 }
@@ -46,7 +50,9 @@ fn syncs(folder: &Path) -> Vec<(String, u64)> {
     let folder = folder.canonicalize().expect("it is there");
     let mut syncs = SYNCS.lock().unwrap_or_else(PoisonError::into_inner);
     let here = syncs.extract_if(.., |(path, _)| path.starts_with(&folder));
-    let name = |path: &Path| path.strip_prefix(&folder).expect("it is inside").to_string_lossy().into_owned();
+    let name = |path: &Path| {
+        path.strip_prefix(&folder).expect("it is inside").to_string_lossy().into_owned()
+    };
     here.map(|(path, length)| (name(&path), length)).collect()
 }
 
@@ -60,9 +66,14 @@ fn a_save_returns_when_the_kernel_has_synced_the_log() {
     for number in 1..5 {
         persister.save(change(&format!("save {number}"), 0..0, &["end"]));
         let written =
-            fs::read(&log).expect("the log").iter().rposition(|byte| *byte != 0).expect("a byte") + 1;
+            fs::read(&log).expect("the log").iter().rposition(|byte| *byte != 0).expect("a byte")
+                + 1;
         let expected = [(name.clone(), written as u64)];
-        assert_eq!(syncs(folder.path()), expected, "save {number} has returned: who has synced what?");
+        assert_eq!(
+            syncs(folder.path()),
+            expected,
+            "save {number} has returned: who has synced what?"
+        );
     }
 }
 

@@ -87,7 +87,10 @@ async fn a_large_command_is_sent_until_it_arrives() {
     let follower = (leader + 1) % 3;
     assert_eq!(cluster.servers[leader].0.start(large()).0, 1);
     cluster.lose_twice(follower).await;
-    assert_eq!(cluster.applied(follower).await, Some(ApplyMsg::Command { index: 1, command: large() }));
+    assert_eq!(
+        cluster.applied(follower).await,
+        Some(ApplyMsg::Command { index: 1, command: large() })
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -110,7 +113,9 @@ async fn a_snapshot_is_sent_until_it_arrives() {
     reach(true);
     cluster.lose_twice(late).await;
     let applied = cluster.applied(late).await;
-    assert!(matches!(applied, Some(ApplyMsg::Snapshot { index: 1, snapshot, .. }) if snapshot == large()));
+    assert!(
+        matches!(applied, Some(ApplyMsg::Snapshot { index: 1, snapshot, .. }) if snapshot == large())
+    );
 }
 
 /// A peer with an empty log that needs a minute for whatever is large. It counts that.
@@ -129,7 +134,11 @@ impl RaftService for Slow {
         RequestVoteReply { term: args.term, vote_granted: true }
     }
 
-    async fn append_entries(self, _: context::Context, args: AppendEntriesArgs) -> AppendEntriesReply {
+    async fn append_entries(
+        self,
+        _: context::Context,
+        args: AppendEntriesArgs,
+    ) -> AppendEntriesReply {
         if !args.entries.is_empty() {
             self.work().await;
         }
@@ -138,7 +147,11 @@ impl RaftService for Slow {
         AppendEntriesReply { term: args.term, success, conflict }
     }
 
-    async fn install_snapshot(self, _: context::Context, args: InstallSnapshotArgs) -> InstallSnapshotReply {
+    async fn install_snapshot(
+        self,
+        _: context::Context,
+        args: InstallSnapshotArgs,
+    ) -> InstallSnapshotReply {
         self.work().await;
         InstallSnapshotReply { term: args.term }
     }
@@ -152,15 +165,20 @@ async fn what_is_large_is_sent_once_at_a_time() {
         let (net, peer, persister) =
             (Network::new(1, Latency::None), Slow::default(), Persister::simulated());
         let slow = peer.clone();
-        let service =
-            Service::new("RaftService", move |ctx, request| slow.clone().serve().serve(ctx, request));
+        let service = Service::new("RaftService", move |ctx, request| {
+            slow.clone().serve().serve(ctx, request)
+        });
         net.add_server(1, Server::new().with(service));
         let ends = [0, 1].map(|to| net.make_end(to));
         net.connect(1, 1);
         net.enable(1, true);
         let head = Head { last_included_index, ..Head::default() };
-        let persist =
-            Persist { head, from: last_included_index + 1, entries: Vec::new(), snapshot: Some(large()) };
+        let persist = Persist {
+            head,
+            from: last_included_index + 1,
+            entries: Vec::new(),
+            snapshot: Some(large()),
+        };
         storage::save(&persister, persist);
         let raft = Raft::make(ends.map(|end| end.client()).into(), 0, persister, apply_channel().0);
         raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");

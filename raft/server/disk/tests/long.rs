@@ -93,7 +93,10 @@ fn a_log_that_has_become_long_is_begun_again() {
     persister.save(change("last", 2..3, &["more"]));
     let last = seen(&persister);
     drop(persister);
-    assert!(seen(&open(folder.path())) == last, "the new log does not go on where the old one ended");
+    assert!(
+        seen(&open(folder.path())) == last,
+        "the new log does not go on where the old one ended"
+    );
 }
 
 /// However large the state is, a byte of it is written once more for each byte that was saved, at most.

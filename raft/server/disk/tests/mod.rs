@@ -63,7 +63,8 @@ fn open(folder: &Path) -> Persister {
 
 /// The same without a real sync, for tests that do it a thousand times. Nobody writes there.
 fn look(folder: &Path) -> Result<Persister, Reason> {
-    forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX).map(|forgetful| forgetful.persister)
+    forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX)
+        .map(|forgetful| forgetful.persister)
 }
 
 fn refusal(folder: &Path) -> Reason {
@@ -72,16 +73,22 @@ fn refusal(folder: &Path) -> Reason {
 
 /// The newest log.
 fn log_of(folder: &Path) -> std::path::PathBuf {
-    let entries = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
+    let entries =
+        fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
     entries.filter(|path| path.to_string_lossy().contains("log-")).max().expect("a log")
 }
 
 /// A folder after some saves, and what was seen after each.
 fn filled(folder: &Path) -> Vec<Seen> {
     let persister = open(folder);
-    let first = Change { snapshot: Some("snapshot".into()), ..change("head 1", 1..1, &["a", "bb"]) };
-    let changes =
-        [first, change("head 2", 1..3, &["ccc"]), change("3", 1..2, &["dddd", ""]), change("4", 2..4, &[])];
+    let first =
+        Change { snapshot: Some("snapshot".into()), ..change("head 1", 1..1, &["a", "bb"]) };
+    let changes = [
+        first,
+        change("head 2", 1..3, &["ccc"]),
+        change("3", 1..2, &["dddd", ""]),
+        change("4", 2..4, &[]),
+    ];
     changes
         .into_iter()
         .map(|change| {
@@ -109,11 +116,16 @@ fn what_was_saved_is_there_again() {
 #[test]
 fn a_server_comes_up_with_all_that_it_has_saved() {
     let folder = folder();
-    let head = Head { current_term: 3, voted_for: Some(2), last_included_index: 5, last_included_term: 1 };
+    let head =
+        Head { current_term: 3, voted_for: Some(2), last_included_index: 5, last_included_term: 1 };
     let entries = vec![Entry { term: 2, command: "command".into() }];
-    let persist = Persist { head, from: 6, entries: entries.clone(), snapshot: Some("state".into()) };
+    let persist =
+        Persist { head, from: 6, entries: entries.clone(), snapshot: Some("state".into()) };
     storage::save(&open(folder.path()), persist);
-    assert_eq!(storage::restore(&open(folder.path())), Saved { head, entries, snapshot: "state".into() });
+    assert_eq!(
+        storage::restore(&open(folder.path())),
+        Saved { head, entries, snapshot: "state".into() }
+    );
 }
 
 /// Leaves one log in the folder, with these bytes.
@@ -139,7 +151,9 @@ fn a_log_that_is_cut_anywhere_ends_with_a_whole_save() {
     for length in (0..=bytes.len()).rev() {
         replace_log(folder.path(), &log, &bytes[..length]);
         match look(folder.path()) {
-            Ok(persister) => reached.push(states.iter().position(|state| *state == seen(&persister))),
+            Ok(persister) => {
+                reached.push(states.iter().position(|state| *state == seen(&persister)))
+            }
             Err(Reason::Damaged { .. }) => reached.push(None),
             Err(error) => panic!("cut to {length} bytes: {error}"),
         }
@@ -199,7 +213,9 @@ fn a_snapshot_that_has_changed_or_is_gone_is_refused() {
     filled(folder.path());
     let snapshot = folder.path().join("snapshot-00000002");
     fs::write(&snapshot, "snapshoT").expect("another snapshot");
-    assert!(matches!(refusal(folder.path()), Reason::Damaged { file, .. } if file == "snapshot-00000002"));
+    assert!(
+        matches!(refusal(folder.path()), Reason::Damaged { file, .. } if file == "snapshot-00000002")
+    );
     fs::remove_file(&snapshot).expect("it is there");
     assert!(matches!(refusal(folder.path()), Reason::Io { .. }));
 }
@@ -212,7 +228,9 @@ fn what_cannot_be_read_is_not_taken_for_nothing() {
     let log = log_of(folder.path());
     fs::remove_file(&log).expect("it is there");
     fs::create_dir(&log).expect("room");
-    assert!(matches!(refusal(folder.path()), Reason::Io { what, .. } if what.starts_with("read log")));
+    assert!(
+        matches!(refusal(folder.path()), Reason::Io { what, .. } if what.starts_with("read log"))
+    );
     let gone = RealFolder::new(&folder.path().join("gone"));
     assert!(matches!(journal::read(&gone, "server 1"), Err(Reason::Io { .. })));
 }
@@ -234,9 +252,13 @@ fn a_log_of_any_newer_version_is_named() {
     let folder = folder();
     filled(folder.path());
     for version in [u32::from(frame::FORMAT) + 1, 10, 1000] {
-        fs::write(log_of(folder.path()), format!("raft log v{version}\nSALTSALT")).expect("it is written");
+        fs::write(log_of(folder.path()), format!("raft log v{version}\nSALTSALT"))
+            .expect("it is written");
         let refusal = refusal(folder.path()).to_string();
-        assert!(refusal.contains("a newer version of this program"), "version {version}: {refusal}");
+        assert!(
+            refusal.contains("a newer version of this program"),
+            "version {version}: {refusal}"
+        );
     }
 }
 
@@ -256,7 +278,8 @@ fn a_folder_has_one_owner_and_one_process() {
     assert!(matches!(refusal(folder.path()), Reason::InUse));
     drop(persister);
     let error = Persister::open(folder.path(), "server 2").expect_err("it is another server's");
-    let expected = format!("{}: this is the data of server 1, not of server 2", folder.path().display());
+    let expected =
+        format!("{}: this is the data of server 1, not of server 2", folder.path().display());
     assert_eq!(error.to_string(), expected);
     open(folder.path());
 }
@@ -270,7 +293,11 @@ fn the_format_is_that_of_version_3() {
     let mut log = Vec::new();
     frame::put_label(&mut log, salt, &Label { owner: "me".into(), snapshot });
     frame::put_changes(&mut log, salt, &[]);
-    frame::put_changes(&mut log, salt, &[change("head", 1..2, &["a", "bc"]), change("", 0..0, &[])]);
+    frame::put_changes(
+        &mut log,
+        salt,
+        &[change("head", 1..2, &["a", "bc"]), change("", 0..0, &[])],
+    );
     let expected = concat!(
         r"raft log v3\nSALTSALT",
         r"SALTSALT\x1a\x00\x00\x00\xf6xjN\x02\x00\x00\x00me",
@@ -293,9 +320,13 @@ struct Forgetful {
 }
 
 fn forgetful(path: &Path, rng: &mut SmallRng, calls: u64) -> Result<Forgetful, Reason> {
-    let folder = ForgetfulFolder::open(path, rng.random(), Power::lasting(calls)).expect("a folder");
+    let folder =
+        ForgetfulFolder::open(path, rng.random(), Power::lasting(calls)).expect("a folder");
     let (disk, stored, writer) = open_in(Box::new(folder), "server 1")?;
-    Ok(Forgetful { persister: Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }, writer })
+    Ok(Forgetful {
+        persister: Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None },
+        writer,
+    })
 }
 
 /// A new log has all that is stored by then in it, so also the snapshot of a save that has come while it was about to begin.
@@ -303,7 +334,8 @@ fn forgetful(path: &Path, rng: &mut SmallRng, calls: u64) -> Result<Forgetful, R
 fn a_snapshot_that_comes_while_a_log_begins_is_in_it() {
     let folder = folder();
     let Forgetful { persister, mut writer } =
-        forgetful(folder.path(), &mut SmallRng::seed_from_u64(1), u64::MAX).expect("an empty folder");
+        forgetful(folder.path(), &mut SmallRng::seed_from_u64(1), u64::MAX)
+            .expect("an empty folder");
     persister.save_later(Change { snapshot: Some("snapshot".into()), ..change("head", 0..0, &[]) });
     writer.begin(&[change("before", 0..0, &[])]).expect("room");
     assert_eq!(look(folder.path()).expect("it is whole").read_snapshot(), "snapshot");
@@ -313,11 +345,23 @@ fn a_snapshot_that_comes_while_a_log_begins_is_in_it() {
 #[test]
 fn a_full_store_takes_what_frees_room() {
     let persister = Persister::new().limited(20);
-    persister.save(Change { snapshot: Some("snap".into()), ..change("head", 1..1, &["1234567890"]) });
-    assert_eq!([2, 3].map(|bytes| persister.has_room(bytes)), [true, false], "18 of 20 bytes are taken");
-    assert_eq!([2, 3].map(|bytes| persister.takes(bytes)), [true, false], "nobody says what is stored");
+    persister
+        .save(Change { snapshot: Some("snap".into()), ..change("head", 1..1, &["1234567890"]) });
+    assert_eq!(
+        [2, 3].map(|bytes| persister.has_room(bytes)),
+        [true, false],
+        "18 of 20 bytes are taken"
+    );
+    assert_eq!(
+        [2, 3].map(|bytes| persister.takes(bytes)),
+        [true, false],
+        "nobody says what is stored"
+    );
     persister.count(Some(20));
-    assert_eq!([1, 64 << 20, (64 << 20) + 1].map(|bytes| persister.takes(bytes)), [true, true, false]);
+    assert_eq!(
+        [1, 64 << 20, (64 << 20) + 1].map(|bytes| persister.takes(bytes)),
+        [true, true, false]
+    );
     assert!(!persister.has_room(1) && Persister::new().has_room(usize::MAX / 2));
     persister.count(Some(0));
     assert!(!persister.takes((64 << 20) + 10), "a log takes room, too");
@@ -366,7 +410,9 @@ fn random_change(persister: &Persister, sliced: &mut SlicedSnapshot, rng: &mut S
 /// What has come of a call, unless the power was gone. Nothing else may go wrong.
 fn has_power<T>(outcome: std::io::Result<T>) -> Option<T> {
     let is_gone = |error: &std::io::Error| error.to_string() == "the power is gone";
-    outcome.inspect_err(|error| assert!(is_gone(error), "the journal has lost its way: {error}")).ok()
+    outcome
+        .inspect_err(|error| assert!(is_gone(error), "the journal has lost its way: {error}"))
+        .ok()
 }
 
 /// The power fails after any call to the disk, again and again, also while storage comes up. What was durable stays, and what comes after
@@ -379,14 +425,20 @@ fn what_was_durable_outlives_the_power() {
         let mut durable = 0;
         for incarnation in 0..5 {
             let calls = rng.random_range(0..60);
-            let Forgetful { persister, mut writer } = match forgetful(folder.path(), &mut rng, calls) {
-                Ok(forgetful) => forgetful,
-                Err(Reason::Io { source, .. }) if source.to_string() == "the power is gone" => continue,
-                Err(error) => panic!("seed {seed}, incarnation {incarnation}: {error}"),
-            };
+            let Forgetful { persister, mut writer } =
+                match forgetful(folder.path(), &mut rng, calls) {
+                    Ok(forgetful) => forgetful,
+                    Err(Reason::Io { source, .. }) if source.to_string() == "the power is gone" => {
+                        continue;
+                    }
+                    Err(error) => panic!("seed {seed}, incarnation {incarnation}: {error}"),
+                };
             let now = seen(&persister);
             let Some(at) = states[durable..].iter().rposition(|state| *state == now) else {
-                panic!("seed {seed}, incarnation {incarnation}: {now:?} is none of {:?}", &states[durable..]);
+                panic!(
+                    "seed {seed}, incarnation {incarnation}: {now:?} is none of {:?}",
+                    &states[durable..]
+                );
             };
             // What storage comes up with is durable again: it was written once more.
             states.truncate(durable + at + 1);

@@ -177,7 +177,8 @@ fn all_who_wait_for_one_sync_return() {
 /// Storage on a forgetful disk, and a thread that writes there.
 fn with_thread(folder: &Path) -> Persister {
     let folder = ForgetfulFolder::open(folder, 1, Power::lasting(u64::MAX)).expect("a folder");
-    let (mut disk, stored, writer) = open_in(Box::new(folder), "server 1").expect("an empty folder");
+    let (mut disk, stored, writer) =
+        open_in(Box::new(folder), "server 1").expect("an empty folder");
     disk.start(writer, None);
     Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
 }
@@ -207,7 +208,10 @@ async fn a_disk_that_has_failed_is_not_asked_again() {
         // This waits for the last write.
         drop(persister);
         let head = look(folder.path()).expect("what was durable is whole").raft_state().head;
-        assert!(head == "durable" || head == "uncertain", "{head:?} was saved after the disk had failed");
+        assert!(
+            head == "durable" || head == "uncertain",
+            "{head:?} was saved after the disk had failed"
+        );
     }
 }
 

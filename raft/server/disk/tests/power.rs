@@ -12,7 +12,9 @@ use super::{
 fn left(write: impl Fn(&mut ForgetfulFolder, &mut dyn File)) -> BTreeSet<String> {
     let after = |seed| {
         let folder = folder();
-        let open = || ForgetfulFolder::open(folder.path(), seed, Power::lasting(u64::MAX)).expect("a folder");
+        let open = || {
+            ForgetfulFolder::open(folder.path(), seed, Power::lasting(u64::MAX)).expect("a folder")
+        };
         let mut before = open();
         let mut file = before.create("file").expect("room");
         before.sync().expect("power");

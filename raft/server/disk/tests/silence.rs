@@ -24,7 +24,8 @@ use super::{
 };
 use crate::{
     ApplyMsg, ApplyReceiver, Raft, append_entries::AppendEntriesArgs, apply_channel,
-    install_snapshot::InstallSnapshotArgs, log::Entry, request_vote::RequestVoteArgs, rpc::RaftService,
+    install_snapshot::InstallSnapshotArgs, log::Entry, request_vote::RequestVoteArgs,
+    rpc::RaftService,
 };
 
 /// What has not come by then never will.
@@ -63,8 +64,10 @@ impl Gate {
     /// Until somebody stands before it. A disk that is never synced would be waited for in vain.
     pub(super) fn wait_for_one(&self) {
         let state = self.state.lock().expect("no panic");
-        let (_state, waited) =
-            self.changed.wait_timeout_while(state, PATIENCE, |state| state.1 == 0).expect("no panic");
+        let (_state, waited) = self
+            .changed
+            .wait_timeout_while(state, PATIENCE, |state| state.1 == 0)
+            .expect("no panic");
         assert!(!waited.timed_out(), "nobody syncs the file");
     }
 }
@@ -321,9 +324,16 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
     }
     gate.let_one_pass();
     assert_eq!(applied.recv().await, Some(ApplyMsg::Command { index: 1, command: "first".into() }));
-    assert_eq!(raft.status().expect("it is not busy").commit_index, 1, "the second one is not on the disk");
+    assert_eq!(
+        raft.status().expect("it is not busy").commit_index,
+        1,
+        "the second one is not on the disk"
+    );
     gate.set_open(true);
-    assert_eq!(applied.recv().await, Some(ApplyMsg::Command { index: 2, command: "second".into() }));
+    assert_eq!(
+        applied.recv().await,
+        Some(ApplyMsg::Command { index: 2, command: "second".into() })
+    );
     raft.kill();
 }
 
@@ -356,7 +366,11 @@ async fn an_older_snapshot_does_not_take_the_place_of_the_newest() {
     for saved in both {
         saved.await.expect("no panic");
     }
-    assert_eq!(raft.status().expect("it is not busy").first_index, 4, "the snapshot up to entry 3 is gone");
+    assert_eq!(
+        raft.status().expect("it is not busy").first_index,
+        4,
+        "the snapshot up to entry 3 is gone"
+    );
     raft.kill();
 }
 

@@ -64,13 +64,16 @@ fn several_damaged_saves_are_no_unfinished_write() {
     let log = log_of(folder.path());
     let mut bytes = fs::read(&log).expect("the log");
     let salt = bytes[12..20].to_vec();
-    let saves: Vec<_> = (20..bytes.len()).filter(|&place| bytes[place..].starts_with(&salt)).collect();
+    let saves: Vec<_> =
+        (20..bytes.len()).filter(|&place| bytes[place..].starts_with(&salt)).collect();
     let [.., first, second, _whole] = saves[..] else { panic!("a log of several saves") };
     for save in [first, second] {
         bytes[save + 16] ^= 1;
     }
     fs::write(&log, bytes).expect("room");
-    assert!(matches!(refusal(folder.path()), Reason::Damaged { offset, .. } if offset == first as u64));
+    assert!(
+        matches!(refusal(folder.path()), Reason::Damaged { offset, .. } if offset == first as u64)
+    );
 }
 
 /// Goal: a server does not stand still while its last snapshot is freed. Method: bytes that say which thread drops them.

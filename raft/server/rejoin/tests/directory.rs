@@ -32,7 +32,11 @@ async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
         // The second start stands for a crash right after the first has begun a new log.
         for start in 0..2 {
             let Ok(persister) = open(copy.path()) else { break };
-            assert_eq!(persister.may_have_forgotten(), length < log.len(), "{length} bytes, start {start}");
+            assert_eq!(
+                persister.may_have_forgotten(),
+                length < log.len(),
+                "{length} bytes, start {start}"
+            );
             opened += 1;
         }
     }
@@ -41,9 +45,12 @@ async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
 
 #[test]
 fn a_note_of_format_2_gives_the_standing_and_the_size_of_the_group() {
-    for (stored, standing) in
-        [(0_u32, Standing::Empty), (1, Standing::Empty), (2, Standing::Recovering), (3, Standing::Member)]
-    {
+    for (stored, standing) in [
+        (0_u32, Standing::Empty),
+        (1, Standing::Empty),
+        (2, Standing::Recovering),
+        (3, Standing::Member),
+    ] {
         let note = Tag::new("raft::Memory").encode(&(stored, vec![u64::MAX; 5])).expect("numbers");
         assert_eq!(Record::decode(&note).expect("a note"), Record::new(standing, 5));
     }

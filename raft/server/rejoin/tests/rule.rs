@@ -20,7 +20,12 @@ struct Server {
 }
 
 fn member(term: Term, log_end: LogEnd) -> Answer {
-    Answer { record: Record::new(Standing::Member, 3).in_group(GROUP), term, log_end, acknowledged: None }
+    Answer {
+        record: Record::new(Standing::Member, 3).in_group(GROUP),
+        term,
+        log_end,
+        acknowledged: None,
+    }
 }
 
 impl Server {
@@ -34,7 +39,9 @@ impl Server {
         let round = self.recovery.round();
         for (from, answer) in (1..).zip(answers) {
             match answer {
-                Some(answer) => self.recovery.receive(round, from, answer, &mut self.core, Time::ZERO),
+                Some(answer) => {
+                    self.recovery.receive(round, from, answer, &mut self.core, Time::ZERO)
+                }
                 None => self.recovery.no_answer(from),
             }
         }
@@ -52,7 +59,8 @@ impl Server {
 
     fn votes(&mut self, term: Term, (last_log_term, last_log_index): LogEnd) -> bool {
         let candidate = RequestVoteArgs { term, candidate_id: 2, last_log_index, last_log_term };
-        self.recovery.may_vote_for(&candidate) && self.core.request_vote(candidate, Time::ZERO).vote_granted
+        self.recovery.may_vote_for(&candidate)
+            && self.core.request_vote(candidate, Time::ZERO).vote_granted
     }
 }
 
@@ -95,7 +103,8 @@ fn only_an_ordinary_restart_goes_on_without_a_dead_peer() {
 
 #[test]
 fn an_undeclared_copy_does_not_vote_against_a_reachable_peer_with_a_longer_log() {
-    let mut server = Server::after(Standing::Member, 2, [Some(member(5, (5, 25))), Some(member(5, (5, 5)))]);
+    let mut server =
+        Server::after(Standing::Member, 2, [Some(member(5, (5, 25))), Some(member(5, (5, 5)))]);
     assert!(!server.recovery.may_stand() && !server.votes(6, (5, 5)));
 }
 
@@ -117,8 +126,9 @@ fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
 /// `TestCount2B` counts these questions when it runs with `DISK=1`.
 #[test]
 fn a_new_group_begins_after_two_rounds() {
-    let answer =
-        |standing| Some(Answer { record: Record::new(standing, 3).in_group(1), ..member(0, (0, 0)) });
+    let answer = |standing| {
+        Some(Answer { record: Record::new(standing, 3).in_group(1), ..member(0, (0, 0)) })
+    };
     let mut server = Server::after(Standing::Empty, 1, [answer(Standing::Empty); 2]);
     server.round([answer(Standing::Founder), answer(Standing::Empty)]);
     assert_eq!((server.recovery.follows(), server.recovery.unanswered()), (false, vec![2]));
@@ -129,14 +139,18 @@ fn a_new_group_begins_after_two_rounds() {
 #[test]
 fn no_server_votes_when_a_majority_has_forgotten() {
     let empty = Answer { record: Record::new(Standing::Empty, 3), ..member(0, (0, 0)) };
-    let mut server = Server::after(Standing::Recovering, 10, [Some(empty), Some(member(5, (5, 8)))]);
+    let mut server =
+        Server::after(Standing::Recovering, 10, [Some(empty), Some(member(5, (5, 8)))]);
     assert!(server.recovery.is_lost() && !server.votes(6, (5, 8)));
 }
 
 #[test]
 fn servers_of_another_group_count_for_nothing() {
     let foreign = |identity| {
-        Some(Answer { record: Record { standing: Standing::Member, identity }, ..member(9, (9, 9)) })
+        Some(Answer {
+            record: Record { standing: Standing::Member, identity },
+            ..member(9, (9, 9))
+        })
     };
     for (identity, mismatch) in [
         (Identity { group: Some(8), servers: 3 }, Mismatch::Group { own: GROUP, peers: 8 }),

@@ -164,7 +164,11 @@ impl<'a> Simulation<'a> {
         assert!(self.committed.len() > before, "nothing is committed any more");
         for (me, machine) in self.machines.iter().enumerate() {
             let (core, _) = machine.up.as_ref().expect("all are up");
-            assert_eq!(core.commit_index as usize, self.committed.len(), "server {me} lacks something");
+            assert_eq!(
+                core.commit_index as usize,
+                self.committed.len(),
+                "server {me} lacks something"
+            );
         }
         self.counts.committed += self.committed.len() as u64;
     }
@@ -180,14 +184,21 @@ impl<'a> Simulation<'a> {
 
     /// The next thing to happen: the next event, or a timer that runs out before it.
     fn next_event(&mut self) {
-        let deadline =
-            |(me, machine): (ServerId, &Machine)| Some((machine.up.as_ref()?.0.next_deadline(), me));
+        let deadline = |(me, machine): (ServerId, &Machine)| {
+            Some((machine.up.as_ref()?.0.next_deadline(), me))
+        };
         let timer = self.machines.iter().enumerate().filter_map(deadline).min();
         match timer {
-            Some((at, me)) if self.events.keys().next().is_none_or(|&(event_at, _)| at <= event_at) => {
+            Some((at, me))
+                if self.events.keys().next().is_none_or(|&(event_at, _)| at <= event_at) =>
+            {
                 self.now = self.now.max(at);
                 self.step(me, |core, recovery, now| {
-                    if recovery.may_stand() { core.tick(now) } else { core.reset_election_timer(now) }
+                    if recovery.may_stand() {
+                        core.tick(now)
+                    } else {
+                        core.reset_election_timer(now)
+                    }
                 });
             }
             _ => {
@@ -200,14 +211,19 @@ impl<'a> Simulation<'a> {
 
     fn happen(&mut self, event: Event) {
         match event {
-            Event::Request { from, incarnation, message } => self.request(from, incarnation, message),
-            Event::Reply { to, incarnation, message, reply } => self.reply(to, incarnation, &message, reply),
+            Event::Request { from, incarnation, message } => {
+                self.request(from, incarnation, message)
+            }
+            Event::Reply { to, incarnation, message, reply } => {
+                self.reply(to, incarnation, &message, reply)
+            }
             Event::Question { to, incarnation, round, question } => {
                 let from = question.server;
                 if self.side[from] != self.side[to] || self.happens(20) {
                     return self.hears(from, incarnation, to, None);
                 }
-                let answer = self.step(to, |core, recovery, _| (round, recovery.answer(&question, core)));
+                let answer =
+                    self.step(to, |core, recovery, _| (round, recovery.answer(&question, core)));
                 self.travel(Event::Answer { to: from, incarnation, from: to, answer });
             }
             Event::Answer { to, incarnation, from, answer } => {
@@ -336,7 +352,11 @@ impl<'a> Simulation<'a> {
         let (term, leads) = core.state();
         if leads {
             let leader = *self.leaders.entry(term).or_insert((me, machine.incarnation));
-            assert_eq!(leader, (me, machine.incarnation), "Election Safety: two leaders in term {term}");
+            assert_eq!(
+                leader,
+                (me, machine.incarnation),
+                "Election Safety: two leaders in term {term}"
+            );
             for (index, (entry, _)) in
                 (1..).zip(&self.committed).filter(|(_, (_, committed_in))| *committed_in < term)
             {
@@ -352,7 +372,11 @@ impl<'a> Simulation<'a> {
         for index in core.log.last_included_index() + 1..=core.commit_index {
             let entry = core.log.entry(index).expect("a committed entry is in the log");
             if index <= known {
-                assert_eq!(entry, &self.committed[index as usize - 1].0, "State Machine Safety at {index}");
+                assert_eq!(
+                    entry,
+                    &self.committed[index as usize - 1].0,
+                    "State Machine Safety at {index}"
+                );
             } else {
                 self.committed.push((entry.clone(), term));
             }
@@ -365,7 +389,8 @@ fn save(disk: &mut Saved, Persist { head, from, entries, snapshot }: Persist) {
     let first = disk.head.last_included_index + 1;
     let kept = head.last_included_index + 1..from;
     let numbered = (first..).zip(std::mem::take(&mut disk.entries));
-    disk.entries = numbered.filter(|(index, _)| kept.contains(index)).map(|(_, entry)| entry).collect();
+    disk.entries =
+        numbered.filter(|(index, _)| kept.contains(index)).map(|(_, entry)| entry).collect();
     disk.entries.extend(entries);
     disk.head = head;
     disk.snapshot = snapshot.unwrap_or(std::mem::take(&mut disk.snapshot));

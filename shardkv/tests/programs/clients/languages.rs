@@ -24,8 +24,17 @@ pub(super) fn programs() -> Vec<(&'static str, bool, Command)> {
         command
     };
     let mut programs = Vec::new();
-    let pip =
-        ["python3", "-m", "pip", "install", "--quiet", "--root-user-action=ignore", "--target", ".", PYTHON];
+    let pip = [
+        "python3",
+        "-m",
+        "pip",
+        "install",
+        "--quiet",
+        "--root-user-action=ignore",
+        "--target",
+        ".",
+        PYTHON,
+    ];
     if let Some(folder) = installed("redis-py", &pip) {
         let mut python = start("python3", "redis_py.py");
         python.env("PYTHONPATH", folder);
@@ -56,8 +65,11 @@ pub(super) fn programs() -> Vec<(&'static str, bool, Command)> {
 
 /// Whether this succeeds. If not, it is said what is missing.
 fn can(command: &mut Command) -> bool {
-    let can =
-        command.stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok_and(|status| status.success());
+    let can = command
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .status()
+        .is_ok_and(|status| status.success());
     if !can {
         report(&format!("skipped: this has failed: {command:?}"));
     }
@@ -71,7 +83,8 @@ pub(super) fn report(line: &str) {
 
 /// A folder in which this command has succeeded once.
 fn installed(name: &str, command: &[&str]) -> Option<PathBuf> {
-    let target = Path::new(env!("CARGO_BIN_EXE_kvctl")).ancestors().nth(2).expect("a folder for builds");
+    let target =
+        Path::new(env!("CARGO_BIN_EXE_kvctl")).ancestors().nth(2).expect("a folder for builds");
     let folder = target.join("redis-clients").join(name);
     let (mark, command_line) = (folder.join("installed"), command.join(" "));
     if fs::read_to_string(&mark).is_ok_and(|installed| installed == command_line) {

@@ -121,7 +121,10 @@ pub(crate) fn started<F: Future>(future: F) -> Watched<F> {
 
 /// Tracks the wait for a call's reply. If the owner is unknown, `speaker` provides it: the server
 /// or client that uses the call's client end.
-pub fn watched_call<F: Future>(future: F, speaker: impl FnOnce() -> Option<Arc<str>>) -> Watched<F> {
+pub fn watched_call<F: Future>(
+    future: F,
+    speaker: impl FnOnce() -> Option<Arc<str>>,
+) -> Watched<F> {
     let owner = if KNOWING.load(Ordering::Relaxed) { owner_or(speaker) } else { None };
     Watched { future, owner, learns: false, key: None }
 }
@@ -191,7 +194,9 @@ impl<F: Future> Future for Watched<F> {
             match (asked, leaf) {
                 (Some(key), Some(leaf)) => note(key, this.owner, &leaf),
                 // Register only futures that wait. Most handlers never do.
-                _ if this.key.is_none() => *this.key = Some(enter_register(this.owner, cx.waker(), nested)),
+                _ if this.key.is_none() => {
+                    *this.key = Some(enter_register(this.owner, cx.waker(), nested))
+                }
                 _ => {}
             }
         }
@@ -286,14 +291,19 @@ pub fn are_asked() -> bool {
 /// for.
 pub async fn waits() -> Vec<Waiting> {
     ASKING.store(true, Ordering::Relaxed);
-    let asked: Vec<(u64, Waker)> =
-        register().entries.iter().take(ASKED_MAX).map(|(key, entry)| (*key, entry.waker.clone())).collect();
+    let asked: Vec<(u64, Waker)> = register()
+        .entries
+        .iter()
+        .take(ASKED_MAX)
+        .map(|(key, entry)| (*key, entry.waker.clone()))
+        .collect();
     let keys: Vec<u64> = asked.iter().map(|(key, _)| *key).collect();
     asked.into_iter().for_each(|(_, waker)| waker.wake());
     for _ in 0..ROUNDS_MAX {
         real::task::yield_now().await;
         let register = register();
-        let answered = |key: &u64| register.entries.get(key).is_none_or(|entry| entry.stacks.is_some());
+        let answered =
+            |key: &u64| register.entries.get(key).is_none_or(|entry| entry.stacks.is_some());
         if keys.iter().all(answered) {
             break;
         }
@@ -337,7 +347,10 @@ mod tests {
         let found: Vec<&Waiting> =
             found.iter().filter(|waiting| waiting.owner.as_deref() == Some("7")).collect();
         assert_eq!(found.len(), 1, "{found:?}");
-        assert!(!found[0].stacks.is_empty() && found[0].stacks.iter().all(is_of_this_file), "{found:?}");
+        assert!(
+            !found[0].stacks.is_empty() && found[0].stacks.iter().all(is_of_this_file),
+            "{found:?}"
+        );
         // After the spurious wake-up, the task still wakes for the real event.
         drop(never);
         task.await.expect("the task ends");

@@ -33,7 +33,8 @@ mod tests {
     fn the_place_is_reported_and_what_is_there() {
         let long = "abcdefghij".repeat(5);
         assert_eq!(difference("short", "other"), "");
-        let message = "the first 50 characters are the same; then expected \"x\", received nothing\n";
+        let message =
+            "the first 50 characters are the same; then expected \"x\", received nothing\n";
         assert_eq!(difference(&format!("{long}x"), &long), message);
         let message = difference(&format!("é{long}"), &long);
         assert!(

@@ -36,7 +36,12 @@ pub static CHECK_OF_KEYS: fn(&Log, &Sim, &str, &Budget) = Log::must_be_lineariza
 impl<M: Model> Clone for Log<M> {
     fn clone(&self) -> Self {
         let (model, moments) = (self.model.clone(), self.moments.clone());
-        Log { model, moments, operations: self.operations.clone(), annotations: self.annotations.clone() }
+        Log {
+            model,
+            moments,
+            operations: self.operations.clone(),
+            annotations: self.annotations.clone(),
+        }
     }
 }
 
@@ -104,7 +109,8 @@ impl<M: Model> Log<M> {
     /// differently.
     pub fn end_partition(&self) {
         let at = self.stamp();
-        let is_open = |note: &&mut Annotation| note.kind == AnnotationKind::Partition && note.until.is_none();
+        let is_open =
+            |note: &&mut Annotation| note.kind == AnnotationKind::Partition && note.until.is_none();
         if let Some(partition) = self.annotations.lock().iter_mut().rfind(is_open) {
             partition.until = Some(at);
         }
@@ -132,8 +138,9 @@ impl<M: Model> Log<M> {
             Verdict::Illegal => {
                 let micros = self.moments.micros(sim);
                 let bad = report.first_bad().map(|bad| &operations[bad]);
-                let message =
-                    bad.map(|bad| self.describe_misfit(bad, &operations, &micros)).unwrap_or_default();
+                let message = bad
+                    .map(|bad| self.describe_misfit(bad, &operations, &micros))
+                    .unwrap_or_default();
                 self.write_page(sim, title, &operations, &report, micros);
                 sim.fail(format!("history is not linearizable{message}"));
             }
@@ -159,7 +166,10 @@ impl<M: Model> Log<M> {
         micros: &[u64],
     ) -> String {
         let at = |stamp: u64| {
-            usize::try_from(stamp - 1).ok().and_then(|place| micros.get(place).copied()).unwrap_or(0)
+            usize::try_from(stamp - 1)
+                .ok()
+                .and_then(|place| micros.get(place).copied())
+                .unwrap_or(0)
         };
         let (client, since, until) = (bad.client, at(bad.call), at(bad.ret));
         let described = |one: &Operation<M::Input, M::Output>| {
@@ -268,7 +278,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_last_write_before_a_stale_read_is_reported() {
         let (sim, log) = (Sim::unwatched(1), Log::default());
-        let calls = [("k", "1", ""), ("k", "2", ""), ("l", "3", ""), ("k", "", "1"), ("k", "4", "")];
+        let calls =
+            [("k", "1", ""), ("k", "2", ""), ("l", "3", ""), ("k", "", "1"), ("k", "4", "")];
         for (client, (key, value, output)) in calls.into_iter().enumerate() {
             let call = log.stamp();
             tokio::time::advance(std::time::Duration::from_millis(1)).await;
@@ -277,12 +288,17 @@ mod tests {
         }
         let operations = log.operations.lock().clone();
         let message = log.describe_misfit(&operations[3], &operations, &log.moments.micros(&sim));
-        let [read, written] = message.trim().split('\n').collect::<Vec<_>>()[..] else { panic!("{message}") };
+        let [read, written] = message.trim().split('\n').collect::<Vec<_>>()[..] else {
+            panic!("{message}")
+        };
         assert!(
             read.contains("client 3, ") && read.ends_with("called at 0.003 s, answered at 0.004 s"),
             "{message}"
         );
-        assert!(written.contains("client 1, ") && written.ends_with("answered at 0.002 s"), "{message}");
+        assert!(
+            written.contains("client 1, ") && written.ends_with("answered at 0.002 s"),
+            "{message}"
+        );
     }
 
     /// The page shows how long each partition lasted. The test uses two consecutive partitions and
@@ -294,7 +310,8 @@ mod tests {
             log.note(AnnotationKind::Partition, String::new());
             log.end_partition();
         }
-        let lasted: Vec<_> = log.annotations.lock().iter().map(|note| (note.at, note.until)).collect();
+        let lasted: Vec<_> =
+            log.annotations.lock().iter().map(|note| (note.at, note.until)).collect();
         assert_eq!(lasted, [(1, Some(2)), (3, Some(4))]);
         assert_eq!(log.with_model(KvModel).stamp(), 5, "its operations are on the same page");
     }

@@ -25,6 +25,10 @@ impl Moments {
     /// start of the run. These times match those in the trace.
     pub(super) fn micros(&self, sim: &Sim) -> Vec<u64> {
         let (now, since_start) = (Instant::now(), sim.now());
-        self.0.lock().iter().map(|&at| since_start.saturating_sub(now - at).as_micros() as u64).collect()
+        self.0
+            .lock()
+            .iter()
+            .map(|&at| since_start.saturating_sub(now - at).as_micros() as u64)
+            .collect()
     }
 }

@@ -25,7 +25,8 @@ impl Pace {
             *self = Pace { moment: now, calls: 0 };
         }
         self.calls += 1;
-        let message = "calls of a clerk have returned at once: it has to ask a server, which takes time";
+        let message =
+            "calls of a clerk have returned at once: it has to ask a server, which takes time";
         sim.check(self.calls < CALLS_AT_ONCE_MAX, format_args!("{CALLS_AT_ONCE_MAX} {message}"));
     }
 }

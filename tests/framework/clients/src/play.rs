@@ -104,7 +104,9 @@ mod tests {
 
     #[test]
     fn calls_are_read() {
-        let call = |op, key: &str, value: &str| Ok(Call { op, key: key.to_owned(), value: value.to_owned() });
+        let call = |op, key: &str, value: &str| {
+            Ok(Call { op, key: key.to_owned(), value: value.to_owned() })
+        };
         assert_eq!(Call::read("put x a b"), call(Op::Put, "x", "a b"));
         assert_eq!(Call::read("get x"), call(Op::Get, "x", ""));
         for text in ["", "get", "get x 1", "put x", "start a"] {

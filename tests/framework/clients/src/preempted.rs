@@ -58,7 +58,12 @@ impl PreemptedLeader {
     /// Repeats `call`, preempting its handler after the first unlock of Raft's mutex, then after
     /// the second, and so on. Each preemption lasts long enough for a command to be applied. Fails
     /// if the handler does not reply afterwards. `what` is the name of the operation.
-    pub async fn answers<C, F: Future<Output = C>>(&self, what: &str, client: C, call: impl Fn(C) -> F) -> C {
+    pub async fn answers<C, F: Future<Output = C>>(
+        &self,
+        what: &str,
+        client: C,
+        call: impl Fn(C) -> F,
+    ) -> C {
         // The first call is not timed, because messages to the replaced server are lost.
         let mut client = call(client).await;
         let mut slowest = Duration::ZERO;
@@ -69,7 +74,8 @@ impl PreemptedLeader {
         }
         for nth in 1..=UNLOCKS_MAX {
             let was_preempted;
-            (was_preempted, client) = tokio::join!(biased; self.preempt(what, nth, slowest), call(client));
+            (was_preempted, client) =
+                tokio::join!(biased; self.preempt(what, nth, slowest), call(client));
             if !was_preempted {
                 break;
             }
@@ -85,11 +91,14 @@ impl PreemptedLeader {
         let limit = pause + 2 * slowest + GRACE;
         *self.next.lock() = Some(Plan { nth, pause, began, ended });
         if timeout(limit, has_begun).await.is_err() {
-            self.sim.skip(format!("the clerk does not ask server {}, which was the leader", self.name));
+            self.sim
+                .skip(format!("the clerk does not ask server {}, which was the leader", self.name));
         }
         match timeout(limit, has_ended).await {
             Ok(was_preempted) => was_preempted.unwrap_or(false),
-            Err(_) if before.1 && (self.get_state)() == before => self.fail(what, [pause, limit, slowest]),
+            Err(_) if before.1 && (self.get_state)() == before => {
+                self.fail(what, [pause, limit, slowest])
+            }
             // After an election, a handler is allowed to wait indefinitely.
             Err(_) => false,
         }
@@ -107,7 +116,12 @@ impl PreemptedLeader {
 }
 
 /// Forwards requests to `services`, and preempts a handler if `next` holds a plan for it.
-fn preempting(sim: Sim, services: Server, preemption: Preemption, next: Arc<Lock<Option<Plan>>>) -> Service {
+fn preempting(
+    sim: Sim,
+    services: Server,
+    preemption: Preemption,
+    next: Arc<Lock<Option<Plan>>>,
+) -> Service {
     let (services, preemption) = (Arc::new(services), Arc::new(preemption));
     Service::elsewhere(move |service, request| {
         let (services, service) = (services.clone(), service.to_owned());
@@ -115,7 +129,9 @@ fn preempting(sim: Sim, services: Server, preemption: Preemption, next: Arc<Lock
             let handler = services.try_dispatch(&service, tarpc::context::current(), request);
             handler.unwrap_or_else(|error| panic!("labrpc: {error}")).await
         };
-        let Some(Plan { nth, pause, began, ended }) = next.lock().take() else { return Box::pin(handler) };
+        let Some(Plan { nth, pause, began, ended }) = next.lock().take() else {
+            return Box::pin(handler);
+        };
         let (sim, preemption) = (sim.clone(), preemption.clone());
         Box::pin(async move {
             began.send(()).ok();

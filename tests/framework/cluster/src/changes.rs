@@ -56,7 +56,12 @@ fn changes(before: Option<&Status>, now: &Status) -> Vec<Change> {
         }
     };
     moved("SNAP", "snapshot ends", |status| status.first_index.saturating_sub(1), false);
-    moved("LOG", "log ends", |status| status.last_index, was(|status| status.last_term) != now.last_term);
+    moved(
+        "LOG",
+        "log ends",
+        |status| status.last_index,
+        was(|status| status.last_term) != now.last_term,
+    );
     moved("COMMIT", "committed", |status| status.commit_index, false);
     moved("APPLY", "applied", |status| status.last_applied, false);
     changes

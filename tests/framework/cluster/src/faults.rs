@@ -33,7 +33,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let (places, net) = (Arc::downgrade(&self.places), self.net.clone());
         let (prefix, sim, referee) = (self.prefix.clone(), self.sim.clone(), self.referee.clone());
         move || {
-            let (net, prefix, sim, referee) = (net.clone(), prefix.clone(), sim.clone(), referee.clone());
+            let (net, prefix, sim, referee) =
+                (net.clone(), prefix.clone(), sim.clone(), referee.clone());
             Some(Cluster { net, prefix, places: places.upgrade()?, sim, referee })
         }
     }
@@ -83,7 +84,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Applies the schedule's timed faults to this group's servers and links.
     pub(super) fn follow_timetable(&self) {
         for due in self.sim.timetable() {
-            let (Act::Fault(fault), Some(place)) = (&due.act, self.place(&due.subject)) else { continue };
+            let (Act::Fault(fault), Some(place)) = (&due.act, self.place(&due.subject)) else {
+                continue;
+            };
             let (group, sim, fault) = (self.weak(), self.sim.clone(), *fault);
             tokio::spawn(async move {
                 sim.comes(&due).await;

@@ -301,7 +301,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Passes the term and role that server `i` reports to the checks, until the server crashes.
     fn watch(&self, i: usize, mut state: watch::Receiver<(Term, bool)>, controls: &Arc<Controls>) {
-        let (places, checks, name) = (Arc::downgrade(&self.places), self.sim.checks().clone(), self.name(i));
+        let (places, checks, name) =
+            (Arc::downgrade(&self.places), self.sim.checks().clone(), self.name(i));
         let (referee, controls) = (self.referee.clone(), Arc::downgrade(controls));
         let incarnation = self.places.lock().list[i].incarnation;
         tokio::spawn(async move {
@@ -309,7 +310,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 let (term, is_leader) = *state.borrow_and_update();
                 // `watch_state` is optional, so only `get_state` can prove that a server leads.
                 let is_confirmed = is_leader
-                    && controls.upgrade().is_some_and(|controls| (controls.state)() == (term, true));
+                    && controls
+                        .upgrade()
+                        .is_some_and(|controls| (controls.state)() == (term, true));
                 {
                     // The server cannot crash while this lock is held.
                     let places = places.lock();
@@ -373,10 +376,16 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 Some(living) => match (living.controls.status)() {
                     Some(status) => format!("{status}{net}"),
                     None if !living.has_status => {
-                        format!("server {}: state unknown without the optional status(){net}", self.name(i))
+                        format!(
+                            "server {}: state unknown without the optional status(){net}",
+                            self.name(i)
+                        )
                     }
                     None => {
-                        format!("server {}: busy, or it has panicked: its lock is held{net}", self.name(i))
+                        format!(
+                            "server {}: busy, or it has panicked: its lock is held{net}",
+                            self.name(i)
+                        )
                     }
                 },
                 None => format!("server {}: dead", self.name(i)),

@@ -40,7 +40,8 @@ fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> 
     let last = storage.clone();
     let controls = Controls {
         kill: Box::new(move || last.save_raft_state(b"last words")),
-        services: Server::new().with(Service::elsewhere(move |_, _| Box::pin(async move { vec![i as u8] }))),
+        services: Server::new()
+            .with(Service::elsewhere(move |_, _| Box::pin(async move { vec![i as u8] }))),
         look: Box::new(|| None),
         status: Box::new(|| Some(String::new())),
         state: Box::new(|| (0, false)),
@@ -99,7 +100,8 @@ impl<S: Subscriber> Layer<S> for Bystander {
         if event.fields().any(|field| field.name() == "on_threads") {
             let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
             let ask = || runtime.expect("a runtime can be built").block_on(reached(&self.ends));
-            let answers = std::thread::scope(|threads| threads.spawn(ask).join()).expect("the calls return");
+            let answers =
+                std::thread::scope(|threads| threads.spawn(ask).join()).expect("the calls return");
             self.answers.lock().expect("nobody has panicked").push(answers);
         }
     }
@@ -115,7 +117,8 @@ async fn a_crash_is_reported_when_nobody_hears_the_server_any_more() {
     group.connect(1);
     assert_eq!(reached(&ends).await, [1, 0]);
     let answers = Arc::default();
-    let bystander = tracing_subscriber::registry().with(Bystander { ends, answers: Arc::clone(&answers) });
+    let bystander =
+        tracing_subscriber::registry().with(Bystander { ends, answers: Arc::clone(&answers) });
     tracing::subscriber::with_default(bystander, || group.crash(0));
     assert_eq!(*answers.lock().expect("nobody has panicked"), [[0; 0]]);
 }
@@ -178,8 +181,10 @@ fn state<const N: usize>(group: &Group) -> [(bool, bool); N] {
 /// The test tries them in turn, and then loses a message by its name.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_crashes_cuts_and_recovers() {
-    let servers = "0 at 10 ms: crash\n0 at 20 ms: restart\n1 at 10 ms: cut\n1 at 20 ms: reconnect\n";
-    let links = "2 to 1 at 30 ms: cut for 150 ms\n1 to 0 at 30 ms: cut\n1 to 0 at 200 ms: reconnect\n";
+    let servers =
+        "0 at 10 ms: crash\n0 at 20 ms: restart\n1 at 10 ms: cut\n1 at 20 ms: reconnect\n";
+    let links =
+        "2 to 1 at 30 ms: cut for 150 ms\n1 to 0 at 30 ms: cut\n1 to 0 at 200 ms: reconnect\n";
     let sim = Sim::playing(&format!("{servers}{links}thing 2 from 2 to 1: lost\n"));
     let (group, ends) = revivable(&sim, 3);
     sleep(15 * MS).await;
@@ -216,8 +221,12 @@ async fn a_schedule_names_servers_of_one_group() {
 /// them just before it crashes, and then one saves again.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_strikes_at_saves() {
-    let strikes =
-        ["0 after save 2: crash", "1 soon after save 1: cut", "2 soon after save 1: cut", "3 at step 1: cut"];
+    let strikes = [
+        "0 after save 2: crash",
+        "1 soon after save 1: cut",
+        "2 soon after save 1: cut",
+        "3 at step 1: cut",
+    ];
     let schedule: String = strikes.iter().map(|strike| format!("{strike} for 20 ms\n")).collect();
     let sim = Sim::playing(&schedule);
     let (group, _) = revivable(&sim, 4);
@@ -242,9 +251,10 @@ async fn a_schedule_strikes_at_saves() {
 #[tokio::test(start_paused = true)]
 async fn what_a_schedule_breaks_recovers() {
     for is_restarted in [false, true] {
-        let for_a_while =
-            "0 at 10 ms: cut for 100 ms\n1 at 10 ms: crash for 100 ms\n2 at 10 ms: cut for 100 ms\n";
-        let sim = Sim::playing(&format!("{for_a_while}2 to 0 at 20 ms: cut for 100 ms\n2 at 40 ms: cut\n"));
+        let for_a_while = "0 at 10 ms: cut for 100 ms\n1 at 10 ms: crash for 100 ms\n2 at 10 ms: cut for 100 ms\n";
+        let sim = Sim::playing(&format!(
+            "{for_a_while}2 to 0 at 20 ms: cut for 100 ms\n2 at 40 ms: cut\n"
+        ));
         let (group, ends) = revivable(&sim, 3);
         sleep(50 * MS).await;
         assert_eq!(state(&group), [(true, false), (false, false), (true, false)]);
@@ -261,7 +271,11 @@ async fn what_a_schedule_breaks_recovers() {
             [recovered, recovered, (true, false)],
             "restarted by the test: {is_restarted}"
         );
-        assert_eq!(reached(&ends[2]).await, [0; 0], "no link leads out of a server that is cut off");
+        assert_eq!(
+            reached(&ends[2]).await,
+            [0; 0],
+            "no link leads out of a server that is cut off"
+        );
     }
 }
 

@@ -33,8 +33,12 @@ struct State {
 impl Referee {
     pub(crate) fn new(sim: &Sim, names: impl IntoIterator<Item = String>) -> Self {
         let names: Vec<String> = names.into_iter().collect();
-        let state =
-            |name: &String| State { name: name.clone(), look: Box::new(|| None), last: None, inferred: None };
+        let state = |name: &String| State {
+            name: name.clone(),
+            look: Box::new(|| None),
+            last: None,
+            inferred: None,
+        };
         let states = Arc::new(Lock::new(names.iter().map(state).collect()));
         let pure = Arc::new(Lock::new(referee::Referee::new(names)));
         // On the real clock, timing reflects only how busy the machine is.

@@ -12,7 +12,9 @@ fn decide(criterion: &mut Criterion) {
     for keys in KEYS {
         let shape = Shape { keys, ..Shape::default() };
         group.throughput(Throughput::Elements(shape.operations as u64));
-        for (history, verdict) in [(linearizable(&shape), Verdict::Ok), (illegal(&shape), Verdict::Illegal)] {
+        for (history, verdict) in
+            [(linearizable(&shape), Verdict::Ok), (illegal(&shape), Verdict::Illegal)]
+        {
             let name = format!("{verdict}, {keys} keys");
             group.bench_function(name, |bencher| {
                 bencher.iter(|| {

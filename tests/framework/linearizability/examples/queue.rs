@@ -36,7 +36,12 @@ impl Model for Queue {
         VecDeque::new()
     }
 
-    fn step(&self, state: &VecDeque<u32>, request: &Request, answer: &Answer) -> Option<VecDeque<u32>> {
+    fn step(
+        &self,
+        state: &VecDeque<u32>,
+        request: &Request,
+        answer: &Answer,
+    ) -> Option<VecDeque<u32>> {
         let mut next = state.clone();
         match request {
             Request::Push(job) => next.push_back(*job),
@@ -65,7 +70,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Two clients push and pop; `pop` is the queue under test.
 pub(crate) fn record(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Request, Answer>> {
-    let (queue, history, stamps) = (Mutex::new(VecDeque::new()), Mutex::new(Vec::new()), Stamps::new());
+    let (queue, history, stamps) =
+        (Mutex::new(VecDeque::new()), Mutex::new(Vec::new()), Stamps::new());
     let client = |client: usize| {
         for job in 0..10 {
             for input in [Request::Push(job), Request::Pop] {

@@ -20,7 +20,8 @@ impl Alike {
         let mut before = vec![NEVER; part.operations.len()];
         let classes = model.alike(part).unwrap_or_default();
         // For each class, the last change that returned and the last one that is pending.
-        let mut last = vec![(NEVER, NEVER); classes.iter().max().map_or(0, |&class| class as usize + 1)];
+        let mut last =
+            vec![(NEVER, NEVER); classes.iter().max().map_or(0, |&class| class as usize + 1)];
         for (number, class) in (0..).zip(classes) {
             let traits = list.traits(number);
             if traits.reads {

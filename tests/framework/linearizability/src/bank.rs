@@ -89,9 +89,9 @@ impl Model for BankModel {
                 let is_seen = output.as_ref().is_none_or(|seen| trimmed(seen.clone()) == *balances);
                 is_seen.then(|| state.clone())
             }
-            (BankInput::Read, Balances::Changed(_)) => {
-                Some(output.clone().map_or_else(|| state.clone(), |seen| Balances::Known(trimmed(seen))))
-            }
+            (BankInput::Read, Balances::Changed(_)) => Some(
+                output.clone().map_or_else(|| state.clone(), |seen| Balances::Known(trimmed(seen))),
+            ),
         }
     }
 
@@ -112,7 +112,11 @@ impl Model for BankModel {
     fn describe_operation(&self, input: &BankInput, output: &BankOutput) -> String {
         match *input {
             BankInput::Transfer { from, to, amount } => {
-                format!("transfer({amount} from {} to {})", self.name(from as usize), self.name(to as usize))
+                format!(
+                    "transfer({amount} from {} to {})",
+                    self.name(from as usize),
+                    self.name(to as usize)
+                )
             }
             BankInput::Read => format!("read() -> {}", self.list(output.as_deref())),
         }
@@ -136,7 +140,8 @@ impl BankModel {
     fn list(&self, balances: Option<&[i64]>) -> String {
         let Some(balances) = balances else { return "unknown".to_owned() };
         let all = 0..balances.len().max(self.names.len());
-        let one = |account| format!("{}: {}", self.name(account), balances.get(account).unwrap_or(&0));
+        let one =
+            |account| format!("{}: {}", self.name(account), balances.get(account).unwrap_or(&0));
         format!("{{{}}}", all.map(one).collect::<Vec<_>>().join(", "))
     }
 }

@@ -69,7 +69,9 @@ mod tests {
         let mut names: HashMap<BTreeSet<usize>, (usize, Vec<u64>)> = HashMap::new();
         let mut random = 1_u64;
         for _ in 0..20_000 {
-            random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            random = random
+                .wrapping_mul(6_364_136_223_846_793_005)
+                .wrapping_add(1_442_695_040_888_963_407);
             // Prefer low numbers, so that the first word can fill up and empty again.
             let number = (random >> 33) as usize % if random >> 63 == 0 { 70 } else { 200 };
             if plain.remove(&number) {

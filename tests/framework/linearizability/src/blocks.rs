@@ -234,15 +234,25 @@ impl<'a, M: Model> Blocks<'a, M> {
         let mut by_moment: Vec<_> = blocks
             .into_iter()
             .map(|block| {
-                let reach = if block.is_stretched() { 0 } else { self.reach[block.last_call as usize] };
-                (block.last_call.max(reach), reach > block.last_call, block.last_call, block.content)
+                let reach =
+                    if block.is_stretched() { 0 } else { self.reach[block.last_call as usize] };
+                (
+                    block.last_call.max(reach),
+                    reach > block.last_call,
+                    block.last_call,
+                    block.content,
+                )
             })
             .collect();
-        by_moment.sort_unstable_by_key(|&(moment, is_moved, last_call, _)| (moment, is_moved, last_call));
+        by_moment.sort_unstable_by_key(|&(moment, is_moved, last_call, _)| {
+            (moment, is_moved, last_call)
+        });
         let mut order = Vec::with_capacity(self.part.operations.len());
         for (.., content) in by_moment {
             match content {
-                Content::Seen(epoch) => order.extend(self.seen_before(epoch, now).map(|seen| seen.number)),
+                Content::Seen(epoch) => {
+                    order.extend(self.seen_before(epoch, now).map(|seen| seen.number))
+                }
                 Content::Unseen(number) => order.push(number),
             }
         }

@@ -52,8 +52,12 @@ impl<S: Eq + Hash> Cache<S> {
     /// Creates a cache that contains only the root. `placed` must be empty, and `init` is the
     /// initial state, which uses `size` bytes of heap memory.
     pub fn new(placed: Placed<'_>, init: S, size: usize) -> Self {
-        let mut cache =
-            Self { configs: Vec::new(), words: Vec::new(), newest: HashMap::default(), in_states: 0 };
+        let mut cache = Self {
+            configs: Vec::new(),
+            words: Vec::new(),
+            newest: HashMap::default(),
+            in_states: 0,
+        };
         assert_eq!(
             cache.insert(placed, init, NONE, 0, size),
             Some(ROOT),
@@ -232,14 +236,20 @@ mod tests {
         let mut cache = Cache::new([&placed, &pending], Clash(0), 0);
         placed.set(70);
         let first = cache.insert([&placed, &pending], Clash(1), ROOT, 70, 0).expect("new");
-        let second = cache.insert([&placed, &pending], Clash(2), ROOT, 70, 0).expect("the state differs");
+        let second =
+            cache.insert([&placed, &pending], Clash(2), ROOT, 70, 0).expect("the state differs");
         assert_eq!(cache.insert([&placed, &pending], Clash(1), ROOT, 70, 0), None, "known");
         placed.set(3);
-        let third = cache.insert([&placed, &pending], Clash(1), second, 3, 0).expect("the set differs");
+        let third =
+            cache.insert([&placed, &pending], Clash(1), second, 3, 0).expect("the set differs");
         placed.clear(3);
         pending.set(3);
-        let fourth = cache.insert([&placed, &pending], Clash(1), second, 3, 0).expect("it is pending");
+        let fourth =
+            cache.insert([&placed, &pending], Clash(1), second, 3, 0).expect("it is pending");
         assert_eq!((cache.explored(), cache.state(first).0, cache.state(second).0), (4, 1, 2));
-        assert_eq!([first, third, fourth].map(|id| cache.path(id)), [vec![70], vec![70, 3], vec![70, 3]]);
+        assert_eq!(
+            [first, third, fourth].map(|id| cache.path(id)),
+            [vec![70], vec![70, 3], vec![70, 3]]
+        );
     }
 }

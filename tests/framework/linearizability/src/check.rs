@@ -28,7 +28,11 @@ pub(super) const MOVES_PER_TURN: u64 = 1_024;
 /// # Panics
 ///
 /// Panics if an operation returned before it was called.
-pub fn check<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], budget: &Budget) -> Report {
+pub fn check<M: Model>(
+    model: &M,
+    history: &[Operation<M::Input, M::Output>],
+    budget: &Budget,
+) -> Report {
     let begin = Instant::now();
     let (mut is_illegal, mut limit) = (false, None);
     let mut looks: Vec<_> = partition(model, history)
@@ -55,7 +59,8 @@ pub fn check<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], bu
         .map(|look| look.into_report(model, budget.states - states_explored.min(budget.states)))
         .collect();
     let worst = |verdict| parts.iter().any(|part| part.verdict == verdict).then_some(verdict);
-    let verdict = worst(Verdict::Illegal).or_else(|| worst(Verdict::Unknown)).unwrap_or(Verdict::Ok);
+    let verdict =
+        worst(Verdict::Illegal).or_else(|| worst(Verdict::Unknown)).unwrap_or(Verdict::Ok);
     let stopped_by = limit.filter(|_| verdict == Verdict::Unknown);
     Report { verdict, parts, states_explored, stopped_by }
 }
@@ -128,7 +133,8 @@ impl<M: Model> Look<'_, M> {
 
 /// Decides a part by inference from its answers, or prepares a search.
 fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
-    let finding = model.infer(&part).map_or(Finding::Unclear, |inferred| decide(model, &part, &inferred));
+    let finding =
+        model.infer(&part).map_or(Finding::Unclear, |inferred| decide(model, &part, &inferred));
     match finding {
         Finding::Unclear => Look::Searched(Box::new(Search::new(model, part, model.init()))),
         Finding::Ok(order) => {
@@ -159,7 +165,11 @@ fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
 
 /// Advances all searches in turn until all are decided, one is illegal, or the budget is spent.
 /// Returns the number of explored states and the limit that was reached, if any.
-fn take_turns<M: Model>(looks: &mut [Look<'_, M>], budget: &Budget, begin: Instant) -> (u64, Option<Limit>) {
+fn take_turns<M: Model>(
+    looks: &mut [Look<'_, M>],
+    budget: &Budget,
+    begin: Instant,
+) -> (u64, Option<Limit>) {
     let mut explored = 0;
     let mut memory: usize = looks.iter().map(Look::memory).sum();
     while looks.iter().any(|look| look.verdict().is_none()) {

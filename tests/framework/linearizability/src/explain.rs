@@ -21,7 +21,11 @@ const MEMORY: usize = 200 << 20;
 /// Returns a copy of the report with more [`linearizations`](PartReport::linearizations) for the
 /// illegal part, if that part was decided without a search. They are alternative orders of what
 /// happened shortly before [`first_bad`](PartReport::first_bad) returned.
-pub fn explain<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], report: &Report) -> Report {
+pub fn explain<M: Model>(
+    model: &M,
+    history: &[Operation<M::Input, M::Output>],
+    report: &Report,
+) -> Report {
     let mut report = report.clone();
     let illegal = report.parts.iter_mut().find(|part| part.verdict == Verdict::Illegal);
     if let Some(part) = illegal
@@ -50,16 +54,21 @@ fn add_orders<M: Model>(
         move |index: usize| is_far[index]
     };
     // Skip operations that stayed open for a long time and that the best order did not need.
-    let since =
-        if far.is_empty() { 0 } else { near.iter().map(|&index| history[index].call).min().unwrap_or(0) };
+    let since = if far.is_empty() {
+        0
+    } else {
+        near.iter().map(|&index| history[index].call).min().unwrap_or(0)
+    };
     let is_near = |&index: &usize| {
         let Operation { call, ret, .. } = history[index];
         !is_far(index) && call <= history[bad].ret && (call >= since || ret <= history[bad].ret)
     };
-    let indices = report.operations.iter().copied().filter(is_near).map(|index| index as u32).collect();
+    let indices =
+        report.operations.iter().copied().filter(is_near).map(|index| index as u32).collect();
     // Search without pruning, because the orders that fail are the ones of interest.
     let unaided = Unaided(model);
-    let mut search = Search::new(&unaided, Part::new(history, report.key.as_deref(), indices), state);
+    let mut search =
+        Search::new(&unaided, Part::new(history, report.key.as_deref(), indices), state);
     while search.verdict().is_none() && search.explored() <= STATES {
         search.advance(MOVES_PER_TURN, STATES, usize::MAX);
     }
@@ -67,8 +76,9 @@ fn add_orders<M: Model>(
     let found = search.into_report().linearizations;
     let others: Vec<Vec<usize>> =
         found.into_iter().map(|order| far.iter().copied().chain(order).collect()).collect();
-    let returned =
-        |order: &[usize]| order.iter().filter(|&&index| history[index].ret < history[bad].ret).count();
+    let returned = |order: &[usize]| {
+        order.iter().filter(|&&index| history[index].ret < history[bad].ret).count()
+    };
     let all = returned(&report.best);
     let explains = |order: &&Vec<usize>| !order.contains(&bad) && returned(order) == all;
     let best = others.iter().filter(explains).chain([&report.best]).max_by_key(|order| order.len());
@@ -93,8 +103,11 @@ pub(super) fn first_misfit<M: Model>(
     loop {
         match order_before(model, part, misfits, &mut left)? {
             Ok(order) => {
-                let bad =
-                    part.by_return.iter().copied().find(|&number| part.ret[number as usize] == misfits)?;
+                let bad = part
+                    .by_return
+                    .iter()
+                    .copied()
+                    .find(|&number| part.ret[number as usize] == misfits)?;
                 return Some((bad, order));
             }
             Err(earlier) => misfits = earlier,

@@ -71,13 +71,19 @@ pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
                     history.push(Operation::pending(client, input.clone(), String::new(), now));
                     called += 1;
                     if random.random_bool(0.5) {
-                        late.entry(now + random.random_range(1..=LATE_MAX)).or_default().push(input);
+                        late.entry(now + random.random_range(1..=LATE_MAX))
+                            .or_default()
+                            .push(input);
                     }
                 }
             }
-            Some(Open { input, output: output @ None, .. }) => *output = Some(execute(&mut store, input)),
+            Some(Open { input, output: output @ None, .. }) => {
+                *output = Some(execute(&mut store, input))
+            }
             slot => {
-                let Some(Open { input, call, output: Some(output) }) = slot.take() else { continue };
+                let Some(Open { input, call, output: Some(output) }) = slot.take() else {
+                    continue;
+                };
                 history.push(Operation { client, input, output, call, ret: now });
             }
         }
@@ -109,11 +115,15 @@ pub fn illegal(shape: &Shape) -> Vec<Operation<Input, Output>> {
 pub fn stale(shape: &Shape, share: f64) -> Vec<Operation<Input, Output>> {
     let mut history = linearizable(shape);
     let from = (history.len() as f64 * share) as usize;
-    let first = read_after(&mut history, from, |_| true).expect("a Get that read something").clone();
+    let first =
+        read_after(&mut history, from, |_| true).expect("a Get that read something").clone();
     let is_next = |earlier: &Operation<Input, Output>, later: &Operation<Input, Output>| {
-        later.input.key == earlier.input.key && later.output != first.output && earlier.ret < later.call
+        later.input.key == earlier.input.key
+            && later.output != first.output
+            && earlier.ret < later.call
     };
-    let second = read_after(&mut history, from, |other| is_next(&first, other)).expect("a second").clone();
+    let second =
+        read_after(&mut history, from, |other| is_next(&first, other)).expect("a second").clone();
     let third = read_after(&mut history, from, |other| is_next(&second, other)).expect("a third");
     third.output = first.output;
     history
@@ -124,8 +134,9 @@ fn read_after(
     from: usize,
     is_it: impl Fn(&Operation<Input, Output>) -> bool,
 ) -> Option<&mut Operation<Input, Output>> {
-    let reads =
-        |operation: &Operation<Input, Output>| operation.input.op == Op::Get && !operation.output.is_empty();
+    let reads = |operation: &Operation<Input, Output>| {
+        operation.input.op == Op::Get && !operation.output.is_empty()
+    };
     history.iter_mut().skip(from).find(|operation| reads(operation) && is_it(operation))
 }
 

@@ -80,7 +80,12 @@ impl Inferred {
     }
 
     /// Records that `change` is the next change after `before`, and returns its place.
-    pub fn follows(&mut self, before: Place, change: u32, since: u32) -> Result<Place, Contradiction> {
+    pub fn follows(
+        &mut self,
+        before: Place,
+        change: u32,
+        since: u32,
+    ) -> Result<Place, Contradiction> {
         let place = Place { epoch: before.epoch, level: before.level + 1 };
         let height = &mut self.heights[place.epoch as usize];
         match self.places[change as usize] {

@@ -17,8 +17,10 @@ pub struct Ring {
 impl Ring {
     /// Creates a ring of these numbers below `bound`, in this order.
     pub fn new(bound: u32, numbers: impl Iterator<Item = u32>) -> Self {
-        let mut ring =
-            Self { next: vec![bound; bound as usize + 1], previous: vec![bound; bound as usize + 1] };
+        let mut ring = Self {
+            next: vec![bound; bound as usize + 1],
+            previous: vec![bound; bound as usize + 1],
+        };
         let mut last = bound;
         for number in numbers {
             ring.next[last as usize] = number;
@@ -120,7 +122,10 @@ impl List {
         Self {
             moments: Ring::new(part.moments(), (0..part.moments()).filter(returned)),
             pending: Ring::new(operations, (0..operations).filter(is_pending)),
-            reads: Ring::new(operations, part.by_return.iter().copied().filter(|&number| of(number).reads)),
+            reads: Ring::new(
+                operations,
+                part.by_return.iter().copied().filter(|&number| of(number).reads),
+            ),
             forgets: Ring::new(operations, (0..operations).filter(|&number| of(number).forgets)),
             call: part.call.clone(),
             ret: part.ret.clone(),
@@ -195,14 +200,17 @@ mod tests {
             let input = Input { op, key: String::new(), value: String::new() };
             Operation { client: 0, input, output: String::new(), call, ret }
         };
-        let history =
-            [(Op::Get, 0, 5), (Op::Put, 5, 5), (Op::Append, 6, PENDING), (Op::Get, 6, 7)].map(operation);
+        let history = [(Op::Get, 0, 5), (Op::Put, 5, 5), (Op::Append, 6, PENDING), (Op::Get, 6, 7)]
+            .map(operation);
         let part: Part<'_, KvModel> = Part::new(&history, None, vec![0, 1, 2, 3]);
         let mut list = List::new(&KvModel, &part);
-        let rings = |list: &List| [&list.moments, &list.pending, &list.reads, &list.forgets].map(all);
+        let rings =
+            |list: &List| [&list.moments, &list.pending, &list.reads, &list.forgets].map(all);
         let whole = [vec![0, 1, 2, 3, 5, 6], vec![2], vec![0, 3], vec![1]];
         assert_eq!(rings(&list), whole);
-        for order in [[0, 1, 2, 3], [0, 2, 1, 3], [3, 1, 0, 2], [1, 2, 0, 3], [2, 0, 3, 1], [2, 1, 0, 3]] {
+        for order in
+            [[0, 1, 2, 3], [0, 2, 1, 3], [3, 1, 0, 2], [1, 2, 0, 3], [2, 0, 3, 1], [2, 1, 0, 3]]
+        {
             for operation in order {
                 list.lift(operation);
             }

@@ -20,7 +20,12 @@ pub trait Model: Sized {
 
     /// Returns the state after `input` was answered with `output`, or `None` if this output is
     /// illegal in this state.
-    fn step(&self, state: &Self::State, input: &Self::Input, output: &Self::Output) -> Option<Self::State>;
+    fn step(
+        &self,
+        state: &Self::State,
+        input: &Self::Input,
+        output: &Self::Output,
+    ) -> Option<Self::State>;
 
     /// Returns the key of the independent part that this operation belongs to. Operations in
     /// different parts must not affect each other. By default there is one part.

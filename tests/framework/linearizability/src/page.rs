@@ -47,8 +47,11 @@ pub fn write_html<M: Model>(
 /// Inserts the style, script and data into the template. The template is split before anything is
 /// inserted, so that a placeholder inside a history is not replaced too.
 fn assemble(json: &str) -> String {
-    let (head, rest) = TEMPLATE.split_once("/*STYLE*/").expect("the template has a place for the style");
-    let (middle, rest) = rest.split_once("/*DATA*/").expect("the template has a place for the data");
-    let (last, tail) = rest.split_once("/*SCRIPT*/").expect("the template has a place for the script");
+    let (head, rest) =
+        TEMPLATE.split_once("/*STYLE*/").expect("the template has a place for the style");
+    let (middle, rest) =
+        rest.split_once("/*DATA*/").expect("the template has a place for the data");
+    let (last, tail) =
+        rest.split_once("/*SCRIPT*/").expect("the template has a place for the script");
     [head, STYLE, middle, json, last, SCRIPT, tail].concat()
 }

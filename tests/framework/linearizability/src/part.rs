@@ -62,8 +62,12 @@ impl<'a, M: Model> Part<'a, M> {
     /// called by then, which are pending if they had not returned.
     pub fn before(&self, now: u32) -> Self {
         let known = self.call.partition_point(|&call| call < now);
-        let by_return: Vec<_> =
-            self.by_return.iter().copied().take_while(|&number| self.ret[number as usize] < now).collect();
+        let by_return: Vec<_> = self
+            .by_return
+            .iter()
+            .copied()
+            .take_while(|&number| self.ret[number as usize] < now)
+            .collect();
         // Exactly the moments before `now` remain, so their ranks do not change.
         let (call, mut ret) = (self.call[..known].to_vec(), vec![NEVER; known]);
         by_return.iter().for_each(|&number| ret[number as usize] = self.ret[number as usize]);
@@ -95,7 +99,10 @@ impl<'a, M: Model> Part<'a, M> {
     }
 
     /// Numbers the operations so that those with the same `key` have the same number.
-    pub fn classes<K: Eq + Hash>(&self, key: impl Fn(&'a M::Input, &'a M::Output) -> K) -> Vec<u32> {
+    pub fn classes<K: Eq + Hash>(
+        &self,
+        key: impl Fn(&'a M::Input, &'a M::Output) -> K,
+    ) -> Vec<u32> {
         let mut classes: HashMap<K, u32, BuildHasherDefault<Mixer>> = HashMap::default();
         let number = |operation: &&'a Operation<M::Input, M::Output>| {
             let next = classes.len() as u32;

@@ -47,7 +47,9 @@ impl Model for RegisterModel {
     ) -> Option<Option<i64>> {
         let unknown = *output == RegisterOutput::Unknown;
         match *input {
-            RegisterInput::Read => (unknown || *output == RegisterOutput::Value(*state)).then_some(*state),
+            RegisterInput::Read => {
+                (unknown || *output == RegisterOutput::Value(*state)).then_some(*state)
+            }
             RegisterInput::Write(value) => Some(Some(value)),
             RegisterInput::CompareAndSet(from, to) => {
                 let hit = *state == Some(from);
@@ -86,7 +88,9 @@ impl Model for RegisterModel {
         };
         match output {
             RegisterOutput::Value(value) => format!("{input} -> {}", self.describe_state(value)),
-            RegisterOutput::Done(done) => format!("{input} -> {}", if *done { "done" } else { "failed" }),
+            RegisterOutput::Done(done) => {
+                format!("{input} -> {}", if *done { "done" } else { "failed" })
+            }
             RegisterOutput::Unknown => format!("{input} -> unknown"),
         }
     }
@@ -131,8 +135,8 @@ impl Model for SetModel {
             (SetInput::Read, None) => Some(state.clone()),
             (SetInput::Read, Some(read)) => {
                 // Compare as sets too, because a duplicate could make up for a missing member.
-                let exact =
-                    read.len() == state.len() && read.iter().copied().collect::<BTreeSet<_>>() == *state;
+                let exact = read.len() == state.len()
+                    && read.iter().copied().collect::<BTreeSet<_>>() == *state;
                 exact.then(|| state.clone())
             }
         }

@@ -181,7 +181,8 @@ impl<'a, M: Model> Search<'a, M> {
     /// total.
     pub fn advance(&mut self, moves: u64, states_max: u64, memory_max: usize) {
         for _ in 0..moves {
-            if self.verdict.is_some() || self.explored() > states_max || self.memory() > memory_max {
+            if self.verdict.is_some() || self.explored() > states_max || self.memory() > memory_max
+            {
                 return;
             }
             match self.phase {
@@ -212,7 +213,9 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Makes one move among the pending changes, or backtracks if no candidate is left.
     fn look_at_pending(&mut self) {
-        if self.cursor == self.list.pending.end() || self.part.call[self.cursor as usize] > self.stopper {
+        if self.cursor == self.list.pending.end()
+            || self.part.call[self.cursor as usize] > self.stopper
+        {
             self.record();
             self.backtrack();
         } else {
@@ -244,7 +247,13 @@ impl<'a, M: Model> Search<'a, M> {
         let Some(state) = self.state_with(operation) else { return self.skip() };
         self.set(operation, true);
         let (parent, size) = (self.config(), self.model.heap_size(&state));
-        match self.cache.insert([&self.placed, &self.placed_pending], state, parent, operation, size) {
+        match self.cache.insert(
+            [&self.placed, &self.placed_pending],
+            state,
+            parent,
+            operation,
+            size,
+        ) {
             Some(config) => self.place(operation, config),
             None => {
                 self.set(operation, false);

@@ -119,11 +119,18 @@ impl<'a> Reader<'a> {
         let words = |op: Op| {
             let operations =
                 (0..).zip(&part.operations).filter(move |(_, operation)| operation.input.op == op);
-            Words::new(operations.map(|(number, operation)| (operation.input.value.as_str(), number)))
+            Words::new(
+                operations.map(|(number, operation)| (operation.input.value.as_str(), number)),
+            )
         };
         let puts = words(Op::Put);
         // The empty value may be the initial one, or that of a Put.
-        let start = Cut { at: 0, is_unclear: puts.lengths.first() == Some(&0), by: None, place: Some(START) };
+        let start = Cut {
+            at: 0,
+            is_unclear: puts.lengths.first() == Some(&0),
+            by: None,
+            place: Some(START),
+        };
         Self { puts, appends: words(Op::Append), text: &[], cuts: vec![start] }
     }
 
@@ -159,7 +166,8 @@ impl<'a> Reader<'a> {
         // New cuts are always added after the current one, so all ways to reach a cut are known
         // before it is visited.
         while let Some(&Cut { at, is_unclear, .. }) = self.cuts.get(next) {
-            for (length, writer) in self.appends.at_start_of(&text[at..], shared.saturating_sub(at)) {
+            for (length, writer) in self.appends.at_start_of(&text[at..], shared.saturating_sub(at))
+            {
                 add(&mut self.cuts, at + length, Some(at), is_unclear, writer);
             }
             next += 1;
@@ -167,7 +175,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Records the changes that produced the text before a cut, unless they are already recorded.
-    fn record(&mut self, cut: usize, inferred: &mut Inferred, since: u32) -> Result<Place, Contradiction> {
+    fn record(
+        &mut self,
+        cut: usize,
+        inferred: &mut Inferred,
+        since: u32,
+    ) -> Result<Place, Contradiction> {
         let mut unplaced = Vec::new();
         let mut at = cut;
         let mut place = loop {
@@ -210,7 +223,8 @@ fn add(cuts: &mut Vec<Cut>, at: usize, before: Option<usize>, is_unclear: bool, 
 /// Returns the length of the common prefix of `a` and `b`.
 fn shared(a: &[u8], b: &[u8]) -> usize {
     const CHUNK: usize = 64;
-    let chunks = a.chunks_exact(CHUNK).zip(b.chunks_exact(CHUNK)).take_while(|(a, b)| a == b).count();
+    let chunks =
+        a.chunks_exact(CHUNK).zip(b.chunks_exact(CHUNK)).take_while(|(a, b)| a == b).count();
     let (a, b) = (&a[chunks * CHUNK..], &b[chunks * CHUNK..]);
     chunks * CHUNK + a.iter().zip(b).take_while(|(a, b)| a == b).count()
 }

@@ -130,7 +130,9 @@ impl From<&str> for Value {
 
 impl PartialEq for Value {
     fn eq(&self, other: &Self) -> bool {
-        self.len() == other.len() && self.hash_so_far() == other.hash_so_far() && self.same_characters(other)
+        self.len() == other.len()
+            && self.hash_so_far() == other.hash_so_far()
+            && self.same_characters(other)
     }
 }
 
@@ -196,9 +198,14 @@ mod tests {
         for &a in &cuts {
             for &b in cuts.iter().filter(|&&b| b >= a) {
                 let value = Value::from(&text[..a]).append(&text[a..b]).append(&text[b..]);
-                assert_eq!((&value, hash(&value), value.to_string()), (&whole, hash(&whole), text.into()));
+                assert_eq!(
+                    (&value, hash(&value), value.to_string()),
+                    (&whole, hash(&whole), text.into())
+                );
                 assert!(value.is(text) && !value.is(&text[1..]) && !value.is("zyxxyyxé"));
-                assert!(value.begins(text) && value.begins("xyxxyyxé!") && !value.begins("xyxxyyx"));
+                assert!(
+                    value.begins(text) && value.begins("xyxxyyxé!") && !value.begins("xyxxyyx")
+                );
             }
         }
     }
@@ -213,7 +220,10 @@ mod tests {
                 text.chars().enumerate().map(|(i, c)| if i == at { '#' } else { c }).collect();
             for cut in 0..=text.len() {
                 let value = Value::from(&text[..cut]).append(&text[cut..]);
-                assert!(!value.same_characters(&Value::from(changed.as_str())), "{changed} cut at {cut}");
+                assert!(
+                    !value.same_characters(&Value::from(changed.as_str())),
+                    "{changed} cut at {cut}"
+                );
                 assert_ne!(value, Value::from(changed.as_str()));
             }
         }

@@ -14,6 +14,12 @@ fn the_example_distinguishes_a_queue_from_another_store() {
     let verdict = |history: &[_]| check(&Queue, history, &Budget::default()).verdict;
     let mut history = record(std::collections::VecDeque::pop_front);
     assert_eq!((history.len(), verdict(&history)), (40, Verdict::Ok));
-    history.push(Operation { client: 3, input: Request::Pop, output: Some(99), call: 100, ret: 101 });
+    history.push(Operation {
+        client: 3,
+        input: Request::Pop,
+        output: Some(99),
+        call: 100,
+        ret: 101,
+    });
     assert_eq!(verdict(&history), Verdict::Illegal);
 }

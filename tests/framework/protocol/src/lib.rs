@@ -32,8 +32,8 @@ pub use case::{Kind, TestCase, package};
 pub use line::Line;
 pub use listing::Listing;
 pub use run::{
-    Clock, Failure, FailureKind, Message, Play, RunRecord, RunSpec, SearchOrder, Searched, Section, Sentence,
-    Start, TraceMode,
+    Clock, Failure, FailureKind, Message, Play, RunRecord, RunSpec, SearchOrder, Searched, Section,
+    Sentence, Start, TraceMode,
 };
 
 /// Part of the failure message when a server in an isolated run tries to start a thread. Each

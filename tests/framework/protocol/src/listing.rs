@@ -57,7 +57,10 @@ impl Listing {
         let answer: Answer =
             serde_json::from_str(text).map_err(|error| format!("no list of tests: {error}"))?;
         if answer.protocol != VERSION {
-            return Err(format!("it speaks version {} of the protocol, not {VERSION}", answer.protocol));
+            return Err(format!(
+                "it speaks version {} of the protocol, not {VERSION}",
+                answer.protocol
+            ));
         }
         Ok(Listing::new(answer.seedable, answer.tests.into_iter().map(Test::keep).collect()))
     }

@@ -283,7 +283,8 @@ impl Failure {
 
     /// Returns the line of the message that may explain the failure, including its prefix.
     pub fn explanation(&self) -> Option<&str> {
-        let explains = |line: &&str| line.starts_with(Self::EARLIER) || line.starts_with(Self::GUESS);
+        let explains =
+            |line: &&str| line.starts_with(Self::EARLIER) || line.starts_with(Self::GUESS);
         self.message.lines().nth(1).filter(explains)
     }
 
@@ -364,9 +365,11 @@ mod tests {
         use FailureKind::{
             Apply, Check, Deadlock, Died, Hang, Harness, Machine, Panic, Slow, Storm, TimeLimit,
         };
-        let all = [Check, Panic, Apply, TimeLimit, Deadlock, Hang, Slow, Storm, Died, Harness, Machine];
-        let which =
-            |is_it: fn(FailureKind) -> bool| all.into_iter().filter(|kind| is_it(*kind)).collect::<Vec<_>>();
+        let all =
+            [Check, Panic, Apply, TimeLimit, Deadlock, Hang, Slow, Storm, Died, Harness, Machine];
+        let which = |is_it: fn(FailureKind) -> bool| {
+            all.into_iter().filter(|kind| is_it(*kind)).collect::<Vec<_>>()
+        };
         assert_eq!(which(FailureKind::is_fault), [Harness, Machine]);
         assert_eq!(which(FailureKind::is_by_the_guard), [Hang, Slow]);
     }

@@ -32,9 +32,13 @@ pub fn other_solutions() -> String {
 }
 
 fn variables(given: impl Fn(&str) -> Option<String>) -> String {
-    let variable =
-        |name: &str| Some(format!(" {name}={}", word(&given(name).filter(|value| !value.is_empty())?)));
-    ["RAFT", "KVRAFT", "SHARDCTRLER", "SHARDKV", "ISOLATE", "DISK"].into_iter().filter_map(variable).collect()
+    let variable = |name: &str| {
+        Some(format!(" {name}={}", word(&given(name).filter(|value| !value.is_empty())?)))
+    };
+    ["RAFT", "KVRAFT", "SHARDCTRLER", "SHARDKV", "ISOLATE", "DISK"]
+        .into_iter()
+        .filter_map(variable)
+        .collect()
 }
 
 #[cfg(test)]
@@ -45,11 +49,19 @@ mod tests {
 
     #[test]
     fn a_shell_reads_what_was_meant() {
-        for value in
-            ["target/lab/x-1.jsonl", "über", "pa ths/it's \"ü\"", "$HOME `x` \\ * ~", "'", "", "a\nb", "#x"]
-        {
+        for value in [
+            "target/lab/x-1.jsonl",
+            "über",
+            "pa ths/it's \"ü\"",
+            "$HOME `x` \\ * ~",
+            "'",
+            "",
+            "a\nb",
+            "#x",
+        ] {
             let typed = format!("printf %s {}", word(value));
-            let output = Command::new("sh").args(["-c", &typed]).output().expect("there is a shell");
+            let output =
+                Command::new("sh").args(["-c", &typed]).output().expect("there is a shell");
             assert_eq!(String::from_utf8_lossy(&output.stdout), value, "{typed}");
         }
     }
@@ -58,8 +70,7 @@ mod tests {
     /// variables, and then only one of them and an empty one.
     #[test]
     fn other_solutions_are_asked_for_again() {
-        let all =
-            " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv ISOLATE=isolate DISK=disk";
+        let all = " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv ISOLATE=isolate DISK=disk";
         assert_eq!(variables(|name| Some(name.to_lowercase())), all);
         let one = |name: &str| match name {
             "RAFT" => Some("my raft".to_owned()),

@@ -31,7 +31,9 @@ pub(crate) fn answers(
         // The first reply may carry the term from before the request, which does no harm.
         if std::mem::replace(&mut group.servers[call.to].answered_below, asked) == asked {
             let why = || {
-                format!("server {name} keeps answering in term {term} to {leader}, which leads term {asked}")
+                format!(
+                    "server {name} keeps answering in term {term} to {leader}, which leads term {asked}"
+                )
             };
             group.suspicions.note(call.to, at, Rule::AdoptTerm, why);
         }
@@ -81,14 +83,21 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
     {
         let (name, when) = (group.name(leader).to_owned(), when.as_secs_f64());
         let why = || {
-            format!("server {name} still leads term {term}, and was answered in term {higher} at {when:.3} s")
+            format!(
+                "server {name} still leads term {term}, and was answered in term {higher} at {when:.3} s"
+            )
         };
         group.suspicions.note(leader, at, Rule::StepDown, why);
     }
 }
 
 /// Checks that an entry that a server has applied can be committed. Indexes start at 1.
-pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration) -> Option<Broken> {
+pub(crate) fn applies(
+    group: &mut Group,
+    number: usize,
+    index: u64,
+    at: Duration,
+) -> Option<Broken> {
     group.is_applying = true;
     let before_first = group.indices.before_first().filter(|_| group.indices.of_commits_agree())?;
     let entry = group.log_index(index)?;
@@ -113,7 +122,8 @@ pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration
         return Some(Broken::new(Rule::Replicated, why));
     }
     let last = server.commit_max.max(before_first);
-    let is_restarted = server.incarnation > 0 && matches!(server.put_off, Some((Reason::Started, _)));
+    let is_restarted =
+        server.incarnation > 0 && matches!(server.put_off, Some((Reason::Started, _)));
     let when = if is_restarted { " right after its restart" } else { "" };
     let why = format!(
         "server {name} applies entry {entry}{when}, and no leader has confirmed more than {last} to it as committed"
@@ -122,7 +132,12 @@ pub(crate) fn applies(group: &mut Group, number: usize, index: u64, at: Duration
 }
 
 /// Checks that the command that a server has applied is the one that the leader sent at this index.
-pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, command: &[u8]) -> Option<Broken> {
+pub(crate) fn other_command(
+    group: &mut Group,
+    number: usize,
+    index: u64,
+    command: &[u8],
+) -> Option<Broken> {
     let (term, sent) = *group.commands.get(usize::try_from(index.checked_sub(1)?).ok()?)?;
     let entry = group.log_index(index)?;
     let server = &group.servers[number];
@@ -145,12 +160,14 @@ pub(crate) fn other_command(group: &mut Group, number: usize, index: u64, comman
 
 /// After a test has failed, looks for entries that were committed but not applied.
 pub(crate) fn look(group: &mut Group, at: Duration) {
-    if !group.is_applying || group.has_entries_without_commands || !group.indices.of_commits_agree() {
+    if !group.is_applying || group.has_entries_without_commands || !group.indices.of_commits_agree()
+    {
         return;
     }
     for number in 0..group.servers.len() {
         let server = &group.servers[number];
-        let Some((committed, applied)) = server.applied.lacks_since(at.saturating_sub(HANDED_OVER)) else {
+        let Some((committed, applied)) = server.applied.lacks_since(at.saturating_sub(HANDED_OVER))
+        else {
             continue;
         };
         let name = server.name.clone();

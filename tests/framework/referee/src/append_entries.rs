@@ -49,7 +49,8 @@ pub(crate) fn arrived(
         // A request from an older term must have no effect.
         if let Some((prev, entries)) = append.read() {
             let last = prev.index + entries.len() as i64;
-            let conflicts = server.log.conflict(prev, entries).is_some_and(|place| place.index > prev.index);
+            let conflicts =
+                server.log.conflict(prev, entries).is_some_and(|place| place.index > prev.index);
             if conflicts || !entries.is_empty() && server.end_max.is_some_and(|end| end < last) {
                 server.stale = Some(StaleRequest {
                     rule: Rule::OldLeader,
@@ -101,8 +102,10 @@ pub(crate) fn answered(
     at: Duration,
 ) -> Option<Broken> {
     let Append { term, .. } = append;
-    let is_accepted = reply.success.unwrap_or(reply.is_free_of_conflict && reply.term == Some(term));
-    let is_unknown = reply.success.is_none() && !(reply.is_free_of_conflict && reply.term.is_some());
+    let is_accepted =
+        reply.success.unwrap_or(reply.is_free_of_conflict && reply.term == Some(term));
+    let is_unknown =
+        reply.success.is_none() && !(reply.is_free_of_conflict && reply.term.is_some());
     all_servers::answers(group, call, term, (before, reply), at);
     let server = &mut group.servers[call.to];
     server.confirmed.answers(number, is_accepted || is_unknown);
@@ -110,8 +113,11 @@ pub(crate) fn answered(
     if !is_accepted {
         // A server that visibly rejects an old leader's entries has ignored them.
         let is_rejected = reply.success == Some(false);
-        server.stale.take_if(|stale| is_rejected && (stale.rule, stale.term) == (Rule::OldLeader, term));
-        group.checks_heartbeats |= is_heartbeat && reply.success == Some(false) && reply.term == Some(term);
+        server
+            .stale
+            .take_if(|stale| is_rejected && (stale.rule, stale.term) == (Rule::OldLeader, term));
+        group.checks_heartbeats |=
+            is_heartbeat && reply.success == Some(false) && reply.term == Some(term);
         if term < before.term.term {
             group.kept.note(Rule::OldLeader);
         } else if call.conflict.is_some() {
@@ -149,7 +155,12 @@ pub(crate) fn answered(
     broken
 }
 
-fn old_leader(group: &Group, call: &Call, term: u64, (before, reply): (Before, Reply)) -> Option<Broken> {
+fn old_leader(
+    group: &Group,
+    call: &Call,
+    term: u64,
+    (before, reply): (Before, Reply),
+) -> Option<Broken> {
     let Moment { term: known, at, .. } = before.term;
     if term >= known {
         return None;
@@ -158,7 +169,10 @@ fn old_leader(group: &Group, call: &Call, term: u64, (before, reply): (Before, R
     let why = format!(
         "server {follower} accepts entries of {leader} from term {term}, and was in term {known} at {at:.3} s already"
     );
-    Some(Broken::new(Rule::OldLeader, why).or(group.servers[call.to].may_have_lost(before.term, reply.term)))
+    Some(
+        Broken::new(Rule::OldLeader, why)
+            .or(group.servers[call.to].may_have_lost(before.term, reply.term)),
+    )
 }
 
 /// Detects that new entries were accepted although the previous entry is missing or has another
@@ -183,7 +197,8 @@ fn without_entry_before(
     };
     if entries.is_empty() {
         // Accepting a heartbeat may only mean that the follower recognizes the leader.
-        let why = format!("server {follower} accepts a heartbeat that follows {prev}, but {instead}");
+        let why =
+            format!("server {follower} accepts a heartbeat that follows {prev}, but {instead}");
         group.suspicions.note(call.to, at, Rule::EntryBefore, || why);
         return None;
     }

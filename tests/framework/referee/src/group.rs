@@ -2,7 +2,9 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::{figure::Kept, messages::Place, server::Server, suspicions::Suspicions, timers::Candidacy};
+use crate::{
+    figure::Kept, messages::Place, server::Server, suspicions::Suspicions, timers::Candidacy,
+};
 
 /// All servers of a group, and the conventions that their solution uses.
 pub(crate) struct Group {

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::{Broken, Call, Rule, group::Group, messages::Place, request_vote::entry, stale::StaleRequest};
+use crate::{
+    Broken, Call, Rule, group::Group, messages::Place, request_vote::entry, stale::StaleRequest,
+};
 
 /// Records that a leader's snapshot up to `last` has reached a follower.
 pub(crate) fn arrived(
@@ -52,7 +54,10 @@ pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Pla
     let log = &group.servers[leader].log;
     // The index may refer to the first entry after the snapshot.
     let is_right = |known: &u64| *known == last.term || log.term(last.index - 1) == Some(last.term);
-    let Some(known) = log.term(last.index).filter(|known| log.by == term && !is_right(known)) else { return };
+    let Some(known) = log.term(last.index).filter(|known| log.by == term && !is_right(known))
+    else {
+        return;
+    };
     let (name, last) = (group.name(leader).to_owned(), entry(last));
     let why = || {
         format!(
@@ -79,7 +84,12 @@ pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: Place, at
 }
 
 /// Checks a snapshot up to `index` that a server has delivered to its service. Indexes start at 1.
-pub(crate) fn applied(group: &mut Group, number: usize, index: u64, at: Duration) -> Option<Broken> {
+pub(crate) fn applied(
+    group: &mut Group,
+    number: usize,
+    index: u64,
+    at: Duration,
+) -> Option<Broken> {
     let last = group.log_index(index)?;
     let server = &mut group.servers[number];
     let before = server.applied.last();
@@ -99,7 +109,8 @@ pub(crate) fn applied(group: &mut Group, number: usize, index: u64, at: Duration
 /// Checks whether a snapshot that a server has delivered can only have come from a deposed leader.
 fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Broken> {
     let server = &group.servers[number];
-    let request = server.stale.filter(|request| request.rule == Rule::OldSnapshot && request.last == last)?;
+    let request =
+        server.stale.filter(|request| request.rule == Rule::OldSnapshot && request.last == last)?;
     // Otherwise it may be a valid leader's snapshot, or one that this server has taken itself.
     if last <= server.commit_max || server.campaign.leads || !group.indices.of_commits_agree() {
         return None;

@@ -56,10 +56,16 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
 }
 
 /// Checks an AppendEntries request that a leader sends.
-pub(crate) fn sends(group: &mut Group, call: &Call, append: Append<'_>, at: Duration) -> Option<Broken> {
+pub(crate) fn sends(
+    group: &mut Group,
+    call: &Call,
+    append: Append<'_>,
+    at: Duration,
+) -> Option<Broken> {
     group.indices.follow(append.prev, append.commit);
     let Append { term, prev, entries, commit, .. } = append;
-    group.has_entries_without_commands |= entries.is_some_and(|all| all.iter().any(|entry| entry.is_empty));
+    group.has_entries_without_commands |=
+        entries.is_some_and(|all| all.iter().any(|entry| entry.is_empty));
     let broken = leads(group, call.from, term);
     all_servers::leads(group, call.from, term, at);
     let refused = group.servers[call.from].campaign.refused[call.to];
@@ -133,7 +139,8 @@ fn goes_back(group: &mut Group, call: &Call, prev: Place, at: Duration) {
 /// acknowledged.
 pub(crate) fn sends_snapshot(group: &mut Group, call: &Call, last: Option<Place>, at: Duration) {
     let installed = group.servers[call.from].campaign.installed[call.to];
-    if let Some((place, when)) = installed.filter(|(place, when)| Some(*place) == last && *when + AGAIN < at)
+    if let Some((place, when)) =
+        installed.filter(|(place, when)| Some(*place) == last && *when + AGAIN < at)
     {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let (last, when) = (entry(place), when.as_secs_f64());
@@ -162,7 +169,11 @@ fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepte
             prev.index, prev.term
         );
         let changed = if was_accepted { Rule::Conflict } else { Rule::AppendOnly };
-        return stale::mention(group, leader, Broken::new(changed, why).or(Some(Rule::EntryBefore)));
+        return stale::mention(
+            group,
+            leader,
+            Broken::new(changed, why).or(Some(Rule::EntryBefore)),
+        );
     }
     let is_own = group.servers[leader].leads.is_some_and(|(term, _)| term == known.term);
     let rule = if was_accepted && !is_own { Rule::Conflict } else { Rule::AppendOnly };
@@ -171,7 +182,12 @@ fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepte
 }
 
 /// Checks that entries with the same index and term have the same command.
-fn other_command(group: &mut Group, leader: usize, prev: Place, entries: &[Entry]) -> Option<Broken> {
+fn other_command(
+    group: &mut Group,
+    leader: usize,
+    prev: Place,
+    entries: &[Entry],
+) -> Option<Broken> {
     let first = prev.index - group.indices.before_first()?;
     let mut found = None;
     for (place, sent) in (first..).zip(entries) {
@@ -191,7 +207,13 @@ fn other_command(group: &mut Group, leader: usize, prev: Place, entries: &[Entry
 }
 
 /// Checks the commit index that a leader announces.
-fn commits(group: &mut Group, leader: usize, term: u64, commit: i64, at: Duration) -> Option<Broken> {
+fn commits(
+    group: &mut Group,
+    leader: usize,
+    term: u64,
+    commit: i64,
+    at: Duration,
+) -> Option<Broken> {
     let (majority, servers) = (group.majority(), group.servers.len());
     let before_first = group.indices.before_first().filter(|_| group.indices.of_commits_agree())?;
     let server = &mut group.servers[leader];
@@ -238,7 +260,9 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             Some(is_granted) => campaign.votes[call.to] |= is_granted,
             None => campaign.is_unread = true,
         },
-        Some(Request::Append { term, .. } | Request::Install { term, .. }) if term == campaign.term => {
+        Some(Request::Append { term, .. } | Request::Install { term, .. })
+            if term == campaign.term =>
+        {
             campaign.matched[call.to] = campaign.matched[call.to].max(call.accepted);
             let is_refused = reply.success == Some(false) && reply.term == Some(term);
             campaign.installed[call.to] = match call.request {
@@ -256,7 +280,8 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             } else if reply.success == Some(true) {
                 group.servers[call.from].campaign.lowest[call.to] = None;
             }
-            group.servers[call.from].campaign.refused[call.to] = refused.map(|prev| (prev.index, at));
+            group.servers[call.from].campaign.refused[call.to] =
+                refused.map(|prev| (prev.index, at));
         }
         // An unrecognized request may have been a request for a vote, or a snapshot.
         Some(Request::Question) | None => {
@@ -278,11 +303,17 @@ pub(crate) fn may_hear(group: &mut Group, call: &Call) {
             campaign.votes[call.to] |= call.reply.is_none_or(|reply| reply.vote != Some(false));
             None
         }
-        Some(Request::Append { term, .. }) if term == campaign.term => call.append().and_then(Append::last),
-        Some(Request::Install { term, last }) if term == campaign.term => last.map(|last| last.index + 1),
+        Some(Request::Append { term, .. }) if term == campaign.term => {
+            call.append().and_then(Append::last)
+        }
+        Some(Request::Install { term, last }) if term == campaign.term => {
+            last.map(|last| last.index + 1)
+        }
         _ => None,
     };
-    if let Some(accepted) = accepted.filter(|_| call.reply.is_none_or(|reply| reply.success != Some(false))) {
+    if let Some(accepted) =
+        accepted.filter(|_| call.reply.is_none_or(|reply| reply.success != Some(false)))
+    {
         campaign.matched[call.to] = campaign.matched[call.to].max(accepted);
     }
 }

@@ -176,8 +176,16 @@ struct Call {
 
 impl Call {
     fn append(&self) -> Option<Append<'_>> {
-        let Some(Request::Append { term, prev, entries, count, commit }) = &self.request else { return None };
-        Some(Append { term: *term, prev: *prev, entries: entries.as_deref(), count: *count, commit: *commit })
+        let Some(Request::Append { term, prev, entries, count, commit }) = &self.request else {
+            return None;
+        };
+        Some(Append {
+            term: *term,
+            prev: *prev,
+            entries: entries.as_deref(),
+            count: *count,
+            commit: *commit,
+        })
     }
 }
 
@@ -222,7 +230,8 @@ impl Referee {
     /// Returns a message for the student if requests or fields were not recognized. In that case
     /// some or all rules are not checked.
     pub fn not_understood(&self) -> Option<String> {
-        let hidden = || self.has_entries_without_commands().then(understood::entries_without_commands);
+        let hidden =
+            || self.has_entries_without_commands().then(understood::entries_without_commands);
         self.understood.advice().or_else(hidden)
     }
 
@@ -283,7 +292,9 @@ impl Referee {
                 self.group.servers[server].applied.applies(last, at);
                 None
             }
-            Seen::Resets { server, index } => install_snapshot::applied(&mut self.group, server, index, at),
+            Seen::Resets { server, index } => {
+                install_snapshot::applied(&mut self.group, server, index, at)
+            }
             Seen::Applies { server, index, command } => {
                 all_servers::applies(&mut self.group, server, index, at)
                     .or_else(|| all_servers::other_command(&mut self.group, server, index, command))
@@ -302,7 +313,12 @@ impl Referee {
         all_servers::look(&mut self.group, at);
         let found = self.group.suspicions.best(at).filter(|_| self.understood.is_complete())?;
         self.broken.get_or_insert(found.rule);
-        Some(Finding { rule: found.rule, alternative: None, why: found.why.clone(), at: found.first })
+        Some(Finding {
+            rule: found.rule,
+            alternative: None,
+            why: found.why.clone(),
+            at: found.first,
+        })
     }
 
     /// Reads and checks a request and remembers it, evicting the oldest call if necessary.
@@ -331,7 +347,8 @@ impl Referee {
         self.calls.insert(call, sent);
         self.sent.push_back(call);
         if self.sent.len() > CALLS_MAX
-            && let Some(oldest) = self.sent.pop_front().and_then(|oldest| self.calls.remove(&oldest))
+            && let Some(oldest) =
+                self.sent.pop_front().and_then(|oldest| self.calls.remove(&oldest))
         {
             leaders::may_hear(&mut self.group, &oldest);
         }
@@ -341,7 +358,9 @@ impl Referee {
     fn asked(&mut self, call: &Call, at: Duration) -> Option<Broken> {
         let group = &mut self.group;
         match &call.request {
-            Some(Request::Vote { term, last }) => request_vote::asked(group, call, (*term, *last), at),
+            Some(Request::Vote { term, last }) => {
+                request_vote::asked(group, call, (*term, *last), at)
+            }
             Some(Request::Append { .. }) => leaders::sends(group, call, call.append()?, at),
             Some(Request::Install { term, last }) => {
                 all_servers::leads(group, call.from, *term, at);
@@ -359,9 +378,9 @@ impl Referee {
     fn arrived(&mut self, number: u64, at: Duration) {
         let Some(call) = self.calls.get_mut(&number) else { return };
         let conflict = match &call.request {
-            Some(Request::Append { .. }) => call
-                .append()
-                .and_then(|append| append_entries::arrived(&mut self.group, number, call, append, at)),
+            Some(Request::Append { .. }) => call.append().and_then(|append| {
+                append_entries::arrived(&mut self.group, number, call, append, at)
+            }),
             Some(Request::Install { term, last }) => {
                 install_snapshot::arrived(&mut self.group, number, call, (*term, *last), at);
                 None
@@ -386,8 +405,9 @@ impl Referee {
 
     fn answered(&mut self, number: u64, reply: &dyn Contents, at: Duration) -> Option<Broken> {
         let call = self.calls.get_mut(&number)?;
-        let before =
-            call.before.filter(|before| before.incarnation == self.group.servers[call.to].incarnation)?;
+        let before = call
+            .before
+            .filter(|before| before.incarnation == self.group.servers[call.to].incarnation)?;
         let known = (before, messages::reply(reply, &mut self.names));
         if let Some(request) = &call.request {
             self.understood.note_reply((request, known.1), reply, &mut self.names);
@@ -436,7 +456,10 @@ impl Broken {
 
     /// Adds a second rule that explains the evidence equally well.
     fn or(self, alternative: Option<Rule>) -> Self {
-        Broken { alternative: self.alternative.or(alternative).filter(|other| *other != self.rule), ..self }
+        Broken {
+            alternative: self.alternative.or(alternative).filter(|other| *other != self.rule),
+            ..self
+        }
     }
 }
 

@@ -134,7 +134,10 @@ pub(crate) fn reply(contents: &dyn Contents, names: &mut Names) -> Reply {
         term: read.number(Field::Term),
         vote: read.flag(Field::VoteGranted),
         success: read.flag(Field::Success),
-        is_free_of_conflict: matches!(read.values[Field::Conflict as usize], Some((_, Known::Nothing))),
+        is_free_of_conflict: matches!(
+            read.values[Field::Conflict as usize],
+            Some((_, Known::Nothing))
+        ),
     }
 }
 
@@ -264,7 +267,8 @@ impl<'n> Reading<'n> {
             }
             _ if entry.inside.is_some() || field == Some(Field::Command) => {
                 entry.has_command_field = true;
-                entry.has_command |= !matches!(value, Value::Nothing | Value::Bytes([]) | Value::Text(""));
+                entry.has_command |=
+                    !matches!(value, Value::Nothing | Value::Bytes([]) | Value::Text(""));
                 entry.command.take(value);
             }
             _ => {}
@@ -360,8 +364,8 @@ impl Reader for Reading<'_> {
                     }
                     _ => return,
                 };
-                self.is_marked |=
-                    matches!(known, Known::Flag(true)) && matches!(field, None | Some(Field::PreVote));
+                self.is_marked |= matches!(known, Known::Flag(true))
+                    && matches!(field, None | Some(Field::PreVote));
                 match field {
                     Some(field) => self.keep(field, known),
                     None => self.unknown += 1,

@@ -62,7 +62,9 @@ fn field(name: &str) -> Option<Field> {
         b"term" | b"currentterm" | b"candidateterm" | b"leaderterm" => Field::Term,
         b"lastlogindex" | b"lastindex" | b"lastentryindex" => Field::LastLogIndex,
         b"lastlogterm" | b"lastterm" | b"lastentryterm" => Field::LastLogTerm,
-        b"prevlogindex" | b"previndex" | b"previouslogindex" | b"previousindex" => Field::PrevLogIndex,
+        b"prevlogindex" | b"previndex" | b"previouslogindex" | b"previousindex" => {
+            Field::PrevLogIndex
+        }
         b"prevlogterm" | b"prevterm" | b"previouslogterm" | b"previousterm" => Field::PrevLogTerm,
         b"entries" | b"logentries" | b"newentries" | b"log" => Field::Entries,
         b"leadercommit" | b"leadercommitindex" | b"commitindex" | b"commit" => Field::LeaderCommit,

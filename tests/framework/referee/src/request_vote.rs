@@ -94,7 +94,8 @@ fn forgotten_entries(group: &Group, candidate: usize, term: u64, last: Place) ->
     let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
     let (rule, since) = lost(server).unwrap_or((late, ""));
     let (name, last, known) = (&server.name, end(last), entry(known));
-    let why = format!("server {name} asks for votes with a log that {last}, and had {known}{since}");
+    let why =
+        format!("server {name} asks for votes with a log that {last}, and had {known}{since}");
     Some(stale::mention(group, candidate, Broken::new(rule, why)))
 }
 
@@ -147,7 +148,8 @@ fn refused(
     // It may have saved a vote whose reply was never sent, or voted for itself and crashed before
     // sending its requests.
     let may_have_voted = voter.contested >= term || before.term.incarnation != voter.incarnation;
-    let has_reason = voter.votes.contains_key(&term) || voter.campaign.term >= term || may_have_voted;
+    let has_reason =
+        voter.votes.contains_key(&term) || voter.campaign.term >= term || may_have_voted;
     let is_behind = voter.log.last().is_some_and(|known| last < known)
         || voter.end_max.is_some_and(|end| last.index < end);
     if reply.vote == Some(false) {
@@ -186,10 +188,15 @@ pub(crate) fn arrived(group: &mut Group, call: &Call, term: u64) {
 pub(crate) fn look(group: &mut Group) {
     for number in 0..group.servers.len() {
         for (candidate, term, at) in std::mem::take(&mut group.servers[number].refusals) {
-            if group.servers[number].votes.get(&term).is_some_and(|(voted_for, _)| *voted_for == number) {
+            if group.servers[number]
+                .votes
+                .get(&term)
+                .is_some_and(|(voted_for, _)| *voted_for == number)
+            {
                 continue;
             }
-            let (voter, candidate) = (group.name(number).to_owned(), group.name(candidate).to_owned());
+            let (voter, candidate) =
+                (group.name(number).to_owned(), group.name(candidate).to_owned());
             let why = || {
                 format!(
                     "server {voter} refuses its vote to {candidate} in term {term}, has given no vote in that term, and its log is not ahead: is an older vote still remembered?"
@@ -223,27 +230,38 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
         return Some((Rule::OldCandidate, format!("it was in term {known} already")));
     }
     if let Some((other, when)) = voter.votes.get(term).filter(|(other, _)| *other != call.from) {
-        let voted_for = if *other == call.to { "itself" } else { &format!("server {}", group.name(*other)) };
-        let why = format!("it had voted for {voted_for} in term {term} at {:.3} s", when.as_secs_f64());
+        let voted_for =
+            if *other == call.to { "itself" } else { &format!("server {}", group.name(*other)) };
+        let why =
+            format!("it had voted for {voted_for} in term {term} at {:.3} s", when.as_secs_f64());
         return Some((Rule::VoteOnce, why));
     }
     let (last, known) = ((*last)?, before.last?);
     let is_certain = before.cuts == voter.log.cuts
         && (last.term < known.term || group.indices.of_votes_agree() && last < known);
-    let why = || format!("it had {}, and the log of server {candidate} {}", entry(known), end(last));
+    let why =
+        || format!("it had {}, and the log of server {candidate} {}", entry(known), end(last));
     is_certain.then(|| (Rule::UpToDate, why()))
 }
 
-fn vote(group: &mut Group, voter: usize, candidate: usize, term: u64, at: Duration) -> Option<Broken> {
+fn vote(
+    group: &mut Group,
+    voter: usize,
+    candidate: usize,
+    term: u64,
+    at: Duration,
+) -> Option<Broken> {
     let (first, when) = *group.servers[voter].votes.entry(term).or_insert((candidate, at));
     // A vote for the server that has already won this term cannot elect anybody else.
     if first == candidate || group.leaders.get(&term) == Some(&candidate) && candidate != voter {
         return None;
     }
-    let called = |candidate: usize| if candidate == voter { "itself" } else { group.name(candidate) };
+    let called =
+        |candidate: usize| if candidate == voter { "itself" } else { group.name(candidate) };
     let crash = group.servers[voter].crashed_at.filter(|crash| *crash >= when);
     let alternative = crash.map(|_| Rule::StoredTerm);
-    let crash = crash.map_or_else(String::new, |at| format!(", after a crash at {:.3} s", at.as_secs_f64()));
+    let crash = crash
+        .map_or_else(String::new, |at| format!(", after a crash at {:.3} s", at.as_secs_f64()));
     let (name, first, second, when) =
         (group.name(voter), called(first), called(candidate), when.as_secs_f64());
     let why = format!(
@@ -252,7 +270,12 @@ fn vote(group: &mut Group, voter: usize, candidate: usize, term: u64, at: Durati
     Some(Broken::new(Rule::VoteOnce, why).or(alternative))
 }
 
-fn old_candidate(group: &Group, call: &Call, term: u64, (before, reply): (Before, Reply)) -> Option<Broken> {
+fn old_candidate(
+    group: &Group,
+    call: &Call,
+    term: u64,
+    (before, reply): (Before, Reply),
+) -> Option<Broken> {
     let Moment { term: known, at, .. } = before.term;
     if term >= known {
         return None;
@@ -271,7 +294,8 @@ fn old_candidate(group: &Group, call: &Call, term: u64, (before, reply): (Before
 /// call.
 fn behind(group: &Group, call: &Call, last: Place, before: Before) -> Option<Broken> {
     let known = before.last?;
-    let is_certain = group.indices.of_votes_agree() && before.cuts == group.servers[call.to].log.cuts;
+    let is_certain =
+        group.indices.of_votes_agree() && before.cuts == group.servers[call.to].log.cuts;
     if !is_certain || last >= known {
         return None;
     }
@@ -286,8 +310,9 @@ fn behind(group: &Group, call: &Call, last: Place, before: Before) -> Option<Bro
             " itself: it compares logs wrongly, or a short request has cut that entry off",
         ),
     };
-    let why =
-        format!("server {voter} gives its vote to {candidate}, whose log {last}, and had {known}{since}");
+    let why = format!(
+        "server {voter} gives its vote to {candidate}, whose log {last}, and had {known}{since}"
+    );
     Some(stale::mention(group, call.to, Broken::new(rule, why).or(Some(alternative))))
 }
 

@@ -155,8 +155,14 @@ mod tests {
         let said = |entries: u64, bytes| {
             let entries = (0..entries).map(|term| Item { term, command: vec![7; bytes] }).collect();
             let name = "a \"b\\\" (c=[".to_owned();
-            let args =
-                Args { name, term: 9, prev_log_index: -1, prev_log_term: 0, entries, leader_commit: -1 };
+            let args = Args {
+                name,
+                term: 9,
+                prev_log_index: -1,
+                prev_log_term: 0,
+                entries,
+                leader_commit: -1,
+            };
             let call = Call::AppendEntries { args };
             let text = in_words(&call);
             let said = Said { method: "Service.append_entries", text: &text };
@@ -179,9 +185,20 @@ mod tests {
     /// Goal: parsing a corrupt line terminates and does not panic.
     #[test]
     fn whatever_stands_there_is_read_to_its_end() {
-        for text in
-            [")]", "=", "a==", "\"", "\"\\", "<", "<<9", "((((", "é=…", "… 9", "term=1 )) [", "a\"b\"c"]
-        {
+        for text in [
+            ")]",
+            "=",
+            "a==",
+            "\"",
+            "\"\\",
+            "<",
+            "<<9",
+            "((((",
+            "é=…",
+            "… 9",
+            "term=1 )) [",
+            "a\"b\"c",
+        ] {
             request(&Said { method: "x", text }, &mut Names::default());
         }
     }

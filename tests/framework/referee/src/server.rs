@@ -302,7 +302,8 @@ impl Server {
     /// Records a crash. The server keeps only what it has stored, which before Lab 2C is nothing.
     pub(crate) fn crashed(&mut self, is_stored: bool) {
         self.incarnation += 1;
-        (self.put_off, self.outdated, self.applied, self.leads) = (None, None, Applied::default(), None);
+        (self.put_off, self.outdated, self.applied, self.leads) =
+            (None, None, Applied::default(), None);
         self.conflicting_snapshot = None;
         self.end_campaign();
         if is_stored {
@@ -312,7 +313,8 @@ impl Server {
                 (std::mem::take(&mut self.name), self.incarnation, self.appends);
             // Entries that it was about to apply may still reach the service.
             let servers = self.campaign.votes.len();
-            *self = Server { incarnation, appends, commit_max: i64::MAX, ..Server::new(name, servers) };
+            *self =
+                Server { incarnation, appends, commit_max: i64::MAX, ..Server::new(name, servers) };
         }
     }
 }

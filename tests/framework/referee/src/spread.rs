@@ -58,7 +58,8 @@ impl Referee {
     /// Returns the last entry that a server has certainly committed since it started. The index is
     /// the service's, which starts at 1.
     pub fn committed(&self, server: usize) -> Option<u64> {
-        let before_first = self.group.log_index(0).filter(|_| self.group.indices.of_commits_agree())?;
+        let before_first =
+            self.group.log_index(0).filter(|_| self.group.indices.of_commits_agree())?;
         let committed = self.group.servers[server].applied.committed()?;
         u64::try_from(committed - before_first).ok()
     }

@@ -42,10 +42,18 @@ pub(crate) struct Suspicion {
 
 impl Suspicions {
     /// Records suspicious behaviour of a server.
-    pub(crate) fn note(&mut self, server: usize, at: Duration, rule: Rule, why: impl FnOnce() -> String) {
+    pub(crate) fn note(
+        &mut self,
+        server: usize,
+        at: Duration,
+        rule: Rule,
+        why: impl FnOnce() -> String,
+    ) {
         match self.0.iter_mut().find(|known| (known.rule, known.server) == (rule, server)) {
             Some(known) => (known.times, known.last) = (known.times + 1, at),
-            None => self.0.push(Suspicion { rule, server, times: 1, first: at, last: at, why: why() }),
+            None => {
+                self.0.push(Suspicion { rule, server, times: 1, first: at, last: at, why: why() })
+            }
         }
     }
 

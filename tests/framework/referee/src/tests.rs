@@ -53,13 +53,25 @@ impl Watched {
         self.calls += 1;
         let call = self.calls;
         let incarnation = self.referee.incarnation(from);
-        self.see(Seen::Asks { call, from, to, incarnation, request: &Hidden(request, self.hidden) });
+        self.see(Seen::Asks {
+            call,
+            from,
+            to,
+            incarnation,
+            request: &Hidden(request, self.hidden),
+        });
         self.see(Seen::Arrives { call, to });
         call
     }
 
     /// Sends a request and delivers its reply at once.
-    fn exchange(&mut self, from: usize, to: usize, request: &impl Serialize, reply: &impl Serialize) {
+    fn exchange(
+        &mut self,
+        from: usize,
+        to: usize,
+        request: &impl Serialize,
+        reply: &impl Serialize,
+    ) {
         let call = self.ask(from, to, request);
         self.see(Seen::Answers { call, reply: &Hidden(reply, self.hidden) });
         self.see(Seen::Returns { call });
@@ -250,7 +262,8 @@ fn a_request_may_arrive_after_its_reply() {
 #[test]
 fn an_answer_to_a_forgotten_request_may_have_come() {
     let mut run = Watched::new();
-    let flood = |run: &mut Watched| (0..CALLS_MAX).for_each(|_| _ = run.ask(1, 2, &"something else"));
+    let flood =
+        |run: &mut Watched| (0..CALLS_MAX).for_each(|_| _ = run.ask(1, 2, &"something else"));
     run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
     flood(&mut run);
     run.ask(0, 1, &append(1, (0, 0), &[1], 0));

@@ -83,7 +83,9 @@ pub(crate) fn asks(group: &mut Group, candidate: usize, to: usize, term: u64, at
 fn too_soon(group: &mut Group, candidate: usize, before: Option<(Reason, Duration)>, at: Duration) {
     let Some((reason, when)) = before.filter(|(_, when)| *when + SOON > at) else { return };
     let since = match reason {
-        Reason::Leader(leader) => format!("it has heard from server {}, its leader", group.name(leader)),
+        Reason::Leader(leader) => {
+            format!("it has heard from server {}, its leader", group.name(leader))
+        }
         Reason::Voted => "it has given its vote to another one".to_owned(),
         Reason::Started | Reason::Itself => return,
     };
@@ -128,7 +130,8 @@ pub(crate) fn look(group: &mut Group, at: Duration) {
 fn split(group: &mut Group, at: Duration) {
     let all = &group.elections;
     let is_split = |one: &&Candidacy| {
-        let rivals = all.iter().filter(|other| other.term == one.term && other.candidate != one.candidate);
+        let rivals =
+            all.iter().filter(|other| other.term == one.term && other.candidate != one.candidate);
         rivals.clone().any(|other| other.at.abs_diff(one.at) < AT_ONCE)
     };
     let mut terms: Vec<u64> = all.iter().filter(is_split).map(|one| one.term).collect();

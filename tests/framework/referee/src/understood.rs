@@ -78,7 +78,9 @@ impl Understood {
             Some(Request::Append { count: None, .. }) => Some("entries"),
             Some(Request::Append { commit: None, .. }) => Some("leader_commit"),
             Some(Request::Append { entries: None, .. }) => None,
-            Some(Request::Install { last: None, .. }) => Some("last_included_index, last_included_term"),
+            Some(Request::Install { last: None, .. }) => {
+                Some("last_included_index, last_included_term")
+            }
             Some(_) => return,
         };
         let rest = messages::rest(contents, names);
@@ -111,8 +113,12 @@ impl Understood {
         let (method, absent) = match request {
             _ if is_blank => return,
             Request::Vote { .. } if reply.term.is_none() => ("the reply to RequestVote", "term"),
-            Request::Vote { .. } if reply.vote.is_none() => ("the reply to RequestVote", "vote_granted"),
-            Request::Append { .. } if reply.term.is_none() => ("the reply to AppendEntries", "term"),
+            Request::Vote { .. } if reply.vote.is_none() => {
+                ("the reply to RequestVote", "vote_granted")
+            }
+            Request::Append { .. } if reply.term.is_none() => {
+                ("the reply to AppendEntries", "term")
+            }
             // A bare heartbeat cannot be rejected, so its reply needs no verdict.
             Request::Append { prev: None, count: None, .. } => return,
             Request::Append { .. } if reply.success.is_none() => {
@@ -134,7 +140,8 @@ impl Understood {
     }
 
     fn misses_answers(&self) -> bool {
-        self.has_one_way_replies || [self.vote_replies, self.append_replies].contains(&Replies::Blank)
+        self.has_one_way_replies
+            || [self.vote_replies, self.append_replies].contains(&Replies::Blank)
     }
 
     /// Returns whether Figure 2's two requests and their replies are fully readable.
@@ -145,7 +152,8 @@ impl Understood {
     /// Describes what could not be read and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
         let matters = self.is_lacking() || self.has_lost_logs;
-        let unknown = self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
+        let unknown =
+            self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
         let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
         let replies = [(self.vote_replies, "RequestVote"), (self.append_replies, "AppendEntries")];
         let blank = replies.iter().filter(|(replies, _)| *replies == Replies::Blank);

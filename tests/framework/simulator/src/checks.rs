@@ -95,7 +95,8 @@ impl Checks {
 
     /// Checks what `get_state` has returned on `server`.
     pub fn state(&self, server: &str, term: u64, is_leader: bool) {
-        let second_leader = is_leader.then(|| lock(&self.shared.invariants).confirmed_leader(server, term));
+        let second_leader =
+            is_leader.then(|| lock(&self.shared.invariants).confirmed_leader(server, term));
         if let Some(found) = second_leader.flatten() {
             self.fail(found.into());
         }
@@ -134,7 +135,10 @@ impl Checks {
     }
 
     /// Adds a function that suggests a possible, unproven cause when a test fails.
-    pub fn explain_by(&self, explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static) {
+    pub fn explain_by(
+        &self,
+        explainer: impl Fn(Duration) -> Option<String> + Send + Sync + 'static,
+    ) {
         lock(&self.shared.explainers).push(Arc::new(explainer));
     }
 
@@ -269,7 +273,9 @@ mod tests {
         let two_leaders: fn(&Checks) =
             |checks| ["0", "1"].iter().for_each(|server| checks.state(server, 1, true));
         let lost_write: fn(&Checks) = |checks| {
-            for (name, op) in [("call", "Put"), ("return", "Put"), ("call", "Get"), ("return", "Get")] {
+            for (name, op) in
+                [("call", "Put"), ("return", "Put"), ("call", "Get"), ("return", "Get")]
+            {
                 let fields = json!({"topic": "CLIENT", "event": name, "client": "0", "op": op, "key": "k",
                                     "value": "v", "output": ""});
                 checks.observe(&event(&fields));

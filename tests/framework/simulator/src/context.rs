@@ -106,7 +106,8 @@ impl Sim {
         checks: Checks,
         scheduler: Option<Arc<Scheduler>>,
     ) -> Self {
-        let scatter = Lock::new(SmallRng::seed_from_u64(stream_seed(spec.seed, &spec.test, "scatter")));
+        let scatter =
+            Lock::new(SmallRng::seed_from_u64(stream_seed(spec.seed, &spec.test, "scatter")));
         let shared = Shared {
             spec,
             title,
@@ -194,7 +195,11 @@ impl Sim {
     /// Ends the run as skipped, because the solution lacks an optional feature. The output says so,
     /// and the exit status is the same as for a pass.
     pub fn skip(&self, reason: impl Display) -> ! {
-        self.passed(Section::skipped(self.shared.spec.test.clone(), reason, self.now().as_secs_f64()));
+        self.passed(Section::skipped(
+            self.shared.spec.test.clone(),
+            reason,
+            self.now().as_secs_f64(),
+        ));
         self.shared.skipped.store(true, Ordering::Release);
         self.shared.failed.notify_one();
         std::panic::resume_unwind(Box::new("the run was skipped"))
@@ -299,7 +304,13 @@ impl Sim {
             self.keep_failure(FailureKind::Check, message, "", 0, Vec::new());
         }
         if let Some(Storm { whose, places }) = self.shared.checks.take_storm() {
-            self.keep_failure(FailureKind::Storm, format!("a storm of messages: {whose}"), "", 0, places);
+            self.keep_failure(
+                FailureKind::Storm,
+                format!("a storm of messages: {whose}"),
+                "",
+                0,
+                places,
+            );
         }
     }
 
@@ -359,17 +370,31 @@ impl Sim {
         self.note_failure_with(kind, message, &file, line, places);
     }
 
-    fn keep_failure(&self, kind: FailureKind, message: String, file: &str, line: u32, places: Vec<String>) {
+    fn keep_failure(
+        &self,
+        kind: FailureKind,
+        message: String,
+        file: &str,
+        line: u32,
+        places: Vec<String>,
+    ) {
         let seconds = self.now().as_secs_f64();
         let mut notes = self.shared.notes.lock();
         if notes.failure.is_none() {
             // The field cannot be named `message`, because `tracing` uses that name for the event's
             // text.
             tracing::trace!(target: "tests", topic = "TEST", why = message, file, line, "failure");
-            let step = notes.steps.iter().map(|(_, step)| step.as_str()).collect::<Vec<_>>().join("; ");
+            let step =
+                notes.steps.iter().map(|(_, step)| step.as_str()).collect::<Vec<_>>().join("; ");
             let file = file.to_owned();
-            notes.failure =
-                Some(Failure { file, line, step, seconds, places, ..record::failure(kind, message) });
+            notes.failure = Some(Failure {
+                file,
+                line,
+                step,
+                seconds,
+                places,
+                ..record::failure(kind, message)
+            });
             let reporter = notes.reporter.clone();
             drop(notes);
             // Describe the servers now. By the time the run is reported, the harness may have been

@@ -59,6 +59,9 @@ mod tests {
         };
         let topics = ["LEADER", "PERSIST", "TIMER"];
         assert_eq!(topics.map(|topic| wanted(true, topic)), [[true; 3]; 3]);
-        assert_eq!(topics.map(|topic| wanted(false, topic)), [[true; 3], [true, false, true], [false; 3]]);
+        assert_eq!(
+            topics.map(|topic| wanted(false, topic)),
+            [[true; 3], [true, false, true], [false; 3]]
+        );
     }
 }

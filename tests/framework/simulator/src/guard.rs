@@ -46,7 +46,9 @@ const TURN: Duration = Duration::from_millis(500);
 /// # Errors
 /// Fails if the thread cannot be started.
 pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()> {
-    let Ok(limit) = Duration::try_from_secs_f64(sim.shared.spec.wall_limit_seconds) else { return Ok(()) };
+    let Ok(limit) = Duration::try_from_secs_f64(sim.shared.spec.wall_limit_seconds) else {
+        return Ok(());
+    };
     let sim = sim.clone();
     let runtime = Handle::current();
     let guard = move || {
@@ -91,7 +93,10 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
         if tasks > TASKS_MAX {
             let now = look.now.as_secs_f64();
             let cause = "somebody spawns tasks in a loop that never waits";
-            return Some((FailureKind::Hang, format!("{tasks} tasks are under way at {now:.3} s: {cause}")));
+            return Some((
+                FailureKind::Hang,
+                format!("{tasks} tasks are under way at {now:.3} s: {cause}"),
+            ));
         }
         if number.is_multiple_of(LOOKS_PER_SIGN) {
             sim.wire().send(&Message::Alive);
@@ -133,7 +138,12 @@ fn standing(sim: &Sim, kind: FailureKind) -> Standing {
     }
 }
 
-fn describe(objection: Objection, sim: &Sim, look: Look, runtime: &Handle) -> (FailureKind, String) {
+fn describe(
+    objection: Objection,
+    sim: &Sim,
+    look: Look,
+    runtime: &Handle,
+) -> (FailureKind, String) {
     let (now, cpu) = (look.now.as_secs_f64(), look.cpu.as_secs_f64());
     let still = |why: &str| (FailureKind::Hang, format!("time stands still at {now:.3} s: {why}"));
     match objection {
@@ -147,8 +157,9 @@ fn describe(objection: Objection, sim: &Sim, look: Look, runtime: &Handle) -> (F
         Objection::TooSlow => {
             let done = sim.done();
             let for_what = if done.is_empty() { String::new() } else { format!(" for {done}") };
-            let message =
-                format!("too slow: {cpu:.0} s of processor time{for_what}, in {now:.1} s of its clock");
+            let message = format!(
+                "too slow: {cpu:.0} s of processor time{for_what}, in {now:.1} s of its clock"
+            );
             (FailureKind::Slow, message)
         }
     }
@@ -168,6 +179,7 @@ fn on_real_clock(sim: &Sim, limit: Duration) -> (FailureKind, String) {
     let (limit, cpu) = (limit.as_secs_f64(), cpu::time().as_secs_f64());
     let done = sim.done();
     let colon = if done.is_empty() { "" } else { ": " };
-    let message = format!("no end after {limit} s of wall time, {cpu:.1} s of processor time{colon}{done}");
+    let message =
+        format!("no end after {limit} s of wall time, {cpu:.1} s of processor time{colon}{done}");
     (FailureKind::Hang, message)
 }

@@ -39,8 +39,9 @@ impl Place {
     /// Returns whether an attribute macro generated the frame's code, as for a tarpc client.
     fn is_generated(&self) -> bool {
         let source = root().and_then(|root| fs::read_to_string(root.join(&self.file)).ok());
-        let line =
-            source.as_deref().and_then(|source| source.lines().nth(self.line.checked_sub(1)? as usize));
+        let line = source
+            .as_deref()
+            .and_then(|source| source.lines().nth(self.line.checked_sub(1)? as usize));
         line.is_some_and(|line| line.trim_start().starts_with("#["))
     }
 
@@ -90,13 +91,16 @@ fn names_sleep(stack: &str) -> bool {
 /// Captures the whole backtrace if `RUST_BACKTRACE=full` is set. Many people always set it to `1`,
 /// and a hundred frames would bury the report.
 pub(crate) fn whole_stack() -> Option<Backtrace> {
-    std::env::var_os("RUST_BACKTRACE").filter(|value| value == "full").map(|_| Backtrace::force_capture())
+    std::env::var_os("RUST_BACKTRACE")
+        .filter(|value| value == "full")
+        .map(|_| Backtrace::force_capture())
 }
 
 /// Returns a hint for the report if `RUST_BACKTRACE` requests a backtrace but only the frames of
 /// labs and tests are shown.
 pub(crate) fn how_to_see_more() -> Option<String> {
-    let is_asked = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0" && value != "full");
+    let is_asked =
+        std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0" && value != "full");
     is_asked.then(|| "the whole stack: RUST_BACKTRACE=full".to_owned())
 }
 
@@ -106,10 +110,12 @@ fn read(stack: &str, working_folder: &Path) -> Vec<Place> {
     let (mut places, mut function) = (Vec::new(), "");
     for line in stack.lines().map(str::trim_start) {
         let Some(at) = line.strip_prefix("at ") else {
-            function = line.split_once(": ").filter(|(n, _)| is_number(n)).map_or(line, |(_, name)| name);
+            function =
+                line.split_once(": ").filter(|(n, _)| is_number(n)).map_or(line, |(_, name)| name);
             continue;
         };
-        let place = position(at).and_then(|(file, line)| Some((in_workspace(file, working_folder)?, line)));
+        let place =
+            position(at).and_then(|(file, line)| Some((in_workspace(file, working_folder)?, line)));
         let Some((file, line)) = place else { continue };
         let place = Place { function: short(function), file, line };
         if places.last() != Some(&place) {
@@ -138,7 +144,8 @@ fn in_workspace(file: &str, working_folder: &Path) -> Option<String> {
     let below = whole.strip_prefix(root).ok()?.to_str()?;
     // Third-party crates may be inside the workspace, in cargo's own folder or vendored. The C
     // library's files also appear to be inside it.
-    let is_ours = below.ends_with(".rs") && !below.contains("registry/src/") && !below.starts_with("vendor/");
+    let is_ours =
+        below.ends_with(".rs") && !below.contains("registry/src/") && !below.starts_with("vendor/");
     is_ours.then(|| plain(below))
 }
 
@@ -229,7 +236,8 @@ mod tests {
         for (files, shown) in
             [(&[lab, helper, test, framework][..], &[lab][..]), (&[helper, test], &[helper, test])]
         {
-            let place = |file: &&str| Place { function: String::new(), file: (*file).to_owned(), line: 1 };
+            let place =
+                |file: &&str| Place { function: String::new(), file: (*file).to_owned(), line: 1 };
             let seen = seen(files.iter().map(place).collect());
             assert_eq!(seen.test, Some(place(&test)));
             assert_eq!(seen.places, shown.iter().map(place).collect::<Vec<_>>());
@@ -243,9 +251,11 @@ mod tests {
         let place = |file: String| Place { function: String::new(), file, line: 1 };
         let test = place("tests/suites/kvraft-suite/src/a_test.rs".into());
         let framework = root().expect("a workspace").join("tests/framework");
-        let crates = fs::read_dir(framework).expect("it is there").map(|entry| entry.expect("a folder"));
-        let inner =
-            crates.map(|entry| place(format!("tests/framework/{}/src/a.rs", entry.file_name().display())));
+        let crates =
+            fs::read_dir(framework).expect("it is there").map(|entry| entry.expect("a folder"));
+        let inner = crates.map(|entry| {
+            place(format!("tests/framework/{}/src/a.rs", entry.file_name().display()))
+        });
         assert_eq!(seen(inner.chain([test.clone()]).collect()).places, [test]);
     }
 
@@ -258,7 +268,10 @@ mod tests {
 
     #[test]
     fn names_are_short_enough_to_be_read() {
-        assert_eq!(short("take_command<kvraft::session::ExactlyOnce<kvraft::kv::Kv>>"), "take_command");
+        assert_eq!(
+            short("take_command<kvraft::session::ExactlyOnce<kvraft::kv::Kv>>"),
+            "take_command"
+        );
         assert_eq!(short("kvraft::rsm::Shared<S>::take::{{closure}}"), "kvraft::rsm::Shared::take");
         assert_eq!(short("answer::<(), fn() -> u64>"), "answer");
         assert_eq!(
@@ -270,8 +283,10 @@ mod tests {
 
     #[test]
     fn the_standard_library_still_writes_so() {
-        let places =
-            read(&Backtrace::force_capture().to_string(), &std::env::current_dir().unwrap_or_default());
+        let places = read(
+            &Backtrace::force_capture().to_string(),
+            &std::env::current_dir().unwrap_or_default(),
+        );
         assert_eq!(places.first().map(|place| place.file.as_str()), Some(file!()), "{places:?}");
     }
 }

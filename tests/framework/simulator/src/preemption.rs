@@ -76,7 +76,9 @@ impl Sim {
         }
         let _own_work = self.own_work();
         let Some(mutex) = find_mutex(&locks) else {
-            self.skip("it preempts a thread where that unlocks a std::sync::Mutex, and has found none");
+            self.skip(
+                "it preempts a thread where that unlocks a std::sync::Mutex, and has found none",
+            );
         };
         Preemption { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }
     }
@@ -84,7 +86,8 @@ impl Sim {
 
 /// Calls `locks` on two threads until this one has to wait for the other.
 fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
-    let (is_over, calls, found) = (AtomicBool::new(false), AtomicU64::new(0), Rc::new(Cell::new(None)));
+    let (is_over, calls, found) =
+        (AtomicBool::new(false), AtomicU64::new(0), Rc::new(Cell::new(None)));
     let runtime = Handle::current();
     thread::scope(|scope| {
         let rival = scope.spawn(|| {
@@ -133,7 +136,8 @@ impl Preemption {
             entropy::seed_this_thread(seed);
             let (_owner, _inside) = (owner, runtime.enter());
             let unlocks_left = Cell::new(nth);
-            let second = Rc::new(Second { mutex, unlocks_left, turns: their_turns, stops: their_stops });
+            let second =
+                Rc::new(Second { mutex, unlocks_left, turns: their_turns, stops: their_stops });
             // Attribute the call's events and tasks to the same server as on the run's thread.
             match server {
                 Some(server) => tasks::on_behalf_of(server, || second.carry_out(call)),

@@ -31,7 +31,10 @@ pub fn program(mut cases: Vec<Case>) -> ExitCode {
         [RUN_ARGUMENT] => one_run(&cases),
         ["debug", test] => debug(&cases, test, "1"),
         ["debug", test, seed] => debug(&cases, test, seed),
-        _ => refuse(USAGE, "the tests of a suite are run by `lab test`; for a debugger: debug TEST [SEED]"),
+        _ => refuse(
+            USAGE,
+            "the tests of a suite are run by `lab test`; for a debugger: debug TEST [SEED]",
+        ),
     }
 }
 
@@ -57,7 +60,8 @@ fn one_run(cases: &[Case]) -> ExitCode {
             );
         }
     };
-    let case = cases.iter().find(|case| case.about.part == spec.part && case.about.name == spec.test);
+    let case =
+        cases.iter().find(|case| case.about.part == spec.part && case.about.name == spec.test);
     let Some(case) = case else {
         return refuse(NOTHING_MATCHED, &format!("no test is called {} {}", spec.part, spec.test));
     };
@@ -72,7 +76,9 @@ fn one_run(cases: &[Case]) -> ExitCode {
 /// Performs one run on the virtual clock and prints it to the terminal. `test` is a name, or a part
 /// and a name as in `4A/TestBasic`.
 fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
-    let Ok(seed) = seed.parse() else { return refuse(USAGE, &format!("`{seed}` is no seed: a number is")) };
+    let Ok(seed) = seed.parse() else {
+        return refuse(USAGE, &format!("`{seed}` is no seed: a number is"));
+    };
     let is_meant = |case: &&Case| {
         let about = case.about;
         about.name == test || test.split_once('/') == Some((about.part, about.name))

@@ -126,8 +126,14 @@ mod tests {
 
     #[test]
     fn a_loop_uses_the_processor_and_a_block_does_not() {
-        assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(10.2, 0.1, 1.0, 5)]), Some(Objection::Loops));
-        assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(0.101, 10.2, 1.0, 5)]), Some(Objection::Blocks));
+        assert_eq!(
+            judge(&[look(0.1, 0.1, 1.0, 5), look(10.2, 0.1, 1.0, 5)]),
+            Some(Objection::Loops)
+        );
+        assert_eq!(
+            judge(&[look(0.1, 0.1, 1.0, 5), look(0.101, 10.2, 1.0, 5)]),
+            Some(Objection::Blocks)
+        );
     }
 
     /// A loop is reported as a loop even if the limit is short.

@@ -43,7 +43,16 @@ fn send(sim: &Sim, recorder: Option<&Recorder>) {
 /// state.
 pub(crate) fn failure(kind: FailureKind, message: String) -> Failure {
     let (file, step) = (String::new(), String::new());
-    Failure { kind, message, file, line: 0, step, seconds: 0.0, servers: Vec::new(), places: Vec::new() }
+    Failure {
+        kind,
+        message,
+        file,
+        line: 0,
+        step,
+        seconds: 0.0,
+        servers: Vec::new(),
+        places: Vec::new(),
+    }
 }
 
 /// Sends the record of a run that could not start because the machine lacks a resource.
@@ -80,7 +89,8 @@ mod tests {
             |sim| ["0", "1"].iter().for_each(|server| sim.checks().state(server, 7, true));
         let storm: fn(&Sim) =
             |sim| sim.checks().storm(Storm { whose: "9 requests".into(), places: Vec::new() });
-        let panic: fn(&Sim) = |sim| sim.note_failure(FailureKind::Panic, "late".into(), "raft/src/log.rs", 1);
+        let panic: fn(&Sim) =
+            |sim| sim.note_failure(FailureKind::Panic, "late".into(), "raft/src/log.rs", 1);
         let ways = [
             (vec![leaders], "Election Safety"),
             (vec![storm], "a storm of messages: 9 requests"),

@@ -48,7 +48,8 @@ impl Sim {
     /// Returns whether the framework must record the servers' state, because this run is traced and
     /// the solution does not record it.
     pub fn lacks_states(&self) -> bool {
-        tracing::event_enabled!(target: "labrpc", Level::TRACE) && !SAYS_ROLES.load(Ordering::Relaxed)
+        tracing::event_enabled!(target: "labrpc", Level::TRACE)
+            && !SAYS_ROLES.load(Ordering::Relaxed)
     }
 }
 
@@ -81,7 +82,12 @@ impl Recorder {
         checks: Checks,
     ) -> std::io::Result<Recorder> {
         let tape = |file| {
-            Arc::new(Lock::new(Tape { hash: DefaultHasher::new(), events: 0, file, line: Vec::new() }))
+            Arc::new(Lock::new(Tape {
+                hash: DefaultHasher::new(),
+                events: 0,
+                file,
+                line: Vec::new(),
+            }))
         };
         let tape = match &spec.trace {
             TraceMode::Off => None,
@@ -136,8 +142,11 @@ impl Recorder {
             Some(name) => format!("{name}: "),
             None => String::new(),
         };
-        let mut line = format!("{seconds:8.3} s  {sender}{}", row.text(Name::Event).unwrap_or_default());
-        for (name, value) in row.written().filter(|(name, _)| !["event", "server", "topic"].contains(name)) {
+        let mut line =
+            format!("{seconds:8.3} s  {sender}{}", row.text(Name::Event).unwrap_or_default());
+        for (name, value) in
+            row.written().filter(|(name, _)| !["event", "server", "topic"].contains(name))
+        {
             write!(line, ", {name} = {value}").expect("a String takes everything");
         }
         line
@@ -167,7 +176,9 @@ impl Tape {
     fn write(&mut self, event: &[(&str, Value<'_>)]) {
         self.line.clear();
         let fields = event.iter().map(|(name, value)| (name, value));
-        serde_json::Serializer::new(&mut self.line).collect_map(fields).expect("an event is plain JSON");
+        serde_json::Serializer::new(&mut self.line)
+            .collect_map(fields)
+            .expect("an event is plain JSON");
         self.line.push(b'\n');
         self.hash.write(&self.line);
         self.events += 1;
@@ -191,8 +202,10 @@ impl Subscriber for Recorder {
         if target == STORM {
             // It is emitted while a request is being sent, so the stack shows the sender.
             let sender = places::of(&Backtrace::force_capture()).places.into_iter().next();
-            let places =
-                sender.map(|place| format!("the last of them was sent at {place}")).into_iter().collect();
+            let places = sender
+                .map(|place| format!("the last of them was sent at {place}"))
+                .into_iter()
+                .collect();
             self.checks.storm(Storm { whose: row.storm(), places });
         }
         if !["labrpc", "tests"].contains(&krate(target)) {
@@ -325,7 +338,8 @@ mod tests {
             || tracing::trace!(target: "tests", topic = "X", a = 1, "event"),
             || (0..2).for_each(|_| tracing::trace!(target: "raft", topic = "X", a = 1, "event")),
         ];
-        let mut hashes = std::collections::BTreeSet::from([hash(emit, 0).await.0, hash(emit, 1).await.0]);
+        let mut hashes =
+            std::collections::BTreeSet::from([hash(emit, 0).await.0, hash(emit, 1).await.0]);
         for other in others {
             hashes.insert(hash(other, 0).await.0);
         }

@@ -41,7 +41,8 @@ type Buffers = (Vec<(&'static str, Cell)>, String);
 
 impl Drop for Row {
     fn drop(&mut self) {
-        let (mut cells, mut texts) = (std::mem::take(&mut self.cells), std::mem::take(&mut self.texts));
+        let (mut cells, mut texts) =
+            (std::mem::take(&mut self.cells), std::mem::take(&mut self.texts));
         cells.clear();
         texts.clear();
         // This fails only if the thread is exiting, and then the buffers are no longer needed.
@@ -98,7 +99,8 @@ impl Row {
         self.known = PLACES.with_borrow_mut(|places| {
             let place = event.metadata().callsite();
             *places.entry(place).or_insert_with(|| {
-                let names = event.metadata().fields().iter().map(|field| Name::of(on_tape(field.name())));
+                let names =
+                    event.metadata().fields().iter().map(|field| Name::of(on_tape(field.name())));
                 Vec::leak(names.collect())
             })
         });
@@ -123,7 +125,9 @@ impl Row {
         );
         let (requests, percent) = (number(Name::Requests), number(Name::Percent));
         let (from, request) = (text(Name::From), text(Name::Request));
-        format!("{requests} requests within one millisecond, {percent} % of them {request} of {from}")
+        format!(
+            "{requests} requests within one millisecond, {percent} % of them {request} of {from}"
+        )
     }
 
     fn put(&mut self, field: &Field, cell: Cell) {

@@ -37,7 +37,9 @@ pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
     let run = std::thread::Builder::new().name("test".into()).spawn(move || run(case, spec, wire));
     match run {
         Ok(run) => run.join().expect("the run reports its own panics"),
-        Err(error) => could_not_begin(&sender, &order, &format!("no thread can be started: {error}")),
+        Err(error) => {
+            could_not_begin(&sender, &order, &format!("no thread can be started: {error}"))
+        }
     }
 }
 
@@ -68,7 +70,9 @@ fn run(case: Case, spec: RunSpec, wire: Wire) {
                 })
                 .build()
         }
-        Clock::Real => tokio::runtime::Builder::new_multi_thread().worker_threads(4).enable_all().build(),
+        Clock::Real => {
+            tokio::runtime::Builder::new_multi_thread().worker_threads(4).enable_all().build()
+        }
     };
     match runtime {
         Ok(runtime) => {
@@ -89,7 +93,11 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
     let scheduler = match Scheduler::for_run(&spec, case.schedule) {
         Ok(scheduler) => scheduler,
         Err(error) => {
-            return could_not_begin(&wire, &spec, &format!("its schedule cannot be played: {error}"));
+            return could_not_begin(
+                &wire,
+                &spec,
+                &format!("its schedule cannot be played: {error}"),
+            );
         }
     };
     // A search forks this process, and other threads do not survive a fork. It therefore has no
@@ -105,12 +113,21 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
     let recorder = Recorder::install(&spec, schedule, checks.clone());
     let sim = Sim::new(spec, case.about.title, wire, checks, scheduler);
     let cannot = |e| {
-        sim.note_failure(FailureKind::Harness, format!("cannot record the trace: {e}"), file!(), line!());
+        sim.note_failure(
+            FailureKind::Harness,
+            format!("cannot record the trace: {e}"),
+            file!(),
+            line!(),
+        );
     };
     let recorder = recorder.map_err(cannot).ok();
     processes::belong_to(&sim, recorder.as_ref());
     if is_watched && let Err(error) = guard::watch(&sim, recorder.clone()) {
-        return could_not_begin(sim.wire(), &sim.shared.spec, &format!("no thread can be started: {error}"));
+        return could_not_begin(
+            sim.wire(),
+            &sim.shared.spec,
+            &format!("no thread can be started: {error}"),
+        );
     }
     install_panic_hook(&sim);
     let usual_limit = if case.about.part == "1" { LAB_1_TIME_LIMIT } else { TIME_LIMIT };
@@ -146,7 +163,10 @@ async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &Jumps, body: impl F
             let seconds = limit.as_secs();
             let done = if sim.clock() == Clock::Real { sim.done() } else { String::new() };
             let colon = if done.is_empty() { "" } else { ": " };
-            (FailureKind::TimeLimit, format!("test took longer than {seconds} seconds{colon}{done}"))
+            (
+                FailureKind::TimeLimit,
+                format!("test took longer than {seconds} seconds{colon}{done}"),
+            )
         }
     };
     sim.note_standing(kind, message, standing);
@@ -164,7 +184,9 @@ fn install_panic_hook(sim: &Sim) {
         let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
         if !is_echo {
             eprintln!("panic at {file}:{line}: {message}");
-            places::whole_stack().into_iter().for_each(|stack| eprintln!("stack of that panic:\n{stack}"));
+            places::whole_stack()
+                .into_iter()
+                .for_each(|stack| eprintln!("stack of that panic:\n{stack}"));
         }
         let callers = if sim.failure().is_none() { callers(file, line) } else { Vec::new() };
         sim.note_failure_with(kind, message, file, line, callers);
@@ -215,13 +237,20 @@ mod tests {
         const ALONE: &str = "SIMULATOR_TEST_ALONE";
         if env::var_os(ALONE).is_some() {
             let case = case!("sim", Fixture, "TestOwnHook", with_a_hook_of_its_own, "");
-            return on_a_fresh_thread(case, Sim::unwatched(1).shared.spec.clone(), Wire::terminal());
+            return on_a_fresh_thread(
+                case,
+                Sim::unwatched(1).shared.spec.clone(),
+                Wire::terminal(),
+            );
         }
         let mut again = Command::new(env::current_exe().expect("this program has a name"));
         again.args(["--nocapture", "a_panic_that_no_hook_has_seen_fails_the_run"]).env(ALONE, "1");
         let printed = again.output().expect("it can be started").stdout;
         let printed = String::from_utf8_lossy(&printed);
-        assert!(printed.contains("failed (seed 1, ") && printed.contains("the test panicked"), "{printed}");
+        assert!(
+            printed.contains("failed (seed 1, ") && printed.contains("the test panicked"),
+            "{printed}"
+        );
     }
 
     /// The system randomness that the code under test receives depends on every bit of the seed.

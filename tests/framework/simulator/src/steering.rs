@@ -102,7 +102,9 @@ impl Sim {
         let last = self.timetable().iter().map(|due| due.at).max().unwrap_or_default();
         // Round up to half a second, so that the end of the run does not move with every added
         // action.
-        AT_LEAST.max(Duration::from_secs_f64(((last + AFTER_THE_LAST).as_secs_f64() * 2.0).ceil() / 2.0))
+        AT_LEAST.max(Duration::from_secs_f64(
+            ((last + AFTER_THE_LAST).as_secs_f64() * 2.0).ceil() / 2.0,
+        ))
     }
 
     /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
@@ -160,14 +162,19 @@ mod tests {
             calls.iter().map(line).collect::<Vec<_>>(),
             ["client 0, put k v, get k", "client 1, get l"]
         );
-        let mut dues: Vec<&Due> = calls.iter().flat_map(|(_, calls)| calls).map(|(due, _)| due).collect();
+        let mut dues: Vec<&Due> =
+            calls.iter().flat_map(|(_, calls)| calls).map(|(due, _)| due).collect();
         dues.sort_by_key(|due| due.at);
         for due in dues {
             sim.comes(due).await;
             assert_eq!(sim.now(), due.at);
         }
-        let played =
-            sim.shared.scheduler.as_ref().and_then(|scheduler| scheduler.played()).expect("it is played");
+        let played = sim
+            .shared
+            .scheduler
+            .as_ref()
+            .and_then(|scheduler| scheduler.played())
+            .expect("it is played");
         assert_eq!(played.unmet(), ["x 1 from 0 to 1: lost"], "all else has come about");
     }
 }

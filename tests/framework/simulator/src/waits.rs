@@ -40,8 +40,10 @@ pub(crate) async fn ask(body: impl Future) -> Standing {
         _ = body => tasks::waits().await,
     };
     // The test itself began to wait before all other tasks.
-    let test =
-        waiting.iter().find(|task| task.owner.is_none() && !task.nested).and_then(|task| task.stacks.first());
+    let test = waiting
+        .iter()
+        .find(|task| task.owner.is_none() && !task.nested)
+        .and_then(|task| task.stacks.first());
     Standing { test: test.and_then(|stack| places::of(stack).test), places: sentences(&waiting) }
 }
 
@@ -71,8 +73,8 @@ pub(crate) fn most_often(looks: impl Iterator<Item = Place>) -> Standing {
         count += 1;
     }
     let most = by_place.iter().max_by_key(|(_, times)| **times);
-    let sentence =
-        most.map(|(place, times)| format!("most often it was at {place} ({times} of {count} looks)"));
+    let sentence = most
+        .map(|(place, times)| format!("most often it was at {place} ({times} of {count} looks)"));
     Standing { test: None, places: sentence.into_iter().collect() }
 }
 
@@ -113,7 +115,12 @@ fn place(stack: &Backtrace) -> Option<String> {
     let Seen { places, test } = places::of(stack);
     let innermost = places.into_iter().next()?;
     let test = test.filter(|test| *test != innermost);
-    Some(test.map_or_else(|| innermost.to_string(), |test| format!("{innermost}, called from {test}")))
+    Some(
+        test.map_or_else(
+            || innermost.to_string(),
+            |test| format!("{innermost}, called from {test}"),
+        ),
+    )
 }
 
 fn sentence((place, owners): (String, BTreeMap<String, usize>)) -> String {
@@ -138,8 +145,11 @@ mod tests {
     /// The report on slow code shows the line at which it spends most of its time.
     #[test]
     fn slow_code_is_where_it_was_seen_most_often() {
-        let looks =
-            [1, 2, 2].map(|line| Place { function: String::new(), file: "raft/src/log.rs".into(), line });
+        let looks = [1, 2, 2].map(|line| Place {
+            function: String::new(),
+            file: "raft/src/log.rs".into(),
+            line,
+        });
         let places = most_often(looks.into_iter()).places;
         assert_eq!(places, ["most often it was at raft/src/log.rs:2 (2 of 3 looks)"]);
     }
@@ -151,11 +161,13 @@ mod tests {
             sentence(("raft/src/node.rs:7".into(), owners))
         };
         assert_eq!(line(&["0"]), "server 0 waits at raft/src/node.rs:7");
-        assert_eq!(line(&["ctrler0", "server-100-1"]), "ctrler0, server-100-1 wait at raft/src/node.rs:7");
+        assert_eq!(
+            line(&["ctrler0", "server-100-1"]),
+            "ctrler0, server-100-1 wait at raft/src/node.rs:7"
+        );
         let twelve: Vec<String> = (10..22).map(|number| number.to_string()).collect();
         let twelve: Vec<&str> = twelve.iter().map(String::as_str).collect();
-        let expected =
-            "server 10, server 11, server 12, server 13, server 14 and 7 more wait at raft/src/node.rs:7";
+        let expected = "server 10, server 11, server 12, server 13, server 14 and 7 more wait at raft/src/node.rs:7";
         assert_eq!(line(&twelve), expected);
     }
 }

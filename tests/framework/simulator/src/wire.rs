@@ -69,7 +69,8 @@ impl Wire {
     pub(crate) fn send(&self, message: &Message) {
         match &*self.end {
             End::Terminal(failed) => {
-                let is_failure = matches!(message, Message::Done(record) if record.failure.is_some());
+                let is_failure =
+                    matches!(message, Message::Done(record) if record.failure.is_some());
                 failed.fetch_or(is_failure, Ordering::AcqRel);
                 print!("{}", describe(message));
             }
@@ -92,7 +93,8 @@ fn describe(message: &Message) -> String {
         Message::Alive => String::new(),
         Message::Done(record) => match &record.failure {
             None => {
-                let warning = record.warning.as_ref().map(|warning| format!("warning: {warning}\n"));
+                let warning =
+                    record.warning.as_ref().map(|warning| format!("warning: {warning}\n"));
                 format!(
                     "passed (seed {}, {:.3} s)\n{}",
                     record.seed,
@@ -101,7 +103,12 @@ fn describe(message: &Message) -> String {
                 )
             }
             Some(failure) => {
-                format!("failed (seed {}, {:.3} s)\n{}\n", record.seed, failure.seconds, place(failure))
+                format!(
+                    "failed (seed {}, {:.3} s)\n{}\n",
+                    record.seed,
+                    failure.seconds,
+                    place(failure)
+                )
             }
         },
     }

@@ -87,7 +87,11 @@ impl Header {
 /// Returns the folder for the traces of failed runs and their pages. In a workspace, it is next to
 /// the other build output.
 pub fn folder() -> PathBuf {
-    if Path::new("Cargo.toml").exists() { PathBuf::from("target/lab") } else { env::temp_dir().join("lab") }
+    if Path::new("Cargo.toml").exists() {
+        PathBuf::from("target/lab")
+    } else {
+        env::temp_dir().join("lab")
+    }
 }
 
 /// Returns the file name of a failed run's trace. `suffix` distinguishes traces that would

@@ -49,18 +49,30 @@ impl<'a> Messages<'a> {
     pub fn new(events: impl IntoIterator<Item = &'a Event>) -> Self {
         let mut messages = Messages { list: Vec::new(), places: FxHashMap::default() };
         let mut numbers: FxHashMap<_, u64> = FxHashMap::default();
-        for (at, event) in events.into_iter().enumerate().filter(|(_, event)| event.is_of_message()) {
+        for (at, event) in events.into_iter().enumerate().filter(|(_, event)| event.is_of_message())
+        {
             let what = event.what();
             if let What::Sends { call, from, to, .. } = what {
                 let method = event.method();
-                let number =
-                    *numbers.entry((method, from, to)).and_modify(|number| *number += 1).or_insert(1);
+                let number = *numbers
+                    .entry((method, from, to))
+                    .and_modify(|number| *number += 1)
+                    .or_insert(1);
                 messages.places.insert(call, messages.list.len());
-                messages.list.push(Message { from, to, method, number, sent: at, ..Message::default() });
+                messages.list.push(Message {
+                    from,
+                    to,
+                    method,
+                    number,
+                    sent: at,
+                    ..Message::default()
+                });
             } else if let Some(place) = messages.place(event) {
                 let message = &mut messages.list[place];
                 match what {
-                    What::Delivers { .. } => message.is_duplicated = message.delivered.replace(at).is_some(),
+                    What::Delivers { .. } => {
+                        message.is_duplicated = message.delivered.replace(at).is_some()
+                    }
                     What::Replies { .. } => message.replied = Some(at),
                     What::Returns { .. } => message.returned = Some(at),
                     What::Drops { .. } => message.dropped = Some(at),

@@ -108,7 +108,8 @@ mod tests {
     /// A program that looks up a field by its name in the trace keeps working.
     #[test]
     fn a_field_has_its_name_and_its_text() {
-        let fields = serde_json::from_str(r#"{"server": "a", "term": 3, "key": ""}"#).expect("an event");
+        let fields =
+            serde_json::from_str(r#"{"server": "a", "term": 3, "key": ""}"#).expect("an event");
         let event = Event { line: 1, fields };
         assert_eq!([event.text(Name::Server), event.text("server")], [Some("a"); 2]);
         assert_eq!(event.text(Name::Key), None, "empty text counts as missing");

@@ -49,9 +49,9 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Refusal::Io(error) => write!(f, "{error}"),
-            Refusal::NoTrace => {
-                f.write_str("not a trace: the first line is not a header; `lab test --trace FILE` writes one")
-            }
+            Refusal::NoTrace => f.write_str(
+                "not a trace: the first line is not a header; `lab test --trace FILE` writes one",
+            ),
             Refusal::OtherVersion(version) => write!(
                 f,
                 "a trace of version {version}, and this is lab for version {VERSION}: record it again from its seed"
@@ -122,7 +122,8 @@ impl Trace {
 /// Returns a sort key that orders the numbers in a name numerically.
 fn sort_key(name: &str) -> (String, Vec<u64>) {
     let letters = name.chars().filter(|c| !c.is_ascii_digit()).collect();
-    let numbers = name.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok());
+    let numbers =
+        name.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok());
     (letters, numbers.collect())
 }
 
@@ -201,7 +202,8 @@ impl Fields for Event {
 mod tests {
     use super::*;
 
-    const HEADER: &str = r#"{"trace": 1, "part": "4B", "test": "TestMine", "seed": 7, "clock": "virtual"}"#;
+    const HEADER: &str =
+        r#"{"trace": 1, "part": "4B", "test": "TestMine", "seed": 7, "clock": "virtual"}"#;
 
     /// The readable lines of a damaged trace are read, and keep their line numbers. The test has an
     /// empty line, a truncated line, and events of servers whose names end in numbers.

@@ -181,10 +181,13 @@ fn vote(event: &Event) -> Option<String> {
         0 => Some("none".to_owned()),
         index => Some(format!("{index} of term {}", event.number(term)?)),
     };
-    let (theirs, ours) =
-        (end(Name::CandidateLastIndex, Name::CandidateLastTerm)?, end(Name::LastIndex, Name::LastTerm)?);
-    let why =
-        event.text(Name::Why).map_or_else(|| format!("its last entry {theirs}, mine {ours}"), str::to_owned);
+    let (theirs, ours) = (
+        end(Name::CandidateLastIndex, Name::CandidateLastTerm)?,
+        end(Name::LastIndex, Name::LastTerm)?,
+    );
+    let why = event
+        .text(Name::Why)
+        .map_or_else(|| format!("its last entry {theirs}, mine {ours}"), str::to_owned);
     let answer = if is_refusal(event) { "refuses" } else { "grants" };
     Some(format!(
         "{answer} {} (T{}): {why}",
@@ -237,15 +240,18 @@ pub(crate) fn result(op: &str, key: &str, output: &str) -> String {
 /// next line.
 fn failure(event: &Event) -> Option<String> {
     let line = event.text(Name::Why)?.lines().next()?;
-    let whole =
-        line.strip_suffix(':').and_then(|line| line.rsplit_once(": ")).map_or(line, |(whole, _)| whole);
+    let whole = line
+        .strip_suffix(':')
+        .and_then(|line| line.rsplit_once(": "))
+        .map_or(line, |(whole, _)| whole);
     Some(format!("broken: {whole}"))
 }
 
 fn elections(events: &[&Event]) -> Vec<String> {
     let terms = || events.iter().map(|event| event.number(Name::Term).unwrap_or(0));
     let (first, last) = (terms().min().unwrap_or(0), terms().max().unwrap_or(0));
-    let terms = if first == last { format!("term {first}") } else { format!("terms {first} to {last}") };
+    let terms =
+        if first == last { format!("term {first}") } else { format!("terms {first} to {last}") };
     let names: Vec<&str> = grouped(events, Event::server).into_keys().collect();
     let (count, s) = (events.len(), |count| if count == 1 { "" } else { "s" });
     vec![format!(

@@ -8,8 +8,19 @@ use crate::{
 };
 
 /// Fields that are shown as position, lane, colour or state.
-const COMMON: [&str; 11] =
-    ["t", "target", "topic", "event", "server", "life", "term", "role", "voted_for", "commit", "log"];
+const COMMON: [&str; 11] = [
+    "t",
+    "target",
+    "topic",
+    "event",
+    "server",
+    "life",
+    "term",
+    "role",
+    "voted_for",
+    "commit",
+    "log",
+];
 
 /// The maximum number of characters in a label.
 const LABEL_MAX: usize = 120;
@@ -32,7 +43,8 @@ impl Event {
     /// Returns the event's log line, with the topic, the term and what happened.
     pub fn log_line(&self) -> String {
         let row = self.row();
-        let has_line = self.what() != What::Other && !matches!(row.lane, Lane::Sender | Lane::Receiver);
+        let has_line =
+            self.what() != What::Other && !matches!(row.lane, Lane::Sender | Lane::Receiver);
         let line = has_line.then(|| self.fill(row.line, &|field| self.value(field))).flatten();
         let line = line.unwrap_or_else(|| {
             let fields = self.own_fields().map(|(field, value)| format!(" {field}={value}"));
@@ -55,15 +67,18 @@ impl Event {
 
     /// Returns the event's short label in a diagram.
     pub(crate) fn label(&self) -> String {
-        let label =
-            self.fill(self.row().label, &|field| self.value(field)).unwrap_or_else(|| self.name().to_owned());
+        let label = self
+            .fill(self.row().label, &|field| self.value(field))
+            .unwrap_or_else(|| self.name().to_owned());
         cut(label.lines().next().unwrap_or_default(), LABEL_MAX)
     }
 
     /// Returns the details that a click in a diagram shows: every field that is not shown
     /// elsewhere, one per line.
     pub(crate) fn detail(&self) -> String {
-        self.own_fields().map(|(field, value)| format!("{field}: {}\n", cut(&value, VALUE_MAX))).collect()
+        self.own_fields()
+            .map(|(field, value)| format!("{field}: {}\n", cut(&value, VALUE_MAX)))
+            .collect()
     }
 
     /// Returns the event's wording in a summary. Most events have none.
@@ -90,8 +105,11 @@ impl Event {
             let is_field = rest[at..].starts_with('{');
             let (inner, after) = rest[at + 1..].split_once(if is_field { '}' } else { ']' })?;
             filled += &rest[..at];
-            filled +=
-                &if is_field { value(inner)? } else { self.fill(inner.into(), value).unwrap_or_default() };
+            filled += &if is_field {
+                value(inner)?
+            } else {
+                self.fill(inner.into(), value).unwrap_or_default()
+            };
             rest = after;
         }
         Some(filled + rest)
@@ -159,11 +177,18 @@ mod tests {
                 "VOTE asked for a vote",
                 "asked for a vote",
             ),
-            (json!({"topic": "MINE", "event": "{term} [x]", "term": 2}), "MINE T2 {term} [x]", "{term} [x]"),
+            (
+                json!({"topic": "MINE", "event": "{term} [x]", "term": 2}),
+                "MINE T2 {term} [x]",
+                "{term} [x]",
+            ),
             (json!({"event": ["a", "b"]}), " ", "[\"a\",\"b\"]"),
         ] {
             let event = event(fields);
-            assert_eq!((event.what(), &*event.log_line(), &*event.label()), (What::Other, line, label));
+            assert_eq!(
+                (event.what(), &*event.log_line(), &*event.label()),
+                (What::Other, line, label)
+            );
             assert!(event.sentence().is_none(), "{line}");
         }
     }
@@ -193,9 +218,13 @@ mod tests {
 
     #[test]
     fn optional_fields_may_be_missing() {
-        let configuration =
-            event(json!({"topic": "SHARD", "event": "configuration", "num": 2, "shards": "[100, 101]"}));
-        assert_eq!(configuration.what(), What::Configuration { num: 2, gid: None, shards: vec![100, 101] });
+        let configuration = event(
+            json!({"topic": "SHARD", "event": "configuration", "num": 2, "shards": "[100, 101]"}),
+        );
+        assert_eq!(
+            configuration.what(),
+            What::Configuration { num: 2, gid: None, shards: vec![100, 101] }
+        );
         let failure = event(json!({"topic": "TEST", "event": "failure", "why": "no leader"}));
         assert_eq!(failure.what(), What::Fails { why: "no leader", file: "", line: 0 });
         assert_eq!(failure.log_line(), "TEST failure: no leader");

@@ -88,8 +88,11 @@ pub(crate) fn first_order() -> Order {
 pub(crate) fn take_turns(wake: Wake) -> Order {
     serve::look_around();
     let mut state = state();
-    let turn =
-        Turn { outside: mem::take(&mut state.said), events: mem::take(&mut state.events).into(), wake };
+    let turn = Turn {
+        outside: mem::take(&mut state.said),
+        events: mem::take(&mut state.events).into(),
+        wake,
+    };
     let Some(line) = &mut state.line else { std::process::exit(1) };
     if line.send(&turn).is_err() {
         std::process::exit(0);
@@ -168,7 +171,12 @@ impl Carrier for Pipe {
         let id = state.next_call;
         state.next_call += 1;
         state.calls.insert(id, caller);
-        state.said.push(Outside::Call { id, end, method: method.to_owned(), request: request.into() });
+        state.said.push(Outside::Call {
+            id,
+            end,
+            method: method.to_owned(),
+            request: request.into(),
+        });
         reply
     }
 

@@ -78,7 +78,9 @@ static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
 /// The `main` function of a host process.
 pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     let Ok(Beginning { seed, from, to }) = copied() else {
-        eprintln!("error: this is the process of one server; a run starts it (make test-2A ISOLATE=1)");
+        eprintln!(
+            "error: this is the process of one server; a run starts it (make test-2A ISOLATE=1)"
+        );
         return ExitCode::from(2);
     };
     simulator::entropy::seed_this_thread(seed);
@@ -112,7 +114,8 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
 
 async fn live<C: Clerk>(start: Start<C>, place: Place) -> ExitCode {
     std::panic::set_hook(Box::new(report_panic));
-    let listener = Listener { is_taped: place.is_taped, sites: Mutex::default(), spare: Mutex::default() };
+    let listener =
+        Listener { is_taped: place.is_taped, sites: Mutex::default(), spare: Mutex::default() };
     if tracing::subscriber::set_global_default(listener).is_err() {
         return ExitCode::FAILURE;
     }
@@ -138,7 +141,13 @@ fn ground(place: Place) -> Ground {
             snapshot: change.snapshot.clone(),
         });
     });
-    Ground { lab, peers: ends.iter().map(End::client).collect(), me: me as ServerId, persister, ends: others }
+    Ground {
+        lab,
+        peers: ends.iter().map(End::client).collect(),
+        me: me as ServerId,
+        persister,
+        ends: others,
+    }
 }
 
 /// Reports a panic in any task to the run, which decides what it means.
@@ -160,14 +169,16 @@ async fn serve(server: Server) -> ! {
         let (term, leads) = *state.borrow();
         outside::say(Outside::Changed(term, leads));
     }
-    *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) = Some(Watched { applied, turns: 0, state });
+    *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) =
+        Some(Watched { applied, turns: 0, state });
     let services = Arc::new(services);
     // Ask for another turn at once, as after any call of the interface, because the server's tasks
     // have not run yet.
     let mut order = outside::take_turns(Wake::After(0));
     loop {
         let has_news = order.events.len() > 1;
-        let asked = order.events.into_iter().fold(None, |_, event| carry_out(&raft, &services, event));
+        let asked =
+            order.events.into_iter().fold(None, |_, event| carry_out(&raft, &services, event));
         order = match asked {
             Some(_) if has_news => outside::take_turns(Wake::After(0)),
             Some(wake) => outside::take_turns(wake),
@@ -257,7 +268,8 @@ pub(crate) fn look_around() {
         && applied.turns() != *turns
     {
         *turns = applied.turns();
-        let messages = applied.offered().map(|messages| messages.into_iter().map(message).collect());
+        let messages =
+            applied.offered().map(|messages| messages.into_iter().map(message).collect());
         outside::say(Outside::Offer { turn: *turns, messages });
     }
 }

@@ -97,7 +97,12 @@ fn next_order(orders: &UnixStream) -> io::Result<Option<Beginning>> {
     let mut seed = [0; 8];
     let mut space = cmsg_space!([RawFd; 2]);
     let mut order = [IoSliceMut::new(&mut seed)];
-    let order = recvmsg::<()>(orders.as_raw_fd(), &mut order, Some(&mut space), MsgFlags::MSG_CMSG_CLOEXEC)?;
+    let order = recvmsg::<()>(
+        orders.as_raw_fd(),
+        &mut order,
+        Some(&mut space),
+        MsgFlags::MSG_CMSG_CLOEXEC,
+    )?;
     if order.bytes == 0 {
         return Ok(None);
     }
@@ -119,7 +124,8 @@ fn fork_for_parent() -> i32 {
     let flags = libc::c_long::from(libc::CLONE_PARENT | libc::SIGCHLD);
     // SAFETY: as with `fork`, the new process has a copy of all memory. It has one thread, as this
     // process has.
-    let process = unsafe { libc::syscall(libc::SYS_clone, flags, 0_usize, 0_usize, 0_usize, 0_usize) };
+    let process =
+        unsafe { libc::syscall(libc::SYS_clone, flags, 0_usize, 0_usize, 0_usize, 0_usize) };
     match i32::try_from(process) {
         Ok(process @ 0..) => process,
         _ => -io::Error::last_os_error().raw_os_error().unwrap_or(libc::EAGAIN),

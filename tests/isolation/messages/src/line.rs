@@ -50,7 +50,10 @@ impl<R: Read, W: Write> Line<R, W> {
         self.from.read_exact(&mut length)?;
         let length = u32::from_le_bytes(length) as usize;
         if length > MESSAGE_BYTES_MAX {
-            return Err(io::Error::new(ErrorKind::InvalidData, format!("a message of {length} bytes")));
+            return Err(io::Error::new(
+                ErrorKind::InvalidData,
+                format!("a message of {length} bytes"),
+            ));
         }
         // Allocate memory for the bytes that arrive, not for the announced length.
         let mut message = Vec::with_capacity(length.min(BUFFER_BYTES));
@@ -81,7 +84,8 @@ mod tests {
 
     #[test]
     fn nonsense_is_an_error_and_takes_no_memory() {
-        let received = |bytes: &[u8]| Line::new(bytes, io::sink()).receive::<String>().expect_err("nonsense");
+        let received =
+            |bytes: &[u8]| Line::new(bytes, io::sink()).receive::<String>().expect_err("nonsense");
         assert_eq!(received(&[0xff; 20]).kind(), ErrorKind::InvalidData);
         assert_eq!(received(&[0xff, 0xff, 0xff, 0, 1]).kind(), ErrorKind::UnexpectedEof);
         assert_eq!(received(&[3, 0, 0, 0, 1, 2, 3]).kind(), ErrorKind::InvalidData);

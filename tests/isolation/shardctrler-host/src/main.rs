@@ -24,7 +24,9 @@ impl Clerk for OneClerk {
             CtrlerOperation::Query(num) => Ok(Some(to_message(self.0.query(num).await))),
             CtrlerOperation::Join(servers) => self.0.join(servers).await.into_output(),
             CtrlerOperation::Leave(gids) => self.0.leave(&gids).await.into_output(),
-            CtrlerOperation::Move(shard, gid) => self.0.move_shard(shard as usize, gid).await.into_output(),
+            CtrlerOperation::Move(shard, gid) => {
+                self.0.move_shard(shard as usize, gid).await.into_output()
+            }
         };
         labgob::encode(&output).expect("it can be encoded").into()
     }

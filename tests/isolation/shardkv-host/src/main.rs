@@ -8,7 +8,10 @@ use messages::service::{KvOperation, ShardKvPlace};
 use shardkv::{MakeEnd, Place, ShardKvServer};
 
 fn main() -> ExitCode {
-    host::run(Start { server, clerk: |ground| OneClerk(shardkv::Clerk::new(&ground.ends, make_end())) })
+    host::run(Start {
+        server,
+        clerk: |ground| OneClerk(shardkv::Clerk::new(&ground.ends, make_end())),
+    })
 }
 
 fn make_end() -> MakeEnd {
@@ -16,7 +19,8 @@ fn make_end() -> MakeEnd {
 }
 
 fn server(ground: Ground) -> Server {
-    let ShardKvPlace { raft_state_bytes_max, gid } = labgob::decode(&ground.lab).expect("the run says it");
+    let ShardKvPlace { raft_state_bytes_max, gid } =
+        labgob::decode(&ground.lab).expect("the run says it");
     let server = ShardKvServer::start(Place {
         peers: ground.peers,
         me: ground.me,

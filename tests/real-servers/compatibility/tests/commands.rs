@@ -30,11 +30,18 @@ fn make_has_all_targets_and_variables() {
     make.env_remove("MAKEFLAGS").current_dir(root());
     let rules = text(&make.output().expect("make is there"));
     for target in recorded("make") {
-        assert!(rules.lines().any(|line| line.starts_with(&format!("{target}:"))), "make {target} has gone");
+        assert!(
+            rules.lines().any(|line| line.starts_with(&format!("{target}:"))),
+            "make {target} has gone"
+        );
     }
-    let files = rules.lines().find_map(|line| line.strip_prefix("MAKEFILE_LIST := ")).expect("make tells it");
-    let texts =
-        files.split_whitespace().map(|file| fs::read_to_string(root().join(file)).expect("make reads it"));
+    let files = rules
+        .lines()
+        .find_map(|line| line.strip_prefix("MAKEFILE_LIST := "))
+        .expect("make tells it");
+    let texts = files
+        .split_whitespace()
+        .map(|file| fs::read_to_string(root().join(file)).expect("make reads it"));
     let text: String = texts.collect();
     let is_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
     let words: BTreeSet<&str> = text.split(|letter| !is_name(letter)).collect();
@@ -53,7 +60,10 @@ fn lab_has_all_commands_and_options() {
         let row = row.unwrap_or_else(|| panic!("lab {command} has gone"));
         // Those of `lab test` have a table of their own.
         let place = if command == "test" { &page } else { row };
-        assert!(option.is_empty() || place.contains(&format!("`{option}`")), "lab {command} has no {option}");
+        assert!(
+            option.is_empty() || place.contains(&format!("`{option}`")),
+            "lab {command} has no {option}"
+        );
     }
 }
 
@@ -74,9 +84,19 @@ fn every_library_can_be_packed() {
     ];
     let folder = tempfile::tempdir().expect("a folder");
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["package", "--quiet", "--offline", "--no-verify", "--exclude-lockfile", "--allow-dirty"]);
+    cargo.args([
+        "package",
+        "--quiet",
+        "--offline",
+        "--no-verify",
+        "--exclude-lockfile",
+        "--allow-dirty",
+    ]);
     cargo.arg("--target-dir").arg(folder.path()).current_dir(root());
-    let output = cargo.args(libraries.iter().flat_map(|name| ["-p", name])).output().expect("cargo is there");
+    let output = cargo
+        .args(libraries.iter().flat_map(|name| ["-p", name]))
+        .output()
+        .expect("cargo is there");
     assert!(output.status.success(), "{}", text(&output));
     for name in libraries {
         let packed = format!("package/{name}-{}.crate", env!("CARGO_PKG_VERSION"));

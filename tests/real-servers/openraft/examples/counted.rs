@@ -15,7 +15,8 @@ fn main() {
     let mut numbers = std::env::args().skip(1).map(|word| word.parse().expect("a number"));
     let mut number = || numbers.next().expect("the number of clients, and how often each puts");
     let (clients, count) = (number(), number());
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     let runtime = runtime.expect("a runtime");
     let mut ours = runtime.block_on(ours::Group::start(clients));
     put(&runtime, &mut ours, count);

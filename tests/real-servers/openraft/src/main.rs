@@ -30,10 +30,16 @@ const PUTS_EACH: usize = 10_000;
 const CLIENTS: [usize; 4] = [1, 64, 256, 1024];
 
 fn main() {
-    let chosen: Vec<usize> = std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
-    println!("puts per second of processor time: ours, openraft's, and openraft's if it encodes nothing;");
+    let chosen: Vec<usize> =
+        std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
+    println!(
+        "puts per second of processor time: ours, openraft's, and openraft's if it encodes nothing;"
+    );
     println!("ours divided by each of the others: median (lowest to highest)");
-    println!("{:>8} {:>9} {:>9} {:>22} {:>9} {:>22}", "clients", "ours", "openraft", "", "unencoded", "");
+    println!(
+        "{:>8} {:>9} {:>9} {:>22} {:>9} {:>22}",
+        "clients", "ours", "openraft", "", "unencoded", ""
+    );
     for clients in if chosen.is_empty() { CLIENTS.to_vec() } else { chosen } {
         compare(clients);
     }
@@ -41,7 +47,8 @@ fn main() {
 
 fn compare(clients: usize) {
     // One for all: servers whose clocks stand still would hold elections afterwards.
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
     let mut ours = runtime.block_on(ours::Group::start(clients));
     let mut whole = runtime.block_on(openraft::Group::start(clients, Work::Whole));
     let mut least = runtime.block_on(openraft::Group::start(clients, Work::Least));
@@ -58,7 +65,11 @@ fn compare(clients: usize) {
         format!("{:.2} ({:.2} to {:.2})", median(&all), all[0], all[ROUNDS - 1])
     };
     let (ours, whole, least) = (speed(0), speed(1), speed(2));
-    println!("{clients:>8} {ours:>9.0} {whole:>9.0} {:>22} {least:>9.0} {:>22}", ratio(1), ratio(2));
+    println!(
+        "{clients:>8} {ours:>9.0} {whole:>9.0} {:>22} {least:>9.0} {:>22}",
+        ratio(1),
+        ratio(2)
+    );
 }
 
 fn median(sorted: &[f64]) -> f64 {
@@ -67,7 +78,8 @@ fn median(sorted: &[f64]) -> f64 {
 
 /// The processor time that all of it takes: there is no other thread.
 fn time(runtime: &Runtime, store: &mut dyn Store, count: usize) -> Duration {
-    let now = || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).expect("it only goes forward");
+    let now =
+        || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).expect("it only goes forward");
     let start = now();
     runtime.block_on(store.put(count));
     now() - start

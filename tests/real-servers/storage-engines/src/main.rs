@@ -58,7 +58,12 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn take_turn(store: &mut dyn Store, batch: u64, next: &mut u64, measured: &mut Measured) -> anyhow::Result<()> {
+fn take_turn(
+    store: &mut dyn Store,
+    batch: u64,
+    next: &mut u64,
+    measured: &mut Measured,
+) -> anyhow::Result<()> {
     let record = vec![b'x'; RECORD_BYTES];
     let (since, before) = (Instant::now(), written()?);
     while since.elapsed() < TURN {

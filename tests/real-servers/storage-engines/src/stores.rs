@@ -76,8 +76,10 @@ impl Store for Redb {
         let change = self.0.begin_write()?;
         {
             let mut table = change.open_table(RECORDS)?;
-            let old: Vec<u64> =
-                table.range(1..first)?.map(|entry| Ok(entry?.0.value())).collect::<anyhow::Result<_>>()?;
+            let old: Vec<u64> = table
+                .range(1..first)?
+                .map(|entry| Ok(entry?.0.value()))
+                .collect::<anyhow::Result<_>>()?;
             for number in old {
                 table.remove(number)?;
             }

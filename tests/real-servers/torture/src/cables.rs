@@ -42,7 +42,10 @@ impl Cables {
     /// Open ways between so many servers, and everybody else.
     pub fn new(servers: usize) -> Arc<Cables> {
         let row = || (0..=servers).map(|_| watch::Sender::new(Way::Open)).collect();
-        Arc::new(Cables { ways: (0..=servers).map(|_| row()).collect(), bytes_per_second: AtomicU64::new(0) })
+        Arc::new(Cables {
+            ways: (0..=servers).map(|_| row()).collect(),
+            bytes_per_second: AtomicU64::new(0),
+        })
     }
 
     /// Changes all ways.

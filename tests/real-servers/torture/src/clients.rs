@@ -122,7 +122,8 @@ impl Client {
             tokio::time::sleep(REST_MAX.mul_f64(rng.random())).await;
         }
         let last = self.since.elapsed().as_secs() / KEY_LIFETIME.as_secs();
-        let keys = (0..=last).flat_map(|generation| (0..KEYS).map(move |key| key_name(key, generation)));
+        let keys =
+            (0..=last).flat_map(|generation| (0..KEYS).map(move |key| key_name(key, generation)));
         for key in keys.skip(self.number).step_by(clients) {
             self.call(&mut clerk, Input { op: Op::Get, key, value: String::new() }, None).await;
         }
@@ -161,13 +162,24 @@ impl Client {
             Some(output) => {
                 let ret = self.seen.stamp(self.since);
                 self.seen.is_answered();
-                self.seen.operations().push(Operation { client: self.number, input, output, call, ret });
+                self.seen.operations().push(Operation {
+                    client: self.number,
+                    input,
+                    output,
+                    call,
+                    ret,
+                });
                 true
             }
             // A read without an answer says nothing.
             None if input.op == Op::Get => false,
             None => {
-                self.seen.operations().push(Operation::pending(self.number, input, String::new(), call));
+                self.seen.operations().push(Operation::pending(
+                    self.number,
+                    input,
+                    String::new(),
+                    call,
+                ));
                 false
             }
         }
@@ -175,5 +187,8 @@ impl Client {
 }
 
 fn key_name(key: u32, generation: u64) -> String {
-    format!("{}{key} in generation {generation}", if key.is_multiple_of(2) { "mixed " } else { "appended " })
+    format!(
+        "{}{key} in generation {generation}",
+        if key.is_multiple_of(2) { "mixed " } else { "appended " }
+    )
 }

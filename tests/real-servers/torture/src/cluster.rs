@@ -29,13 +29,23 @@ pub(crate) async fn groups(
 ) -> anyhow::Result<Vec<Nemesis>> {
     let group = async |name: &str, program: &str, arguments: Vec<String>| {
         let cables = Cables::new(SERVERS);
-        let mut servers = Servers::new(name, &programs.join(program), out, SERVERS, Some(&cables)).await?;
+        let mut servers =
+            Servers::new(name, &programs.join(program), out, SERVERS, Some(&cables)).await?;
         servers.arguments = arguments;
         if program != "ctrlerd" {
             servers.redis = (0..SERVERS).map(|_| free_address()).collect::<anyhow::Result<_>>()?;
         }
         let (seen, clocks) = (seen.clone(), clock::library());
-        anyhow::Ok(Nemesis { servers, cables, seen, since, done: Vec::new(), clocks, pids: Vec::new(), seed })
+        anyhow::Ok(Nemesis {
+            servers,
+            cables,
+            seen,
+            since,
+            done: Vec::new(),
+            clocks,
+            pids: Vec::new(),
+            seed,
+        })
     };
     let log = format!("--log-bytes-max={LOG_BYTES_MAX}");
     if lab == 3 {
@@ -69,8 +79,9 @@ impl Reach {
         match groups {
             [group] => Reach::Lab3(ends(group)),
             [controller, groups @ ..] => {
-                let known =
-                    groups.iter().flat_map(|group| group.servers.doors.iter().cloned().zip(ends(group)));
+                let known = groups
+                    .iter()
+                    .flat_map(|group| group.servers.doors.iter().cloned().zip(ends(group)));
                 Reach::Lab4(ends(controller), Arc::new(known.collect()))
             }
             [] => unreachable!("every lab has a group"),

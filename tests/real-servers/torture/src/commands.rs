@@ -89,8 +89,10 @@ impl Model for Redis {
         if answer.as_ref().is_some_and(is_refused) {
             return Some(keys);
         }
-        let mut answers: Vec<_> = request.lines.iter().map(|line| carry_out(&mut keys, line)).collect();
-        let expected = if answers.len() == 1 { answers.remove(0) } else { BytesFrame::Array(answers) };
+        let mut answers: Vec<_> =
+            request.lines.iter().map(|line| carry_out(&mut keys, line)).collect();
+        let expected =
+            if answers.len() == 1 { answers.remove(0) } else { BytesFrame::Array(answers) };
         answer.as_ref().is_none_or(|answer| *answer == expected).then_some(keys)
     }
 
@@ -103,7 +105,11 @@ impl Model for Redis {
     }
 
     fn describe_operation(&self, request: &Request, answer: &Option<BytesFrame>) -> String {
-        format!("{} -> {}", request.lines.join("; "), answer.as_ref().map_or("unknown".into(), shown))
+        format!(
+            "{} -> {}",
+            request.lines.join("; "),
+            answer.as_ref().map_or("unknown".into(), shown)
+        )
     }
 
     fn describe_state(&self, keys: &Keys) -> String {
@@ -128,8 +134,9 @@ fn shown(answer: &BytesFrame) -> String {
 
 fn carry_out(keys: &mut Keys, line: &str) -> BytesFrame {
     let ok = || BytesFrame::SimpleString("OK".into());
-    let maybe =
-        |value: Option<String>| value.map_or(BytesFrame::Null, |value| BytesFrame::BulkString(value.into()));
+    let maybe = |value: Option<String>| {
+        value.map_or(BytesFrame::Null, |value| BytesFrame::BulkString(value.into()))
+    };
     let words: Vec<&str> = line.split(' ').collect();
     match words[..] {
         ["GET", key] => maybe(keys.get(key).cloned()),
@@ -143,7 +150,9 @@ fn carry_out(keys: &mut Keys, line: &str) -> BytesFrame {
             keys.insert(key.into(), value.into());
             BytesFrame::Integer(1)
         }
-        ["SET", key, value, "GET"] | ["GETSET", key, value] => maybe(keys.insert(key.into(), value.into())),
+        ["SET", key, value, "GET"] | ["GETSET", key, value] => {
+            maybe(keys.insert(key.into(), value.into()))
+        }
         ["SET", key, value, ..] => {
             keys.insert(key.into(), value.into());
             ok()
@@ -153,9 +162,9 @@ fn carry_out(keys: &mut Keys, line: &str) -> BytesFrame {
             ok()
         }
         ["GETDEL", key] => maybe(keys.remove(key)),
-        ["DEL", key, other] => {
-            BytesFrame::Integer([key, other].into_iter().filter_map(|key| keys.remove(key)).count() as i64)
-        }
+        ["DEL", key, other] => BytesFrame::Integer(
+            [key, other].into_iter().filter_map(|key| keys.remove(key)).count() as i64,
+        ),
         ["APPEND", key, value] => {
             let all = keys.entry(key.into()).or_default();
             all.push_str(value);
@@ -189,17 +198,26 @@ mod tests {
     fn verdict(lines: &[&str], answer: BytesFrame) -> Verdict {
         let lines = lines.iter().map(|line| written(line, "x", ["a", "b"], 7)).collect();
         let (input, output) = (Request { place: "x".into(), lines }, Some(answer));
-        check(&Redis, &[Operation { client: 0, input, output, call: 1, ret: 2 }], &Budget::default()).verdict
+        check(
+            &Redis,
+            &[Operation { client: 0, input, output, call: 1, ret: 2 }],
+            &Budget::default(),
+        )
+        .verdict
     }
 
     /// Goal: what is done twice or by halves is seen. Method: transactions, and answers of which only one is Redis's.
     #[test]
     fn only_the_answers_of_redis_are_possible() {
         let (two, three) = (BytesFrame::Integer(2), BytesFrame::Integer(3));
-        let list = |answers: &[&BytesFrame]| BytesFrame::Array(answers.iter().copied().cloned().collect());
+        let list =
+            |answers: &[&BytesFrame]| BytesFrame::Array(answers.iter().copied().cloned().collect());
         let seven = BytesFrame::BulkString("7".into());
         assert_eq!(
-            verdict(&["MSET K N L N", "DEL K L"], list(&[&BytesFrame::SimpleString("OK".into()), &two])),
+            verdict(
+                &["MSET K N L N", "DEL K L"],
+                list(&[&BytesFrame::SimpleString("OK".into()), &two])
+            ),
             Verdict::Ok
         );
         assert_eq!(
@@ -214,17 +232,22 @@ mod tests {
     /// Goal: "nothing was done" is checked like any other answer. Method: a write that was refused, and a read that finds its value or does not.
     #[test]
     fn a_refused_command_has_changed_nothing() {
-        let refused =
-            BytesFrame::Error("CLUSTERDOWN nobody leads the servers of this key: nothing was done".into());
+        let refused = BytesFrame::Error(
+            "CLUSTERDOWN nobody leads the servers of this key: nothing was done".into(),
+        );
         let history = |found: BytesFrame| {
             let answers = [("SET K N", refused.clone()), ("GET K", found)];
-            let operations = answers.into_iter().zip(0..).map(|((line, answer), index)| Operation {
-                client: 0,
-                input: Request { place: "x".into(), lines: vec![written(line, "x", ["a", "b"], 7)] },
-                output: Some(answer),
-                call: 2 * index,
-                ret: 2 * index + 1,
-            });
+            let operations =
+                answers.into_iter().zip(0..).map(|((line, answer), index)| Operation {
+                    client: 0,
+                    input: Request {
+                        place: "x".into(),
+                        lines: vec![written(line, "x", ["a", "b"], 7)],
+                    },
+                    output: Some(answer),
+                    call: 2 * index,
+                    ret: 2 * index + 1,
+                });
             check(&Redis, &operations.collect::<Vec<_>>(), &Budget::default()).verdict
         };
         assert_eq!(history(BytesFrame::Null), Verdict::Ok);

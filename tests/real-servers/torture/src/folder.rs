@@ -14,9 +14,11 @@ const BUILD_MARK: &str = "CACHEDIR.TAG";
 pub fn make_empty(folder: &Path) -> io::Result<()> {
     if folder.exists() {
         let is_empty = folder.read_dir()?.next().is_none();
-        let is_built = folder.canonicalize()?.ancestors().any(|above| above.join(BUILD_MARK).exists());
+        let is_built =
+            folder.canonicalize()?.ancestors().any(|above| above.join(BUILD_MARK).exists());
         if !is_empty && !is_built && !folder.join(MARK).exists() {
-            let why = format!("{} has files that no run has made: name a new folder", folder.display());
+            let why =
+                format!("{} has files that no run has made: name a new folder", folder.display());
             return Err(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why));
         }
         fs::remove_dir_all(folder)?;

@@ -89,7 +89,10 @@ fn main() -> ExitCode {
 
 async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     let Arguments { programs, lab, minutes, seed, clients, out } = arguments;
-    println!("Lab {lab}, seed {seed}: {minutes} minutes, {clients} clients; details in {}", out.display());
+    println!(
+        "Lab {lab}, seed {seed}: {minutes} minutes, {clients} clients; details in {}",
+        out.display()
+    );
     if clock::library().is_none() {
         println!("clocks will not jump: this machine has no libfaketime");
     }
@@ -106,15 +109,18 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     });
     let large = (*lab == 4).then(|| {
         let cables = groups.iter().map(|group| group.cables.clone()).collect();
-        let (clerk, controller) = (Reach::new(&groups).clerk(), Clerk::new(&groups[0].servers.ends()));
+        let (clerk, controller) =
+            (Reach::new(&groups).clerk(), Clerk::new(&groups[0].servers.ends()));
         tokio::spawn(Mover { clerk, controller, cables, seen: seen.clone(), since, turn }.go_on())
     });
     let mut running = Vec::new();
-    let doors: Vec<_> = groups.iter().flat_map(|group| group.servers.redis.iter().copied()).collect();
+    let doors: Vec<_> =
+        groups.iter().flat_map(|group| group.servers.redis.iter().copied()).collect();
     for number in 0..*clients {
         let client = Client { number, reach: Reach::new(&groups), seen: seen.clone(), since };
         running.push(tokio::spawn(client.run(*seed, *clients)));
-        let program = Program { number, servers: doors.clone(), seen: seen.clone(), since, wire: None };
+        let program =
+            Program { number, servers: doors.clone(), seen: seen.clone(), since, wire: None };
         running.push(tokio::spawn(program.run(*seed, *clients)));
     }
     let time = Duration::from_secs_f64(60.0 * minutes);
@@ -151,7 +157,10 @@ async fn while_answered<T>(seen: &Seen, work: impl Future<Output = T>) -> anyhow
             Ok(done) => return Ok(done),
             Err(_) => {
                 let has_more = seen.answers() > before;
-                anyhow::ensure!(has_more, "all is well, and for {SETTLE_MAX:?} no client has had an answer");
+                anyhow::ensure!(
+                    has_more,
+                    "all is well, and for {SETTLE_MAX:?} no client has had an answer"
+                );
             }
         }
     }

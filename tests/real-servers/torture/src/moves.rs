@@ -38,7 +38,8 @@ pub(crate) async fn go_on(
         if ours.is_none() {
             ours = Some(turn.lock().await);
         }
-        let (&gid, servers) = groups.iter().nth(rng.random_range(0..groups.len())).expect("there are groups");
+        let (&gid, servers) =
+            groups.iter().nth(rng.random_range(0..groups.len())).expect("there are groups");
         let at = seen.stamp(since);
         // While nobody is there, shards are nobody's, and their clients wait.
         let text = if let Some(servers) = absent.remove(&gid) {
@@ -57,7 +58,12 @@ pub(crate) async fn go_on(
         if absent.len() < groups.len() {
             seen.more_answers().await;
         }
-        done.push(Annotation { at, until: Some(seen.stamp(since)), text, kind: AnnotationKind::Note });
+        done.push(Annotation {
+            at,
+            until: Some(seen.stamp(since)),
+            text,
+            kind: AnnotationKind::Note,
+        });
     }
     if !absent.is_empty() {
         clerk.join(absent).await?;

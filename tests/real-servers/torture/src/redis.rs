@@ -59,8 +59,9 @@ impl Program {
         let places: BTreeSet<String> =
             self.seen.requests().iter().map(|request| request.input.place.clone()).collect();
         // Others may add to them while they end: whose a place is must not depend on how many there are.
-        let is_ours =
-            |place: &String| place.bytes().map(usize::from).sum::<usize>() % programs == self.number;
+        let is_ours = |place: &String| {
+            place.bytes().map(usize::from).sum::<usize>() % programs == self.number
+        };
         for place in places.into_iter().filter(is_ours).collect::<Vec<_>>() {
             while !self.call(Request::look(place.clone()), true).await {}
         }
@@ -84,7 +85,13 @@ impl Program {
                 if is_done {
                     self.seen.is_answered();
                 }
-                self.seen.requests().push(Operation { client, input, output: Some(answer), call, ret });
+                self.seen.requests().push(Operation {
+                    client,
+                    input,
+                    output: Some(answer),
+                    call,
+                    ret,
+                });
                 return is_done;
             }
         }

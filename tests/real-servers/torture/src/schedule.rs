@@ -86,11 +86,13 @@ pub(crate) fn steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
     let mut rng = SmallRng::seed_from_u64(seed);
     std::iter::repeat_with(move || {
         let millis = |rng: &mut SmallRng, range| Duration::from_millis(rng.random_range(range));
-        let (fault, _) = *FAULTS.choose_weighted(&mut rng, |fault| fault.1).expect("there are faults");
+        let (fault, _) =
+            *FAULTS.choose_weighted(&mut rng, |fault| fault.1).expect("there are faults");
         // Leader after leader, now and then, before the new one has settled.
         let quiet = if rng.random_ratio(1, 4) { 0..100 } else { 500..2500 };
         let lasts = if rng.random_ratio(1, 4) { 1000..4000 } else { 50..1000 };
-        let who = if rng.random() { Who::Leader } else { Who::Server(rng.random_range(0..servers)) };
+        let who =
+            if rng.random() { Who::Leader } else { Who::Server(rng.random_range(0..servers)) };
         Step { quiet: millis(&mut rng, quiet), fault, who, lasts: millis(&mut rng, lasts) }
     })
 }

@@ -129,7 +129,14 @@ impl Servers {
         assert!(self.running[server].is_none(), "server {server} runs already");
         let log = fs::OpenOptions::new().append(true).create(true).open(self.log(server))?;
         let child = Command::new(&self.program)
-            .args(["--cluster", CLUSTER, "--id", &server.to_string(), "--peers", &self.peers[server]])
+            .args([
+                "--cluster",
+                CLUSTER,
+                "--id",
+                &server.to_string(),
+                "--peers",
+                &self.peers[server],
+            ])
             .args(["--listen", &self.addresses[server].to_string(), "--data"])
             .arg(self.data(server))
             .args(self.redis.get(server).map(|address| format!("--redis={address}")))
@@ -172,7 +179,11 @@ impl Servers {
                 ensure!(!status.success(), "{}-{server} calls a failed disk a success", self.name);
                 return Ok(status);
             }
-            ensure!(since.elapsed() < END_MAX, "{}-{server} goes on with a disk that has failed", self.name);
+            ensure!(
+                since.elapsed() < END_MAX,
+                "{}-{server} goes on with a disk that has failed",
+                self.name
+            );
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
@@ -205,7 +216,11 @@ impl Servers {
             if committed.is_some() && known.len() == self.count() && known.iter().all(takes_part) {
                 return Ok(());
             }
-            ensure!(since.elapsed() < WHOLE_MAX, "some of {} never take part again: {known:#?}", self.name);
+            ensure!(
+                since.elapsed() < WHOLE_MAX,
+                "some of {} never take part again: {known:#?}",
+                self.name
+            );
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }

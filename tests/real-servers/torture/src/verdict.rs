@@ -24,8 +24,10 @@ pub(crate) fn judge(
     let unanswered = operations.iter().filter(|operation| operation.is_pending()).count()
         + requests.iter().filter(|request| request.is_pending()).count();
     let faults: usize = groups.iter().map(|group| group.done.len()).sum();
-    let restarts: usize = groups.iter().map(|group| group.servers.starts - group.servers.count()).sum();
-    let moved = if lab == 4 { format!(", {} changes of shards", moves.len()) } else { String::new() };
+    let restarts: usize =
+        groups.iter().map(|group| group.servers.starts - group.servers.count()).sum();
+    let moved =
+        if lab == 4 { format!(", {} changes of shards", moves.len()) } else { String::new() };
     println!(
         "{} operations, {} of them by Redis clients, {unanswered} without an answer; {faults} faults, {restarts} restarts{moved}",
         operations.len() + requests.len(),
@@ -39,7 +41,8 @@ pub(crate) fn judge(
         micros: seen.micros(),
         view: None,
     };
-    let clerks = is_possible(&KvModel, &operations, &faults, &out.join("history.html"), caption.clone())?;
+    let clerks =
+        is_possible(&KvModel, &operations, &faults, &out.join("history.html"), caption.clone())?;
     Ok(is_possible(&Redis, &requests, &faults, &out.join("redis.html"), caption)? && clerks)
 }
 
@@ -54,7 +57,8 @@ fn is_possible<M: Model>(
     let report = check(model, history, &BUDGET);
     println!("linearizable: {}", report.verdict);
     // An illegal part ends the search: those that were not decided by then say nothing.
-    let wrong = report.parts.iter().find(|part| part.verdict == report.verdict).or(report.parts.last());
+    let wrong =
+        report.parts.iter().find(|part| part.verdict == report.verdict).or(report.parts.last());
     if let Some(part) = wrong {
         let shown: Vec<_> = part.operations.iter().map(|&index| history[index].clone()).collect();
         let key = part.key.as_deref().unwrap_or_default();
@@ -64,7 +68,14 @@ fn is_possible<M: Model>(
         let (first, last) = (stamps.iter().min().copied(), stamps.iter().max().copied());
         let is_near = |fault: &&&Annotation| fault.until >= first && Some(fault.at) <= last;
         let faults: Vec<_> = faults.iter().filter(is_near).copied().cloned().collect();
-        write_html(page, model, &shown, &check(model, &shown, &Budget::default()), &faults, &caption)?;
+        write_html(
+            page,
+            model,
+            &shown,
+            &check(model, &shown, &Budget::default()),
+            &faults,
+            &caption,
+        )?;
         println!("the key {key:?}, with the faults: {}", page.display());
     }
     Ok(report.verdict == Verdict::Ok)

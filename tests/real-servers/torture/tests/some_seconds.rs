@@ -14,7 +14,8 @@ const MINUTES: &str = "--minutes=0.4";
 fn tortured_servers_answer_what_is_possible() {
     for lab in [3, 4] {
         let Output { status, stdout, stderr } = torture(lab);
-        let said = format!("{}{}", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
+        let said =
+            format!("{}{}", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
         println!("{said}");
         assert!(status.success(), "Lab {lab} has ended with {status}, see above");
     }
@@ -25,6 +26,12 @@ fn torture(lab: u8) -> Output {
     let programs = program.parent().expect("a program is in a folder");
     let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("torture-{lab}"));
     let mut command = Command::new(program);
-    command.arg(MINUTES).arg(format!("--lab={lab}")).arg("--programs").arg(programs).arg("--out").arg(out);
+    command
+        .arg(MINUTES)
+        .arg(format!("--lab={lab}"))
+        .arg("--programs")
+        .arg(programs)
+        .arg("--out")
+        .arg(out);
     command.output().expect("it can be started")
 }

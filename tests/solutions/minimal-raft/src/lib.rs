@@ -74,10 +74,16 @@ struct Shared {
 
 impl Raft {
     /// Starts a server from the state in `persister`.
-    pub fn make(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, apply: ApplySender) -> Self {
+    pub fn make(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        apply: ApplySender,
+    ) -> Self {
         let peer = Mutex::new(Peer::restore(me, peers.len(), persister));
         let clients = peers.into_iter().map(RaftServiceClient::from).collect();
-        let raft = Raft { shared: Arc::new(Shared { peer, clients, apply, changed: Notify::new() }) };
+        let raft =
+            Raft { shared: Arc::new(Shared { peer, clients, apply, changed: Notify::new() }) };
         tokio::spawn(raft.clone().tick());
         tokio::spawn(raft.clone().deliver());
         raft
@@ -108,7 +114,9 @@ impl Raft {
     /// Returns the RPC handlers.
     pub fn service(&self) -> Service {
         let raft = self.clone();
-        Service::new("RaftService", move |context, request| raft.clone().serve().serve(context, request))
+        Service::new("RaftService", move |context, request| {
+            raft.clone().serve().serve(context, request)
+        })
     }
 
     fn read<T>(&self, read: impl FnOnce(&Peer) -> T) -> T {
@@ -129,7 +137,8 @@ impl Raft {
     }
 
     async fn call(self, to: ServerId, request: Request) {
-        let (client, context, term) = (&self.shared.clients[to], context::current(), request.term());
+        let (client, context, term) =
+            (&self.shared.clients[to], context::current(), request.term());
         let reply = match request {
             Request::Vote(args) => {
                 if let Ok(reply) = client.request_vote(context, args).await {

@@ -62,8 +62,11 @@ fn election_deadline() -> Instant {
 impl Peer {
     pub(crate) fn restore(me: ServerId, servers: usize, persister: Persister) -> Self {
         let saved = persister.read_raft_state();
-        let durable: Durable =
-            if saved.is_empty() { Durable::default() } else { labgob::decode(&saved).expect("we saved it") };
+        let durable: Durable = if saved.is_empty() {
+            Durable::default()
+        } else {
+            labgob::decode(&saved).expect("we saved it")
+        };
         Peer {
             me,
             servers,
@@ -128,8 +131,9 @@ impl Peer {
     }
 
     pub(crate) fn compact(&mut self, index: Index, snapshot: Bytes) {
-        if let Some(term) =
-            self.term_at(index).filter(|_| index > self.durable.base.0 && index <= self.last_applied)
+        if let Some(term) = self
+            .term_at(index)
+            .filter(|_| index > self.durable.base.0 && index <= self.last_applied)
         {
             self.replace_prefix((index, term), snapshot);
         }
@@ -170,8 +174,8 @@ impl Peer {
         if prev >= base && self.term_at(prev) != Some(args.prev_log_term) {
             // Skip all entries of the conflicting term.
             let conflict = self.term_at(prev);
-            let before =
-                (base..prev.min(self.last_index() + 1)).rfind(|&index| self.term_at(index) != conflict);
+            let before = (base..prev.min(self.last_index() + 1))
+                .rfind(|&index| self.term_at(index) != conflict);
             return self.reply(false, before.unwrap_or(base) + 1);
         }
         let last_new = prev + args.entries.len() as Index;
@@ -207,7 +211,8 @@ impl Peer {
         if reply.success {
             follower.matched = follower.matched.max(reply.next_index - 1);
             self.advance_commit_index();
-        } else if (follower.matched + 1..follower.next).contains(&reply.next_index.max(follower.matched + 1))
+        } else if (follower.matched + 1..follower.next)
+            .contains(&reply.next_index.max(follower.matched + 1))
         {
             follower.next = reply.next_index.max(follower.matched + 1);
             self.replicate(from);
@@ -325,7 +330,11 @@ impl Peer {
 
     /// Replaces the log up to `base` by a snapshot. Later entries stay only if the log agrees with it.
     fn replace_prefix(&mut self, base: (Index, Term), snapshot: Bytes) {
-        let log = if self.term_at(base.0) == Some(base.1) { self.after(base.0).to_vec() } else { Vec::new() };
+        let log = if self.term_at(base.0) == Some(base.1) {
+            self.after(base.0).to_vec()
+        } else {
+            Vec::new()
+        };
         let durable = self.change();
         (durable.base, durable.log) = (base, log);
         self.snapshot = snapshot;

@@ -41,7 +41,8 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
     }
     sim.allow_faults(AllowedFaults::All);
     let clients = [&[Op::Append, Op::Get, Op::Append][..], &[Op::Append, Op::Append]];
-    let clients = clients.into_iter().enumerate().map(|(me, ops)| tokio::spawn(work(cfg.clone(), me, ops)));
+    let clients =
+        clients.into_iter().enumerate().map(|(me, ops)| tokio::spawn(work(cfg.clone(), me, ops)));
     for client in clients.collect::<Vec<_>>() {
         client.await.expect("the client ends well");
     }

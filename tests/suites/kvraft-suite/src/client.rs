@@ -118,8 +118,9 @@ impl Client {
             let got = self.get(&key).await;
             if got != wanted {
                 let (client, parting) = (&self.caller.name, clients::difference(&wanted, &got));
-                let message =
-                    format!("Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}asked by {client}");
+                let message = format!(
+                    "Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}asked by {client}"
+                );
                 self.config.sim().fail_at(FailureKind::Check, message, at);
             }
         }
@@ -189,7 +190,8 @@ fn around(text: &str, at: usize) -> String {
     let before: Vec<char> = text[..at].chars().rev().take(CHARACTERS).collect();
     let after: String = text[at..].chars().take(CHARACTERS).collect();
     let dots = |is_cut: bool| if is_cut { "…" } else { "" };
-    let (left, right) = (text[..at].chars().count() > CHARACTERS, text[at..].chars().count() > CHARACTERS);
+    let (left, right) =
+        (text[..at].chars().count() > CHARACTERS, text[at..].chars().count() > CHARACTERS);
     format!("{}{}{after}{}", dots(left), before.into_iter().rev().collect::<String>(), dots(right))
 }
 
@@ -211,7 +213,11 @@ mod tests {
                 "3 missing element x 3 250 y in Append result …",
                 "…\nclient 3 has appended it",
             ),
-            (appended(&[0, 1, 0]), "duplicate element x 3 0 y in Append result\n", "carried out more often"),
+            (
+                appended(&[0, 1, 0]),
+                "duplicate element x 3 0 y in Append result\n",
+                "carried out more often",
+            ),
             (
                 appended(&[1, 0]),
                 "wrong order for element x 3 1 y in Append result\n",
@@ -221,7 +227,10 @@ mod tests {
         for (value, first, also) in cases {
             let count = if value.len() > 100 { 500 } else { 2 };
             let error = check_appends(3, &value, count).expect_err("something is wrong");
-            assert!(error.starts_with(first) && error.contains(also) && error.len() < 400, "{error}");
+            assert!(
+                error.starts_with(first) && error.contains(also) && error.len() < 400,
+                "{error}"
+            );
         }
     }
 }

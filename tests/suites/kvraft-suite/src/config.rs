@@ -56,7 +56,12 @@ impl<S: Server> Harness<S> {
     /// operations in a five-second iteration, as in the course (see [`Latency::Slow`]). The latency
     /// applies on both clocks. Without it, a client on the real clock completes fifty thousand
     /// operations, every Get returns a megabyte, and the history exhausts memory.
-    pub fn make(sim: &Sim, servers: usize, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Self {
+    pub fn make(
+        sim: &Sim,
+        servers: usize,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Self {
         let net = sim.network_always_with(Latency::Slow);
         Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
     }
@@ -350,7 +355,8 @@ impl<S: Server> Harness<S> {
     pub fn end(&self) {
         let operations = self.shared.operations.load(Ordering::Relaxed);
         let net = &self.shared.cluster.net;
-        let section = self.shared.baseline.lock().section(self.sim(), net, self.servers(), operations);
+        let section =
+            self.shared.baseline.lock().section(self.sim(), net, self.servers(), operations);
         let Section { seconds, servers, rpcs, .. } = section;
         let line = format!("  ... Passed --  {seconds:4.1}  {servers} {rpcs:5} {operations:4}");
         self.sim().passed(Section { line, ..section });
@@ -369,7 +375,11 @@ impl<S: Server> Harness<S> {
 }
 
 /// Records each time that server `i` becomes leader, until the server is dropped.
-async fn note_leadership(log: Log, i: usize, mut state: tokio::sync::watch::Receiver<(raft::Term, bool)>) {
+async fn note_leadership(
+    log: Log,
+    i: usize,
+    mut state: tokio::sync::watch::Receiver<(raft::Term, bool)>,
+) {
     while state.changed().await.is_ok() {
         let (term, is_leader) = *state.borrow_and_update();
         if is_leader {

@@ -99,7 +99,8 @@ impl Generic {
         if self.partitions {
             // Allow the clients to perform some operations without interruption.
             tokio::time::sleep(Duration::from_secs(1)).await;
-            partitioner = Some(tokio::spawn(cfg.clone().partition_at_random(stop_partitions.clone())));
+            partitioner =
+                Some(tokio::spawn(cfg.clone().partition_at_random(stop_partitions.clone())));
         }
         tokio::time::sleep(Duration::from_secs(5)).await;
         stop.store(true, Ordering::Release);
@@ -133,7 +134,8 @@ impl Generic {
         }
         while !stop.load(Ordering::Acquire) {
             let key =
-                if self.random_keys { cfg.random(self.clients as u64 - 1) } else { me as u64 }.to_string();
+                if self.random_keys { cfg.random(self.clients as u64 - 1) } else { me as u64 }
+                    .to_string();
             let value = element(me, made);
             if cfg.chance(50) {
                 clerk.append(&key, &value).await;
@@ -163,7 +165,8 @@ impl<S: Server> Harness<S> {
             let (one, other): (Vec<usize>, Vec<usize>) =
                 self.all().into_iter().partition(|_| self.random_fault(1) == 0);
             self.partition(&one, &other);
-            tokio::time::sleep(ELECTION_TIMEOUT + Duration::from_millis(self.random_fault(199))).await;
+            tokio::time::sleep(ELECTION_TIMEOUT + Duration::from_millis(self.random_fault(199)))
+                .await;
         }
     }
 
@@ -174,12 +177,14 @@ impl<S: Server> Harness<S> {
         if let Some(max) = self.raft_state_bytes_max() {
             let size = self.log_size();
             let all = self.log_sizes();
-            let message =
-                format!("logs were not trimmed ({size} > 8*{max})\nbytes of Raft state, by server: {all:?}");
+            let message = format!(
+                "logs were not trimmed ({size} > 8*{max})\nbytes of Raft state, by server: {all:?}"
+            );
             self.sim().check(size <= 8 * max, message);
         } else {
             let size = self.snapshot_size();
-            let message = format!("snapshot too large ({size}), should not be used when maxraftstate = -1");
+            let message =
+                format!("snapshot too large ({size}), should not be used when maxraftstate = -1");
             self.sim().check(size == 0, message);
         }
     }
@@ -192,7 +197,11 @@ pub(super) async fn speed(sim: Sim, raft_state_bytes_max: Option<usize>) {
 }
 
 /// Like `speed`, but also calls `work` for each operation.
-pub(super) async fn speed_with(sim: Sim, raft_state_bytes_max: Option<usize>, work: impl Fn() + Send) {
+pub(super) async fn speed_with(
+    sim: Sim,
+    raft_state_bytes_max: Option<usize>,
+    work: impl Fn() + Send,
+) {
     let cfg = Config::make_fast(&sim, SPEED_SERVERS, false, raft_state_bytes_max).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     // Waits for a leader.

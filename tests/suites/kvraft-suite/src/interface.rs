@@ -14,7 +14,12 @@ pub trait Server: Clone + Send + Sync + 'static {
     /// `StartKVServer`: starts a server from the state in `persister`, and returns immediately. The
     /// server must take a snapshot when the Raft state exceeds `maxraftstate` bytes. `None` is the
     /// course's -1, and means that it never takes one.
-    fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>) -> Self;
+    fn start(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> Self;
     /// Returns the underlying Raft server, which the tests ask whether it is the leader.
     fn raft(&self) -> &Raft;
     /// Returns the server's RPC services: its own for clerks, and Raft's for the other servers.
@@ -36,7 +41,12 @@ pub trait Clerk: Send + 'static {
 }
 
 impl Server for KvServer {
-    fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>) -> Self {
+    fn start(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> Self {
         KvServer::start(peers, me, persister, maxraftstate)
     }
 

@@ -76,7 +76,10 @@ async fn snapshot_size_3b(sim: Sim) {
     }
     cfg.check_sizes();
     let size = cfg.snapshot_size();
-    sim.check(size <= SNAPSHOT_BYTES_MAX, format!("snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})"));
+    sim.check(
+        size <= SNAPSHOT_BYTES_MAX,
+        format!("snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})"),
+    );
     cfg.finish();
 }
 

@@ -27,7 +27,8 @@ async fn play_3b(sim: Sim) {
 }
 
 async fn play(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    let cfg = Config::make_for_one(&sim, sim.servers().unwrap_or(3), false, raft_state_bytes_max).begun();
+    let cfg =
+        Config::make_for_one(&sim, sim.servers().unwrap_or(3), false, raft_state_bytes_max).begun();
     sim.allow_faults(AllowedFaults::All);
     let unanswered = Unanswered::new(cfg.log());
     for (number, (_, calls)) in sim.calls().into_iter().enumerate() {

@@ -31,7 +31,10 @@ pub(super) const REFUSAL_TIME_MAX: Duration = Duration::from_secs(10);
 pub(super) async fn check_refused(rig: &Rig, mut process: Process, words: &[&str]) {
     let status = process.exit_within(REFUSAL_TIME_MAX).await;
     let output = process.output();
-    rig.check(status.is_some_and(|status| status.code() == Some(1)), &format!("--- {status:?}: {output}"));
+    rig.check(
+        status.is_some_and(|status| status.code() == Some(1)),
+        &format!("--- {status:?}: {output}"),
+    );
     for word in words {
         rig.check(output.contains(word), &format!("--- `{word}` is missing in: {output}"));
     }
@@ -69,8 +72,16 @@ async fn bad_arguments(sim: Sim) {
             &["wc"],
             &["no coordinator at mr-socket", "start `mrcoordinator FILE...`", "--retry SECONDS"],
         ),
-        ("mrworker", &["--retry=0.2", "wc"], &["looked for 0.2 s", "start `mrcoordinator FILE...`"]),
-        ("mrcoordinator", &["--journal=no/such/folder", file], &["cannot write the journal no/such/folder"]),
+        (
+            "mrworker",
+            &["--retry=0.2", "wc"],
+            &["looked for 0.2 s", "start `mrcoordinator FILE...`"],
+        ),
+        (
+            "mrcoordinator",
+            &["--journal=no/such/folder", file],
+            &["cannot write the journal no/such/folder"],
+        ),
         ("mrsequential", &["wc"], &["Usage"]),
         ("mrsequential", &["wcc", file], &["did you mean `wc`?"]),
         ("mrsequential", &["wc", "../missing.txt"], &["cannot read ../missing.txt"]),
@@ -99,9 +110,12 @@ async fn bad_places(sim: Sim) {
     .await;
     let elsewhere = rig.folder().join("elsewhere");
     fs::create_dir(&elsewhere).expect("a folder can be made");
-    let text =
-        fs::canonicalize(rig.folder().join(&rig.files[0])).expect("the text is there").display().to_string();
-    let second = rig.start_in(&elsewhere, "mrcoordinator", &words(&["--listen=../mr-socket", &text]));
+    let text = fs::canonicalize(rig.folder().join(&rig.files[0]))
+        .expect("the text is there")
+        .display()
+        .to_string();
+    let second =
+        rig.start_in(&elsewhere, "mrcoordinator", &words(&["--listen=../mr-socket", &text]));
     check_refused(&rig, second, &["../mr-socket is in use by another coordinator"]).await;
     live.kill().await;
     rig.check(rig.exists(socket), "--- a killed coordinator cannot have removed its socket");
@@ -117,8 +131,11 @@ async fn bad_places(sim: Sim) {
     );
     if Path::new("/proc/self").exists() {
         // Even root cannot write there.
-        let process =
-            rig.start_in(Path::new("/proc"), "mrcoordinator", &words(&["--listen=/tmp/never", &text]));
+        let process = rig.start_in(
+            Path::new("/proc"),
+            "mrcoordinator",
+            &words(&["--listen=/tmp/never", &text]),
+        );
         check_refused(&rig, process, &["cannot write files in this directory"]).await;
         let process = rig.start_in(Path::new("/proc"), "mrsequential", &words(&["wc", &text]));
         check_refused(&rig, process, &["cannot write mr-out-0"]).await;
@@ -137,15 +154,29 @@ async fn bad_checkpoints(sim: Sim) {
     coordinator.kill().await;
     let bytes = fs::read(&save).expect("it is there");
     let again = |options: &[&str]| rig.coordinator(&[&["--checkpoint=save"], options].concat());
-    check_refused(&rig, again(&["--reducers=3"]), &["another job", "it has 10 reducers, and this one 3"])
-        .await;
+    check_refused(
+        &rig,
+        again(&["--reducers=3"]),
+        &["another job", "it has 10 reducers, and this one 3"],
+    )
+    .await;
     check_refused(&rig, again(&["--split-bytes=1000"]), &["another job", "--split-bytes"]).await;
-    check_refused(&rig, again(&[rig.files[0].as_str()]), &["another job", "input file(s) are others"]).await;
+    check_refused(
+        &rig,
+        again(&[rig.files[0].as_str()]),
+        &["another job", "input file(s) are others"],
+    )
+    .await;
     for damaged in [&bytes[..bytes.len() - 1], b"", b"not a checkpoint"] {
         fs::write(&save, damaged).expect("it can be written");
         check_refused(&rig, again(&[]), &["save is damaged", "remove it to start again"]).await;
     }
-    check_refused(&rig, rig.coordinator(&["--checkpoint=no/such/folder"]), &["cannot write folder"]).await;
+    check_refused(
+        &rig,
+        rig.coordinator(&["--checkpoint=no/such/folder"]),
+        &["cannot write folder"],
+    )
+    .await;
     rig.check(save.exists(), "--- it was removed");
     fs::write(&save, &bytes).expect("it can be written");
     let (coordinator, worker) = (again(&[]), rig.early_worker("wc", &[]));
@@ -160,7 +191,8 @@ async fn changed_input(sim: Sim) {
     let rig = Rig::new(&sim, "changed input");
     let write = |text, millis: u64| {
         let name = rig.write_input("input", text);
-        let file = fs::File::options().write(true).open(rig.folder().join(&name)).expect("it is there");
+        let file =
+            fs::File::options().write(true).open(rig.folder().join(&name)).expect("it is there");
         let time = UNIX_EPOCH + Duration::from_millis(1_600_000_000_000 + millis);
         file.set_modified(time).expect("a file can be dated");
         [name]

@@ -34,7 +34,10 @@ async fn tiny_inputs(sim: Sim) {
     let seconds = JOB_TIME_MAX.as_secs();
     rig.check(status.is_some(), &format!("--- the job did not end within {seconds} s; {job}"));
     let output = rig.merged();
-    rig.check(output == ["word 1"], &format!("--- the output is {output:?} instead of [\"word 1\"]; {job}"));
+    rig.check(
+        output == ["word 1"],
+        &format!("--- the output is {output:?} instead of [\"word 1\"]; {job}"),
+    );
     rig.passed();
 }
 
@@ -67,7 +70,9 @@ async fn late_map_report(sim: Sim) {
         sim.skip("these programs do not have the application `stop`, which is in `given/apps`");
     }
     let correct = rig.sequential_of(APP, &files).await;
-    if let Err(problem) = run_with_slow_worker(&rig, &files, &correct, SlowWorker::ReportsLate).await {
+    if let Err(problem) =
+        run_with_slow_worker(&rig, &files, &correct, SlowWorker::ReportsLate).await
+    {
         let control = run_with_slow_worker(&rig, &files, &correct, SlowWorker::Dies).await;
         // A summary shows only the first line.
         let summary = match control {
@@ -94,14 +99,14 @@ async fn run_with_slow_worker(
     let mut coordinator = rig.impatient_coordinator(files);
     rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
     let slow = start_and_stop(rig, STOP_IN_MAP, "the first worker did not call `map`").await;
-    let problem =
-        "a worker was stopped in the only map task, and a second worker did not reach a reduce task";
+    let problem = "a worker was stopped in the only map task, and a second worker did not reach a reduce task";
     let second = start_and_stop(rig, STOP_IN_REDUCE, problem).await;
     if slow_worker == SlowWorker::ReportsLate {
         // A worker that has begun its next task has reported the previous one.
         request_stop(rig, STOP_IN_REDUCE);
         slow.signal(Signal::SIGCONT);
-        let next_task = rig.until("the late worker has a reduce task", || !rig.exists(STOP_IN_REDUCE));
+        let next_task =
+            rig.until("the late worker has a reduce task", || !rig.exists(STOP_IN_REDUCE));
         timeout(LATE_WORKER_TIME_MAX, next_task).await.ok();
     }
     slow.kill().await;
@@ -118,7 +123,9 @@ async fn run_with_slow_worker(
     let missing: Vec<&String> = correct.iter().filter(|line| !output.contains(line)).collect();
     match missing[..] {
         _ if output == correct => Ok(()),
-        [] => Err(format!("the coordinator ended ({status}), but the output has extra lines: {output:?}")),
+        [] => Err(format!(
+            "the coordinator ended ({status}), but the output has extra lines: {output:?}"
+        )),
         _ => Err(format!("the coordinator ended ({status}), but the output lacks {missing:?}")),
     }
 }
@@ -131,7 +138,8 @@ fn request_stop(rig: &Rig, request: &str) {
 async fn start_and_stop(rig: &Rig, request: &str, problem: &str) -> Process {
     request_stop(rig, request);
     let worker = rig.worker(APP);
-    let stopped = timeout(JOB_TIME_MAX, rig.until("a worker begins its task", || !rig.exists(request))).await;
+    let stopped =
+        timeout(JOB_TIME_MAX, rig.until("a worker begins its task", || !rig.exists(request))).await;
     rig.check(stopped.is_ok(), &format!("--- {problem} within {} s", JOB_TIME_MAX.as_secs()));
     worker
 }

@@ -106,7 +106,10 @@ async fn checkpoint_spares_work(sim: Sim) {
     let coordinator = rig.coordinator(&["--checkpoint=save", "--workers=2"]);
     rig.end_well([coordinator].into_iter().chain(workers)).await;
     let (calls, files) = (calls(), rig.files.len());
-    rig.check((files..=files + 2).contains(&calls), &format!("--- {calls} map calls for {files} files"));
+    rig.check(
+        (files..=files + 2).contains(&calls),
+        &format!("--- {calls} map calls for {files} files"),
+    );
     check_counted(&rig, calls, "as many as files of map calls are left");
     rig.check_clean();
     rig.passed();
@@ -146,8 +149,9 @@ fn look_at_results(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
         let Ok(now) = std::fs::read(rig.folder().join(&name)) else { continue };
         let before = seen.entry(name.clone()).or_insert_with(|| now.clone());
         let (had, has) = (before.len(), now.len());
-        let message =
-            format!("--- {name} was there with {had} bytes, and has other {has} bytes now: it was not whole");
+        let message = format!(
+            "--- {name} was there with {had} bytes, and has other {has} bytes now: it was not whole"
+        );
         rig.check(*before == now, &message);
     }
 }
@@ -186,7 +190,11 @@ impl Stopped {
     fn was_taken_over(&self, rig: &Rig) {
         let (waited, expected) = (self.waited, TASK_TIME_MAX..WOKEN_AFTER);
         rig.check(expected.contains(&waited), &format!("--- the result came after {waited:?}"));
-        check_counted(rig, self.files + 1, "one for each file, and one more for the worker that was stopped");
+        check_counted(
+            rig,
+            self.files + 1,
+            "one for each file, and one more for the worker that was stopped",
+        );
     }
 }
 
@@ -223,7 +231,10 @@ fn check_counted(rig: &Rig, calls: usize, why: &str) {
         [line] => format!("the output says {} map calls", line.trim_start_matches("a ")),
         lines => format!("the output has {} lines instead of one", lines.len()),
     };
-    rig.check(merged == [format!("a {calls}")], &format!("--- {found}; there should be {calls}: {why}"));
+    rig.check(
+        merged == [format!("a {calls}")],
+        &format!("--- {found}; there should be {calls}: {why}"),
+    );
 }
 
 /// Goal: a worker that dies between writing its files and renaming them leaves nothing behind.
@@ -236,7 +247,8 @@ async fn crash_before_rename(sim: Sim) {
     for renames in [1, 2, 10, 11, 20, 21, 25, 30] {
         let _step = rig.round(format!("death before rename {renames}"));
         let coordinator = rig.coordinator_of(files, &[]);
-        let mut victim = rig.early_worker("wc", &["--threads=1", &format!("--die-before-rename={renames}")]);
+        let mut victim =
+            rig.early_worker("wc", &["--threads=1", &format!("--die-before-rename={renames}")]);
         if victim.exit().await.success() {
             // The worker finished the whole job before its count of renames reached the limit.
             rig.end_well([coordinator]).await;
@@ -244,7 +256,10 @@ async fn crash_before_rename(sim: Sim) {
             rig.sim
                 .skip("this worker does not count its renames by `Fuse::burn`, and so cannot be ended there");
         }
-        rig.check(rig.merged().is_empty() || renames > 21, "--- there is a result before its rename");
+        rig.check(
+            rig.merged().is_empty() || renames > 21,
+            "--- there is a result before its rename",
+        );
         let worker = rig.early_worker("wc", &["--threads=1"]);
         rig.end_well([coordinator, worker]).await;
         rig.check_merged("wc", &correct);
@@ -265,7 +280,9 @@ async fn reported_twice(sim: Sim) {
     let first = connect(&rig).await;
     let order = first.ask(context::current()).await.expect("the coordinator answers");
     let Order::Run(order) = order else { sim.fail(format!("the first order is {order:?}")) };
-    let Task::Map(taken) = order.task else { sim.fail(format!("the first task is {:?}", order.task)) };
+    let Task::Map(taken) = order.task else {
+        sim.fail(format!("the first task is {:?}", order.task))
+    };
     drop(first);
     let client = connect(&rig).await;
     // Reports for another job must not affect this one.

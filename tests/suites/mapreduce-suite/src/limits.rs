@@ -28,8 +28,9 @@ pub(super) const CASES: &[Case] = cases! {
 async fn few_descriptors(sim: Sim) {
     let rig = Rig::new(&sim, "few descriptors");
     let text = |number| format!("every file says this, and {}\n", "more ".repeat(number));
-    let files: Vec<String> =
-        (0..200).map(|number| rig.write_input(&format!("file-{number:03}"), text(number))).collect();
+    let files: Vec<String> = (0..200)
+        .map(|number| rig.write_input(&format!("file-{number:03}"), text(number)))
+        .collect();
     let correct = rig.sequential_of("wc", &files).await;
     for (reducers, work) in [("--reducers=3", "--threads=2"), ("--reducers=100", "--threads=40")] {
         let _step = rig.round(format!("{reducers}, {work}"));
@@ -41,9 +42,14 @@ async fn few_descriptors(sim: Sim) {
         let ends = [coordinator.exit().await, worker.exit().await];
         if worker.output().contains("Too many open files") {
             rig.check(rig.merged().is_empty(), "--- a job that has failed left results");
-            rig.sim.skip("these tasks open all their files at once, and have said so; that is allowed");
+            rig.sim.skip(
+                "these tasks open all their files at once, and have said so; that is allowed",
+            );
         }
-        rig.check(ends.iter().all(ExitStatus::success), &format!("--- {ends:?}: {}", worker.output()));
+        rig.check(
+            ends.iter().all(ExitStatus::success),
+            &format!("--- {ends:?}: {}", worker.output()),
+        );
         rig.check_merged("wc", &correct);
         rig.check_clean();
     }
@@ -58,9 +64,11 @@ async fn full_disk(sim: Sim) {
     let rig = Rig::new(&sim, "full disk");
     let limit = "trap '' XFSZ; ulimit -f 4;";
     let long = "x".repeat(150);
-    let files: Vec<String> = (0..30).map(|number| rig.write_input(&format!("{long}{number}"), "")).collect();
+    let files: Vec<String> =
+        (0..30).map(|number| rig.write_input(&format!("{long}{number}"), "")).collect();
     let all = [words(&["nocrash"]), files.clone()].concat();
-    check_refused(&rig, rig.start_after(limit, "mrsequential", &all), &["cannot write mr-out-0"]).await;
+    check_refused(&rig, rig.start_after(limit, "mrsequential", &all), &["cannot write mr-out-0"])
+        .await;
     let text: String = (0..1000).map(|number| format!("{}x ", "ab".repeat(number % 40))).collect();
     let text = [rig.write_input("text", text)];
     for (app, inputs, expected) in
@@ -91,7 +99,8 @@ async fn names_of_bytes(sim: Sim) {
         }
     }
     let expected = ["../a\\xFE.txt 1", "../a\\xFF.txt 1"];
-    let mut reference = rig.start("mrsequential", &[&["early_exit".into()], files.as_slice()].concat());
+    let mut reference =
+        rig.start("mrsequential", &[&["early_exit".into()], files.as_slice()].concat());
     let status = reference.exit().await;
     rig.check(status.success(), &format!("--- mrsequential: {status}"));
     rig.check(rig.merged() == expected, &format!("--- mrsequential: {:?}", rig.merged()));
@@ -124,7 +133,12 @@ async fn strangers(sim: Sim) {
     fs::write(rig.folder().join("file"), "text").expect("it can be written");
     for place in ["file", ".."] {
         let _step = rig.round(place);
-        check_refused(&rig, rig.start("mrworker", &visitor(place)), &["it exists and is not a socket"]).await;
+        check_refused(
+            &rig,
+            rig.start("mrworker", &visitor(place)),
+            &["it exists and is not a socket"],
+        )
+        .await;
     }
     let cases: [(&str, &[u8], &str); 3] = [
         ("web", b"HTTP/1.1 400 Bad Request\r\n", "another program listens there: it says \"HTTP"),
@@ -145,7 +159,10 @@ async fn strangers(sim: Sim) {
     let (wire, _) = silent.accept().await.expect("a worker comes");
     let status = worker.exit_within(Duration::from_secs(20)).await;
     let output = worker.output();
-    rig.check(status.is_some_and(|status| status.code() == Some(1)), &format!("--- {status:?}: {output}"));
+    rig.check(
+        status.is_some_and(|status| status.code() == Some(1)),
+        &format!("--- {status:?}: {output}"),
+    );
     rig.check(output.contains("nobody has greeted within 10 s"), &format!("--- {output}"));
     drop(wire);
     let _step = rig.round("a peer that hangs up");
@@ -175,8 +192,10 @@ async fn signals(sim: Sim) {
         let mut coordinator = rig.coordinator(&[]);
         // Once the coordinator has accepted a worker, its signal handlers are installed.
         let worker = rig.early_worker("jobcount", &["--threads=1"]);
-        rig.until("a task is under way", || rig.names().iter().any(|name| name.starts_with("mr-worker")))
-            .await;
+        rig.until("a task is under way", || {
+            rig.names().iter().any(|name| name.starts_with("mr-worker"))
+        })
+        .await;
         coordinator.signal(signal);
         let status = coordinator.exit().await;
         let output = coordinator.output();
@@ -204,7 +223,10 @@ async fn signals(sim: Sim) {
     let _step = rig.round("nohup");
     let coordinator = rig.start_after("trap '' HUP;", "mrcoordinator", &rig.files);
     let worker = rig.early_worker("jobcount", &[]);
-    rig.until("a task is under way", || rig.names().iter().any(|name| name.starts_with("mr-worker"))).await;
+    rig.until("a task is under way", || {
+        rig.names().iter().any(|name| name.starts_with("mr-worker"))
+    })
+    .await;
     coordinator.signal(Signal::SIGHUP);
     rig.end_well([coordinator, worker]).await;
     rig.passed();
@@ -219,7 +241,8 @@ async fn workers_counted(sim: Sim) {
     {
         let _step = rig.round(expected);
         let mut coordinator = rig.coordinator(&[&format!("--workers={count}")]);
-        let workers: Vec<_> = (0..count).map(|_| rig.early_worker("early_exit", &[threads])).collect();
+        let workers: Vec<_> =
+            (0..count).map(|_| rig.early_worker("early_exit", &[threads])).collect();
         rig.check(coordinator.exit().await.success(), "--- the coordinator did not end well");
         let output = coordinator.output();
         let reduce = output.lines().find(|line| line.starts_with("reduce: "));

@@ -54,7 +54,10 @@ async fn map_parallelism(sim: Sim) {
     let workers = lines.iter().filter(|line| line.starts_with("times-")).count();
     rig.check(workers == 2, &format!("--- saw {workers} workers rather than 2"));
     let parallel = Regex::new("^parallel.* 2").expect("the course's expression");
-    rig.check(lines.iter().any(|line| parallel.is_match(line)), "--- map workers did not run in parallel");
+    rig.check(
+        lines.iter().any(|line| parallel.is_match(line)),
+        "--- map workers did not run in parallel",
+    );
     rig.end_well([coordinator, background]).await;
     rig.passed();
 }
@@ -89,7 +92,10 @@ async fn job_count(sim: Sim) {
     let counts: Vec<&str> = merged.iter().filter_map(|line| line.split(' ').nth(1)).collect();
     let count = counts.join(" ");
     let right = matches!(counts[..], [count] if count.parse() == Ok(rig.files.len()));
-    rig.check(right, &format!("--- map jobs ran incorrect number of times ({count} != {})", rig.files.len()));
+    rig.check(
+        right,
+        &format!("--- map jobs ran incorrect number of times ({count} != {})", rig.files.len()),
+    );
     rig.end_well([coordinator, background]).await;
     rig.passed();
 }

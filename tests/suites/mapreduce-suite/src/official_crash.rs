@@ -30,7 +30,10 @@ async fn crash(sim: Sim) {
     let ended = async {
         let status = coordinator.exit().await;
         done.store(true, Ordering::Relaxed);
-        rig.check(status.success(), &format!("--- the coordinator: {status}: {}", coordinator.output()));
+        rig.check(
+            status.success(),
+            &format!("--- the coordinator: {status}: {}", coordinator.output()),
+        );
     };
     join4(ended, replace(&rig, &done), replace(&rig, &done), replace(&rig, &done)).await;
     first.exit().await;

@@ -48,9 +48,11 @@ async fn tcp(sim: Sim) {
     let rig = Rig::new(&sim, "tcp");
     let correct = rig.sequential("wc").await;
     let coordinator = rig.coordinator(&["--listen=tcp://127.0.0.1:0", "--workers=2"]);
-    rig.until("the coordinator says where it listens", || coordinator.output().contains('\n')).await;
+    rig.until("the coordinator says where it listens", || coordinator.output().contains('\n'))
+        .await;
     let output = coordinator.output();
-    let address = output.lines().find_map(|line| line.strip_prefix("listening on ")).unwrap_or("nowhere");
+    let address =
+        output.lines().find_map(|line| line.strip_prefix("listening on ")).unwrap_or("nowhere");
     let workers = [(); 2].map(|()| rig.start("mrworker", &["--coordinator", address, "wc"]));
     rig.end_well([coordinator].into_iter().chain(workers)).await;
     rig.check_merged("wc", &correct);
@@ -65,10 +67,14 @@ async fn summary(sim: Sim) {
     let mut coordinator = rig.coordinator(&["--json"]);
     let worker = rig.early_worker("wc", &[]);
     let status = coordinator.exit_within(Duration::from_secs(60)).await;
-    rig.check(status.is_some_and(|status| status.success()), "--- the coordinator did not end well");
+    rig.check(
+        status.is_some_and(|status| status.success()),
+        "--- the coordinator did not end well",
+    );
     let output = coordinator.output();
     // Progress is written to another pipe, so the order of the two outputs is unpredictable.
-    let object = output.lines().find_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    let object =
+        output.lines().find_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     let number = |name: &str| object.as_ref().and_then(|object| object.get(name)?.as_u64());
     let maps = rig.files.len() as u64;
     rig.check(
@@ -93,7 +99,9 @@ async fn large_file(sim: Sim) {
     let rig = Rig::new(&sim, "large file");
     let file = [rig.write_input("large", vec![b' '; 17_000_000])];
     let advice = "note: ../large (17 MB) is one map task, so a single thread works on it; --split-bytes=1416667 would make it 12, if";
-    for (options, maps, notes) in [(&["--json"][..], 1, 1), (&["--json", "--split-bytes=1416667"], 12, 0)] {
+    for (options, maps, notes) in
+        [(&["--json"][..], 1, 1), (&["--json", "--split-bytes=1416667"], 12, 0)]
+    {
         let mut coordinator = rig.coordinator_of(&file, options);
         let worker = rig.early_worker("wc", &[]);
         let status = coordinator.exit().await;
@@ -104,7 +112,10 @@ async fn large_file(sim: Sim) {
             count(advice) == notes && count("note: ") == notes,
             &format!("--- the advice in: {output}"),
         );
-        rig.check(count(&format!("\"maps\":{maps},")) == 1, &format!("--- not {maps} map tasks: {output}"));
+        rig.check(
+            count(&format!("\"maps\":{maps},")) == 1,
+            &format!("--- not {maps} map tasks: {output}"),
+        );
         rig.check(
             count(&format!("map: {maps} tasks done (17.0 MB at ")) == 1,
             &format!("--- the speed in: {output}"),
@@ -138,7 +149,10 @@ async fn ends_when_all_know(sim: Sim) {
     }
     let _step = rig.round("a worker that does not come");
     let stay = stay(&rig, "--workers=3").await;
-    rig.check(stay >= GRACE_MAX, &format!("--- it stayed for {stay:.3} seconds only, and one had not come"));
+    rig.check(
+        stay >= GRACE_MAX,
+        &format!("--- it stayed for {stay:.3} seconds only, and one had not come"),
+    );
     rig.passed();
 }
 
@@ -150,7 +164,10 @@ async fn stay(rig: &Rig, expected: &str) -> f64 {
     let workers = ["--threads=1", "--threads=20"].map(|threads| rig.early_worker("wc", &[threads]));
     let status = coordinator.exit().await;
     let end = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-    rig.check(status.success(), &format!("--- the coordinator: {status}: {}", coordinator.output()));
+    rig.check(
+        status.success(),
+        &format!("--- the coordinator: {status}: {}", coordinator.output()),
+    );
     rig.end_well(workers).await;
     let entries = journal::read(&file);
     fs::remove_file(&file).expect("it has just been read");

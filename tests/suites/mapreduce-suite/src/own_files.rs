@@ -46,7 +46,8 @@ fn files(rig: &Rig) -> Files {
 
 fn write_own(rig: &Rig) -> Files {
     for name in NAMES {
-        fs::write(rig.folder().join(name), format!("what I wrote into {name}")).expect("it can be written");
+        fs::write(rig.folder().join(name), format!("what I wrote into {name}"))
+            .expect("it can be written");
     }
     files(rig)
 }
@@ -59,8 +60,11 @@ fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
         let is_same = now.remove(name).is_some_and(|found| found == *contents);
         rig.check(is_same, &format!("--- {name} was there before the job, and is not as it was"));
     }
-    let left: Vec<String> =
-        rig.names().into_iter().filter(|name| !own.contains_key(name) && !is_result(name)).collect();
+    let left: Vec<String> = rig
+        .names()
+        .into_iter()
+        .filter(|name| !own.contains_key(name) && !is_result(name))
+        .collect();
     rig.check(left.is_empty(), &format!("--- left behind: {left:?}"));
     let text = now.into_values().map(|text| String::from_utf8(text).expect("results are text"));
     let mut lines: Vec<String> =
@@ -75,7 +79,8 @@ fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
 async fn chained_jobs(sim: Sim) {
     let rig = Rig::new(&sim, "chained jobs");
     let text = rig.write_input("text", "one two two\nthree three three\n");
-    rig.end_well([rig.coordinator_of(&[text], &["--reducers=3"]), rig.early_worker("wc", &[])]).await;
+    rig.end_well([rig.coordinator_of(&[text], &["--reducers=3"]), rig.early_worker("wc", &[])])
+        .await;
     symlink("mr-out-1", rig.folder().join("link")).expect("a link can be made");
     let before = files(&rig);
     let absolute = rig.folder().join("mr-out-0").display().to_string();
@@ -86,7 +91,10 @@ async fn chained_jobs(sim: Sim) {
             let mut job = rig.start(program, &words(&arguments));
             let status = job.exit_within(REFUSAL_TIME_MAX).await;
             let is_explained = job.output().contains("run this one in another directory");
-            rig.check(status.is_some_and(|status| status.code() == Some(1)) && is_explained, &job.output());
+            rig.check(
+                status.is_some_and(|status| status.code() == Some(1)) && is_explained,
+                &job.output(),
+            );
             rig.check(files(&rig) == before, "--- a refused job has touched files");
         }
     }
@@ -97,10 +105,15 @@ async fn chained_jobs(sim: Sim) {
     let worker = rig.start_in(&next, "mrworker", &words(&["--retry=20", "wc"]));
     rig.end_well([coordinator, worker]).await;
     let count = fs::read_dir(&next).expect("it is there").count();
-    rig.check(count == 10 && files(&rig) == before, &format!("--- {count} files in the second directory"));
-    let read = |reduce| fs::read_to_string(next.join(format!("mr-out-{reduce}"))).unwrap_or_default();
-    let mut lines: Vec<String> =
-        (0..10).flat_map(|reduce| read(reduce).lines().map(str::to_owned).collect::<Vec<_>>()).collect();
+    rig.check(
+        count == 10 && files(&rig) == before,
+        &format!("--- {count} files in the second directory"),
+    );
+    let read =
+        |reduce| fs::read_to_string(next.join(format!("mr-out-{reduce}"))).unwrap_or_default();
+    let mut lines: Vec<String> = (0..10)
+        .flat_map(|reduce| read(reduce).lines().map(str::to_owned).collect::<Vec<_>>())
+        .collect();
     lines.sort_unstable();
     rig.check(lines == ["one 1", "three 1", "two 1"], &format!("--- {lines:?}"));
     rig.passed();
@@ -118,15 +131,26 @@ async fn earlier_results(sim: Sim) {
     fs::write(rig.folder().join("mr-out-12"), "mine").expect("it can be written");
     fs::write(rig.folder().join("mr-out-1"), "j 1, I think").expect("it can be written");
     let before = files(&rig);
-    for option in ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"] {
+    for option in
+        ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"]
+    {
         let mut refused = rig.coordinator_of(std::slice::from_ref(&second), &[option]);
-        rig.check(refused.exit().await.code() == Some(1), &format!("--- {option}: {}", refused.output()));
-        rig.check(files(&rig) == before, &format!("--- a job refused for {option} has touched files"));
+        rig.check(
+            refused.exit().await.code() == Some(1),
+            &format!("--- {option}: {}", refused.output()),
+        );
+        rig.check(
+            files(&rig) == before,
+            &format!("--- a job refused for {option} has touched files"),
+        );
     }
     let mut refused = rig.coordinator_of(&["mr-0-9".into()], &[]);
     let code = refused.exit().await.code();
     let is_explained = refused.output().contains("is a file of an earlier job");
-    rig.check(code == Some(1) && is_explained && files(&rig) == before, "--- an input that would be removed");
+    rig.check(
+        code == Some(1) && is_explained && files(&rig) == before,
+        "--- an input that would be removed",
+    );
     let job = rig.coordinator_of(&[second], &["--reducers=3"]);
     rig.end_well([job, rig.early_worker("wc", &[])]).await;
     let expected = [("old-mr-out-1", "j 1, I think"), ("old-mr-out-12", "mine")];
@@ -194,7 +218,9 @@ const JOB_MILLIS: u64 = 120;
 async fn killed_among_files(sim: Sim) {
     let rig = Rig::new(&sim, "killed among files");
     let inputs: Vec<String> = (0..4)
-        .map(|number| rig.write_input(&format!("input-{number}"), "a few words\nfor a job\n".repeat(number)))
+        .map(|number| {
+            rig.write_input(&format!("input-{number}"), "a few words\nfor a job\n".repeat(number))
+        })
         .collect();
     let correct = rig.sequential_of("wc", &inputs).await;
     let own = write_own(&rig);
@@ -286,13 +312,15 @@ async fn older_checkpoint(sim: Sim) {
     let long_ago = std::time::UNIX_EPOCH + Duration::from_secs(1_600_000_000);
     let inputs = [("a", "one two two\n"), ("b", "two three\n")].map(|(name, text)| {
         let name = rig.write_input(name, text);
-        let file = fs::File::options().write(true).open(rig.folder().join(&name)).expect("it is there");
+        let file =
+            fs::File::options().write(true).open(rig.folder().join(&name)).expect("it is there");
         file.set_modified(long_ago).expect("a file can be dated");
         name
     });
     fs::write(rig.folder().join("save"), OLDER_CHECKPOINT).expect("it can be written");
     fs::write(rig.folder().join("mr-0-0"), OLDER_INTERMEDIATE).expect("it can be written");
-    let mut coordinator = rig.coordinator_of(&inputs, &["--reducers=1", "--checkpoint=save", "--json"]);
+    let mut coordinator =
+        rig.coordinator_of(&inputs, &["--reducers=1", "--checkpoint=save", "--json"]);
     let worker = rig.early_worker("wc", &[]);
     let status = coordinator.exit().await;
     let output = coordinator.output();
@@ -300,7 +328,10 @@ async fn older_checkpoint(sim: Sim) {
         rig.end_well([worker]).await;
         rig.sim.skip("this scheduler does not count its attempts, which is optional");
     }
-    rig.check(status.success() && output.contains("\"attempts\":2"), &format!("--- {status}: {output}"));
+    rig.check(
+        status.success() && output.contains("\"attempts\":2"),
+        &format!("--- {status}: {output}"),
+    );
     rig.end_well([worker]).await;
     rig.check(rig.merged() == ["one 1", "three 1", "two 3"], &format!("--- {:?}", rig.merged()));
     rig.check_clean();

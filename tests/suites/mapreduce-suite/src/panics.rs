@@ -66,8 +66,12 @@ mod tests {
         };
         let text = "x\n\nthread 'main' (12) panicked at mapreduce/src/a.rs:7:9:\nnot yet\nat all\n";
         assert_eq!(in_log(text), panic("not yet\nat all"));
-        let advice = "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace\nmore\n";
+        let advice =
+            "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace\nmore\n";
         assert_eq!(in_log(&format!("{text}{advice}")), panic("not yet\nat all"));
-        assert_eq!(in_log(&format!("{text}stack backtrace:\n   0: main\n")), panic("not yet\nat all"));
+        assert_eq!(
+            in_log(&format!("{text}stack backtrace:\n   0: main\n")),
+            panic("not yet\nat all")
+        );
     }
 }

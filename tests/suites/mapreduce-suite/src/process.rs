@@ -53,7 +53,8 @@ impl Process {
         // simply ignore them.
         set(&mut command, "MR_JOURNAL", journal.as_deref().map(Path::as_os_str));
         for name in ["MR_WORKERS", "MR_THREADS", "MR_TIMEOUT"] {
-            let number = numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
+            let number =
+                numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
             set(&mut command, name, number.as_deref().map(OsStr::new));
         }
         let mut child = command
@@ -66,8 +67,11 @@ impl Process {
             .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()
-            .unwrap_or_else(|error| panic!("cannot start {}: {error}; try `make test-1`", program.display()));
-        let pid = child.id().and_then(|id| i32::try_from(id).ok()).expect("it has just been started");
+            .unwrap_or_else(|error| {
+                panic!("cannot start {}: {error}; try `make test-1`", program.display())
+            });
+        let pid =
+            child.id().and_then(|id| i32::try_from(id).ok()).expect("it has just been started");
         let stderr = child.stderr.take().expect("it has just been piped");
         let name = program.file_name().unwrap_or_default().to_string_lossy();
         let place = started.add(&name, pid, log.clone(), journal);

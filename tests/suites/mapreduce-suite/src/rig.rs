@@ -88,17 +88,29 @@ impl Rig {
     }
 
     /// Starts a program of the lab in another directory.
-    pub fn start_in(&self, folder: &Path, program: &str, arguments: &[impl AsRef<OsStr>]) -> Process {
+    pub fn start_in(
+        &self,
+        folder: &Path,
+        program: &str,
+        arguments: &[impl AsRef<OsStr>],
+    ) -> Process {
         // Give the coordinator a journal, unless the test names its own.
-        let is_named =
-            |argument: &&_| AsRef::<OsStr>::as_ref(*argument).to_string_lossy().starts_with("--journal");
-        let has_journal = program == COORDINATOR && !arguments.iter().any(|argument| is_named(&argument));
+        let is_named = |argument: &&_| {
+            AsRef::<OsStr>::as_ref(*argument).to_string_lossy().starts_with("--journal")
+        };
+        let has_journal =
+            program == COORDINATOR && !arguments.iter().any(|argument| is_named(&argument));
         self.start_as(&programs().join(program), folder, has_journal, None, arguments)
     }
 
     /// Starts a program of the lab after a shell command that sets up limits or signals, such as
     /// `ulimit -n 64`.
-    pub fn start_after(&self, order: &str, program: &str, arguments: &[impl AsRef<OsStr>]) -> Process {
+    pub fn start_after(
+        &self,
+        order: &str,
+        program: &str,
+        arguments: &[impl AsRef<OsStr>],
+    ) -> Process {
         let script = format!("{order} exec \"$0\" \"$@\"");
         let program = programs().join(program);
         let mut all = vec!["-c".into(), script.into(), program.into_os_string()];
@@ -118,8 +130,17 @@ impl Rig {
         let name = program.file_name().unwrap_or_default().to_string_lossy();
         let log = self.root.path().join("logs").join(format!("{number:03}-{name}"));
         let journal = has_journal.then(|| log.with_extension("journal"));
-        let arguments: Vec<OsString> = arguments.iter().map(|argument| argument.as_ref().into()).collect();
-        Process::start(&self.sim, program, &arguments, folder, (log, journal), numbered, &self.started)
+        let arguments: Vec<OsString> =
+            arguments.iter().map(|argument| argument.as_ref().into()).collect();
+        Process::start(
+            &self.sim,
+            program,
+            &arguments,
+            folder,
+            (log, journal),
+            numbered,
+            &self.started,
+        )
     }
 
     /// Starts a new round of a test. Earlier rounds are left out of the report if this one fails.
@@ -144,7 +165,13 @@ impl Rig {
     /// Starts a coordinator that may reassign a task after one second. A coordinator that ignores
     /// the variable `MR_TIMEOUT` waits the usual ten seconds.
     pub(super) fn impatient_coordinator(&self, files: &[String]) -> Process {
-        self.start_as(&programs().join(COORDINATOR), &self.folder(), true, Some(("MR_TIMEOUT", 1)), files)
+        self.start_as(
+            &programs().join(COORDINATOR),
+            &self.folder(),
+            true,
+            Some(("MR_TIMEOUT", 1)),
+            files,
+        )
     }
 
     /// Empties the working directory.
@@ -156,7 +183,13 @@ impl Rig {
     /// Starts a worker that runs one task at a time, like the course's. It gets only the course's
     /// argument; the reference worker reads its thread count from the environment.
     pub fn worker(&self, app: &str) -> Process {
-        self.start_as(&programs().join(WORKER), &self.folder(), false, Some(("MR_THREADS", 1)), &[app])
+        self.start_as(
+            &programs().join(WORKER),
+            &self.folder(),
+            false,
+            Some(("MR_THREADS", 1)),
+            &[app],
+        )
     }
 
     /// Starts a worker that waits for the coordinator if it is not running yet.
@@ -170,8 +203,13 @@ impl Rig {
     /// over.
     pub async fn coordinator_ahead(&self, workers: usize) -> Process {
         let program = programs().join(COORDINATOR);
-        let coordinator =
-            self.start_as(&program, &self.folder(), true, Some(("MR_WORKERS", workers)), &self.files);
+        let coordinator = self.start_as(
+            &program,
+            &self.folder(),
+            true,
+            Some(("MR_WORKERS", workers)),
+            &self.files,
+        );
         tokio::time::sleep(HEAD_START).await;
         coordinator
     }
@@ -188,7 +226,8 @@ impl Rig {
         self.remove_outputs();
         let mut process = self.start(SEQUENTIAL, &[&[app.to_owned()], files].concat());
         let status = process.exit().await;
-        self.sim.check(status.success(), format!("mrsequential {app}: {status}\n{}", process.output()));
+        self.sim
+            .check(status.success(), format!("mrsequential {app}: {status}\n{}", process.output()));
         let correct = self.merged();
         self.remove_outputs();
         correct
@@ -213,8 +252,8 @@ impl Rig {
     /// Returns all nonempty lines of `mr-out*` in byte order.
     pub fn merged(&self) -> Vec<String> {
         let outputs = self.names().into_iter().filter(|name| name.starts_with("mr-out"));
-        let texts =
-            outputs.map(|name| fs::read_to_string(self.folder().join(name)).expect("outputs can be read"));
+        let texts = outputs
+            .map(|name| fs::read_to_string(self.folder().join(name)).expect("outputs can be read"));
         let mut lines: Vec<String> =
             texts.flat_map(|text| text.lines().map(str::to_owned).collect::<Vec<_>>()).collect();
         lines.retain(|line| !line.is_empty());
@@ -265,7 +304,10 @@ impl Rig {
     pub fn check_merged(&self, app: &str, correct: &[String]) {
         let merged = self.merged();
         let message = format!("--- {app} output is not the same as mr-correct-{app}.txt");
-        self.check(merged == correct, &format!("{message}\n{}", first_difference(&merged, correct)));
+        self.check(
+            merged == correct,
+            &format!("{message}\n{}", first_difference(&merged, correct)),
+        );
     }
 
     /// Checks that nothing is left but the results and the applications' own files.
@@ -361,10 +403,13 @@ fn programs() -> PathBuf {
 /// available, else from the generator. Returns their paths relative to a subdirectory of `root`,
 /// and whether their results are known.
 fn books(root: &Path) -> (Vec<String>, bool) {
-    let workspace =
-        Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("this crate is in the workspace");
-    let chosen =
-        env::var_os("CORPUS").filter(|folder| !folder.is_empty()).map(|folder| workspace.join(folder));
+    let workspace = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .ancestors()
+        .nth(3)
+        .expect("this crate is in the workspace");
+    let chosen = env::var_os("CORPUS")
+        .filter(|folder| !folder.is_empty())
+        .map(|folder| workspace.join(folder));
     let official = workspace.join(BOOKS);
     match chosen.or_else(|| official.exists().then_some(official)) {
         Some(folder) => link_books(&folder, root),
@@ -383,8 +428,8 @@ fn books(root: &Path) -> (Vec<String>, bool) {
 }
 
 fn link_books(folder: &Path, root: &Path) {
-    let entries =
-        fs::read_dir(folder).unwrap_or_else(|error| panic!("cannot list {}: {error}", folder.display()));
+    let entries = fs::read_dir(folder)
+        .unwrap_or_else(|error| panic!("cannot list {}: {error}", folder.display()));
     let mut count = 0;
     for path in entries.map(|entry| entry.expect("it can be listed").path()) {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();

@@ -33,9 +33,15 @@ async fn known_answers(sim: Sim) {
             counts.len() == 22_107 && counts.starts_with(&first.map(str::to_owned)),
             "--- the words are others",
         );
-        rig.check(counts.last().is_some_and(|line| line == "zithers 1"), "--- the last word is another");
+        rig.check(
+            counts.last().is_some_and(|line| line == "zithers 1"),
+            "--- the last word is another",
+        );
         for line in ["the 29748", "and 23612", "to 16079"] {
-            rig.check(counts.iter().any(|count| count == line), &format!("--- `{line}` is missing"));
+            rig.check(
+                counts.iter().any(|count| count == line),
+                &format!("--- `{line}` is missing"),
+            );
         }
         let numbers = counts.iter().filter_map(|line| line.split(' ').nth(1)?.parse::<u64>().ok());
         rig.check(numbers.sum::<u64>() == 623_948, "--- the sum of all counts is another");
@@ -133,7 +139,8 @@ async fn empty_files(sim: Sim) {
 /// application uses file names as keys, and another uses lines of text.
 async fn strange_keys(sim: Sim) {
     let rig = Rig::new(&sim, "strange keys");
-    let names = ["a b", " leading", "line\nbreak", "naïve 日本語", "quo\"te'", "-dash", "tab\there"];
+    let names =
+        ["a b", " leading", "line\nbreak", "naïve 日本語", "quo\"te'", "-dash", "tab\there"];
     let text = "two  spaces\nÆther and Øre\nתבה\n\ttab\ntwo  spaces\n";
     let files: Vec<String> = names.iter().map(|name| rig.write_input(name, text)).collect();
     for app in ["early_exit", "grep:[^x]", "wc", "indexer"] {
@@ -160,10 +167,16 @@ async fn workers_leave_in_time(sim: Sim) {
     for worker in &mut workers {
         let left = (end + LEAVE_TIME_MAX).saturating_sub(sim.now());
         let status = worker.exit_within(left).await;
-        rig.check(status.is_some_and(|status| status.success()), &format!("--- a worker: {status:?}"));
+        rig.check(
+            status.is_some_and(|status| status.success()),
+            &format!("--- a worker: {status:?}"),
+        );
     }
     let status = coordinator.exit_within(LEAVE_TIME_MAX).await;
-    rig.check(status.is_some_and(|status| status.success()), &format!("--- the coordinator: {status:?}"));
+    rig.check(
+        status.is_some_and(|status| status.success()),
+        &format!("--- the coordinator: {status:?}"),
+    );
     // A worker that comes too late learns that at once.
     let mut late = rig.worker("wc");
     let status = late.exit_within(LEAVE_TIME_MAX).await;

@@ -83,7 +83,13 @@ impl Started {
     }
 
     /// Adds a process to the list.
-    pub(super) fn add(&self, program: &str, pid: i32, log: PathBuf, journal: Option<PathBuf>) -> Place {
+    pub(super) fn add(
+        &self,
+        program: &str,
+        pid: i32,
+        log: PathBuf,
+        journal: Option<PathBuf>,
+    ) -> Place {
         let mut list = self.0.lock();
         list.push(One {
             program: program.to_owned(),
@@ -130,7 +136,8 @@ impl Started {
     /// Describes the job's progress, and the last message of each process that is still running or
     /// has failed.
     pub(super) fn report(&self, sim: &Sim) -> Vec<String> {
-        let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+        let since_1970 =
+            SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         let now = sim.now().as_secs_f64();
         let began = since_1970 - now;
         let mut lines = Vec::new();
@@ -148,13 +155,15 @@ impl Started {
     /// ending.
     pub(super) fn progress(&self) -> String {
         let journals = self.journals();
-        let works: Vec<Work<'_>> = journals.iter().filter_map(|entries| Work::new(entries)).collect();
+        let works: Vec<Work<'_>> =
+            journals.iter().filter_map(|entries| Work::new(entries)).collect();
         if let Some(work) = works.iter().find(|work| !work.is_done()) {
             return work.counts();
         }
         let list = self.0.lock();
         let left = |program: &str| {
-            let is_left = |one: &&One| one.program == program && one.end == End::Unknown && !one.is_silent;
+            let is_left =
+                |one: &&One| one.program == program && one.end == End::Unknown && !one.is_silent;
             list.iter().filter(is_left).count()
         };
         // A coordinator of another design writes no journal, but it exits when all tasks are done.

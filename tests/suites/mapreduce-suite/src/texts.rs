@@ -19,14 +19,26 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Checks a job's output with the sequential program, and with a coordinator and a worker on whole
 /// files and on pieces.
-async fn check_all_ways(rig: &Rig, app: &str, files: &[String], splits: &[&str], expected: &[&str]) {
+async fn check_all_ways(
+    rig: &Rig,
+    app: &str,
+    files: &[String],
+    splits: &[&str],
+    expected: &[&str],
+) {
     let found = rig.sequential_of(app, files).await;
-    rig.check(found == expected, &format!("--- mrsequential {app}: {found:?} instead of {expected:?}"));
+    rig.check(
+        found == expected,
+        &format!("--- mrsequential {app}: {found:?} instead of {expected:?}"),
+    );
     for split in [&[][..]].into_iter().chain(splits.chunks(1)) {
         let _step = rig.round(format!("{app} {split:?}"));
         rig.end_well([rig.coordinator_of(files, split), rig.early_worker(app, &[])]).await;
         let found = rig.merged();
-        rig.check(found == expected, &format!("--- {app} {split:?}: {found:?} instead of {expected:?}"));
+        rig.check(
+            found == expected,
+            &format!("--- {app} {split:?}: {found:?} instead of {expected:?}"),
+        );
     }
     rig.remove_outputs();
 }
@@ -42,8 +54,14 @@ async fn lines(sim: Sim) {
     let gaps = [rig.write_input("gaps", "one\n\ntwo\n\n")];
     check_all_ways(&rig, "grep:^$", &gaps, SPLITS, &["../gaps:  (2x)"]).await;
     let windows = [rig.write_input("windows", "key a\r\n\r\nb\r\na")];
-    check_all_ways(&rig, "grep:a$", &windows, SPLITS, &["../windows: a (1x)", "../windows: key a (1x)"])
-        .await;
+    check_all_ways(
+        &rig,
+        "grep:a$",
+        &windows,
+        SPLITS,
+        &["../windows: a (1x)", "../windows: key a (1x)"],
+    )
+    .await;
     check_all_ways(&rig, "grep:^$", &windows, SPLITS, &["../windows:  (1x)"]).await;
     rig.passed();
 }
@@ -57,15 +75,26 @@ async fn encodings(sim: Sim) {
     let wide = |bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
         "\u{FEFF}".encode_utf16().chain(text.encode_utf16()).flat_map(bytes).collect()
     };
-    let ways =
-        [text.into(), format!("\u{FEFF}{text}").into_bytes(), wide(u16::to_le_bytes), wide(u16::to_be_bytes)];
+    let ways = [
+        text.into(),
+        format!("\u{FEFF}{text}").into_bytes(),
+        wide(u16::to_le_bytes),
+        wide(u16::to_be_bytes),
+    ];
     for (number, bytes) in ways.iter().enumerate() {
         let _step = rig.round(format!("way {number}"));
         let file = [rig.write_input("t", bytes)];
         check_all_ways(&rig, "wc", &file, SPLITS, &["hé 2", "Ёлка 1", "日本 1"]).await;
-        check_all_ways(&rig, "indexer", &file, &[], &["hé 1 ../t", "Ёлка 1 ../t", "日本 1 ../t"]).await;
-        check_all_ways(&rig, "grep:^Ё|本$", &file, SPLITS, &["../t: hé 日本 (1x)", "../t: Ёлка hé (1x)"])
+        check_all_ways(&rig, "indexer", &file, &[], &["hé 1 ../t", "Ёлка 1 ../t", "日本 1 ../t"])
             .await;
+        check_all_ways(
+            &rig,
+            "grep:^Ё|本$",
+            &file,
+            SPLITS,
+            &["../t: hé 日本 (1x)", "../t: Ёлка hé (1x)"],
+        )
+        .await;
     }
     rig.passed();
 }
@@ -85,8 +114,12 @@ async fn not_text(sim: Sim) {
             &sequential.output(),
         );
         rig.remove_outputs();
-        let (coordinator, mut worker) = (rig.coordinator_of(&file, &[]), rig.early_worker(app, &[]));
-        rig.check(worker.exit().await.success() && worker.output().contains(note), &worker.output());
+        let (coordinator, mut worker) =
+            (rig.coordinator_of(&file, &[]), rig.early_worker(app, &[]));
+        rig.check(
+            worker.exit().await.success() && worker.output().contains(note),
+            &worker.output(),
+        );
         rig.end_well([coordinator]).await;
     }
     rig.passed();
@@ -100,20 +133,28 @@ const REFUSAL_TIME_MAX: Duration = Duration::from_secs(5);
 async fn too_large(sim: Sim) {
     let rig = Rig::new(&sim, "too large");
     let large = rig.write_input("large", "");
-    let file = fs::File::options().write(true).open(rig.folder().join(&large)).expect("it is there");
+    let file =
+        fs::File::options().write(true).open(rig.folder().join(&large)).expect("it is there");
     file.set_len(5_000_000_000).expect("a file can have holes");
     let small = rig.files[0].as_str();
     let cases: [(&str, &[&str], &str); 4] = [
         ("mrcoordinator", &[&large], "a map task can take 4000 MB"),
         ("mrsequential", &["wc", &large], "a map task can take 4000 MB"),
         ("mrcoordinator", &["--split-bytes=1", &large], "more than 1000000 intermediate files"),
-        ("mrcoordinator", &["--reducers=4294967295", small], "more than 1000000 intermediate files"),
+        (
+            "mrcoordinator",
+            &["--reducers=4294967295", small],
+            "more than 1000000 intermediate files",
+        ),
     ];
     for (program, arguments, expected) in cases {
         let _step = rig.round(format!("{program} {}", arguments.join(" ")));
         let start = Instant::now();
         check_refused(&rig, rig.start(program, arguments), &[expected]).await;
-        rig.check(start.elapsed() < REFUSAL_TIME_MAX, &format!("--- refused after {:?}", start.elapsed()));
+        rig.check(
+            start.elapsed() < REFUSAL_TIME_MAX,
+            &format!("--- refused after {:?}", start.elapsed()),
+        );
     }
     rig.check_clean();
     rig.passed();

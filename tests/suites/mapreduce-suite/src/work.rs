@@ -101,7 +101,8 @@ impl<'a> Work<'a> {
         Some(match end.clone().next() {
             None => format!("{text}, which still has it"),
             Some(Entry { at, event, .. }) => {
-                let what = if *event == Event::Left { "died" } else { "gave it back with an error" };
+                let what =
+                    if *event == Event::Left { "died" } else { "gave it back with an error" };
                 format!(
                     "{text}, which {what} at {:.1} s; nobody was given it again, for {:.1} s now",
                     seconds(*at),
@@ -139,10 +140,15 @@ mod tests {
     fn a_reduce_before_its_maps_is_named() {
         let (map, reduce) = (Task::Map(0), Task::Reduce(0));
         let early = entries(&[(101.0, 7, Event::Reported(map)), (102.0, 7, Event::Given(reduce))]);
-        let rule = Work::new(&early).and_then(|work| work.broken_rule()).expect("a rule was broken");
-        assert!(rule.starts_with("reduce task 0 was given out before map task 1 was done"), "{rule}");
+        let rule =
+            Work::new(&early).and_then(|work| work.broken_rule()).expect("a rule was broken");
+        assert!(
+            rule.starts_with("reduce task 0 was given out before map task 1 was done"),
+            "{rule}"
+        );
         let last = (101.5, 7, Event::Reported(Task::Map(1)));
-        let right = entries(&[(101.0, 7, Event::Reported(map)), last, (102.0, 7, Event::Given(reduce))]);
+        let right =
+            entries(&[(101.0, 7, Event::Reported(map)), last, (102.0, 7, Event::Given(reduce))]);
         assert_eq!(Work::new(&right).and_then(|work| work.broken_rule()), None);
     }
 

@@ -16,7 +16,10 @@ async fn mine_1(sim: Sim) {
     let workers = [(); 3].map(|()| rig.early_worker("wc", &[]));
     rig.end_well([coordinator].into_iter().chain(workers)).await;
     let counts = rig.merged();
-    rig.check(counts == ["be 2", "not 1", "or 1", "to 2"], &format!("--- the counts are {counts:?}"));
+    rig.check(
+        counts == ["be 2", "not 1", "or 1", "to 2"],
+        &format!("--- the counts are {counts:?}"),
+    );
     rig.check_clean();
     rig.passed();
 }

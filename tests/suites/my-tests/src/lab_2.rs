@@ -28,7 +28,10 @@ async fn mine_2b(sim: Sim) {
     let last = cfg.one(3, servers, true).await;
     for index in 1..=last {
         let (count, value) = cfg.n_committed(index);
-        sim.check(count == servers, format!("index {index} was delivered by {count} of {servers} servers"));
+        sim.check(
+            count == servers,
+            format!("index {index} was delivered by {count} of {servers} servers"),
+        );
         let is_lost = matches!(value, Some(Value::Int(100..110)));
         sim.check(!is_lost, format!("index {index} holds {value:?}, which was never committed"));
     }

@@ -51,7 +51,12 @@ impl StateMachine for Tickets {
 struct TicketServer(kvraft::Server<Tickets>);
 
 impl Server for TicketServer {
-    fn start(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, maxraftstate: Option<usize>) -> Self {
+    fn start(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> Self {
         TicketServer(kvraft::Server::start(peers, me, persister, maxraftstate))
     }
 
@@ -113,7 +118,8 @@ async fn mine_3b(sim: Sim) {
             }
         })
     };
-    let partitions = tokio::spawn(cfg.clone().partition_at_random(Arc::new(AtomicBool::new(false))));
+    let partitions =
+        tokio::spawn(cfg.clone().partition_at_random(Arc::new(AtomicBool::new(false))));
     let clients: Vec<_> = (0..5).map(|me| take(me, 20)).collect();
     tokio::time::sleep(5 * ELECTION_TIMEOUT).await;
     partitions.abort();

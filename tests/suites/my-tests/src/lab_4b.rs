@@ -24,7 +24,8 @@ async fn mine_4b(sim: Sim) {
     let name = absent.name().to_owned();
     cfg.disconnect_client(&name);
     let asked = tokio::spawn(async move { absent.get("0").await });
-    let appending = Appending { length: 5, pause: Some(Duration::from_millis(20)), made_by_main: false };
+    let appending =
+        Appending { length: 5, pause: Some(Duration::from_millis(20)), made_by_main: false };
     let appenders = appending.start(&cfg, values);
     for group in 1..6 {
         cfg.join(&[group]).await;

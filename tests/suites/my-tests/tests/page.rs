@@ -45,7 +45,10 @@ fn the_page_names_a_test_of_each_lab() {
     let page = page("your-own-test.md");
     let cases = own_suite::cases();
     for lab in ["1", "2", "3", "4A", "4B"] {
-        assert!(cases.iter().any(|case| case.about.part.starts_with(lab)), "there is no test of Lab {lab}");
+        assert!(
+            cases.iter().any(|case| case.about.part.starts_with(lab)),
+            "there is no test of Lab {lab}"
+        );
     }
     for case in cases {
         let row = format!("\n| `{}`, [", case.about.name);

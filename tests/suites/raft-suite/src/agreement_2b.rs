@@ -54,7 +54,10 @@ async fn rpc_bytes_2b(sim: Sim) {
     }
     let got = cfg.net().total_bytes() - bytes0;
     let expected = servers as u64 * sent;
-    sim.check(got <= expected + 50_000, format!("too many RPC bytes; got {got}, expected {expected}"));
+    sim.check(
+        got <= expected + 50_000,
+        format!("too many RPC bytes; got {got}, expected {expected}"),
+    );
     cfg.end("");
 }
 
@@ -89,9 +92,13 @@ async fn fail_no_agree_2b(sim: Sim) {
     let leader = cfg.check_one_leader().await;
     (1..=3).for_each(|k| cfg.disconnect(leader + k));
     let (index, term, accepted) = cfg.start_on(leader, 20).expect("the leader is alive");
-    sim.check(accepted, format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"));
-    let details =
-        format!("server {leader}, leader of term {term}, with one committed entry, gave index {index}");
+    sim.check(
+        accepted,
+        format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"),
+    );
+    let details = format!(
+        "server {leader}, leader of term {term}, with one committed entry, gave index {index}"
+    );
     sim.check(index == 2, format!("expected index 2, got {index}\n{details}"));
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
     let (count, _) = cfg.n_committed(index);
@@ -106,7 +113,8 @@ async fn fail_no_agree_2b(sim: Sim) {
         accepted,
         format!("leader2 rejected Start()\nserver {leader2} led, and does not in term {term2}"),
     );
-    let details = format!("server {leader2}, leader of term {term2}, gave it; expected index 2 or 3");
+    let details =
+        format!("server {leader2}, leader of term {term2}, gave it; expected index 2 or 3");
     sim.check((2..=3).contains(&index2), format!("unexpected index {index2}\n{details}"));
     cfg.one(1000, servers, true).await;
     cfg.end("");
@@ -147,7 +155,8 @@ async fn concurrent_attempt(cfg: &Config) -> Option<()> {
         })
     });
     let outcomes = futures::future::join_all(tasks).await;
-    let indices: Vec<Index> = outcomes.into_iter().filter_map(|o| o.expect("the task ends well")).collect();
+    let indices: Vec<Index> =
+        outcomes.into_iter().filter_map(|o| o.expect("the task ends well")).collect();
     if (0..3).any(|i| cfg.alive(i).get_state().0 != term) {
         return None;
     }
@@ -285,7 +294,8 @@ async fn count_attempt(cfg: &Config) -> Option<u64> {
             Waited::Committed(got) => {
                 let expected = Value::Int(command);
                 let index = start_index + i;
-                let details = format!("server {leader}, leader of term {term}, gave {expected} this index");
+                let details =
+                    format!("server {leader}, leader of term {term}, gave {expected} this index");
                 cfg.sim().check(
                     got == expected,
                     format!("wrong value {got} for index {index}, expected {expected}\n{details}"),
@@ -313,8 +323,9 @@ fn submit_eleven(cfg: &Config, leader: usize, start_index: Index, term: Term) ->
             return None;
         }
         let expected = start_index + i;
-        let details =
-            format!("server {leader}, leader of term {term}: expected index {expected}, got {index}");
+        let details = format!(
+            "server {leader}, leader of term {term}: expected index {expected}, got {index}"
+        );
         cfg.sim().check(expected == index, format!("Start() failed: wrong index\n{details}"));
         commands.push(command);
     }

@@ -32,7 +32,8 @@ pub struct Pace {
 
 impl Pace {
     /// The pace in the official tests.
-    pub const OFFICIAL: Pace = Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
+    pub const OFFICIAL: Pace =
+        Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
 }
 
 /// Maps a server's ID to its pace.
@@ -61,7 +62,8 @@ pub(super) async fn apply(config: Config, server: usize, receiver: ApplyReceiver
 }
 
 fn record(logs: &mut Logs, server: usize, index: Index, command: &[u8]) -> Result<(), String> {
-    let value = labgob::decode(command).map_err(|e| format!("server {server} index {index}: {e}"))?;
+    let value =
+        labgob::decode(command).map_err(|e| format!("server {server} index {index}: {e}"))?;
     logs.deliver(server, index, value)
 }
 
@@ -83,7 +85,9 @@ pub(super) async fn apply_and_snapshot(
         };
         match outcome {
             Ok(None) => {}
-            Ok(Some((index, snapshot))) if pace.before_snapshot == 0 => raft.snapshot(index, snapshot),
+            Ok(Some((index, snapshot))) if pace.before_snapshot == 0 => {
+                raft.snapshot(index, snapshot)
+            }
             Ok(Some((index, snapshot))) => {
                 let late = snapshot_late(config.clone(), raft.clone(), index, snapshot, pace);
                 if config.chance(500) {
@@ -147,7 +151,8 @@ fn record_in_order(
 ) -> Result<Option<(Index, Bytes)>, String> {
     let expected = logs.last_applied[server] + 1;
     if index != expected {
-        let empty = ": its service has no snapshot, neither from Raft nor, at its start, from storage";
+        let empty =
+            ": its service has no snapshot, neither from Raft nor, at its start, from storage";
         let empty = if expected == 1 && index >= interval { empty } else { "" };
         return Err(format!(
             "server {server} apply out of order, expected index {expected}, got {index}{empty}"
@@ -173,7 +178,8 @@ impl Config {
     /// Returns the snapshot that the service of server `i` would take at `index`, which it must
     /// have applied.
     pub fn snapshot_of(&self, i: usize, index: Index) -> Bytes {
-        content(&self.logs(), i % self.servers(), index).unwrap_or_else(|error| self.sim().fail(error))
+        content(&self.logs(), i % self.servers(), index)
+            .unwrap_or_else(|error| self.sim().fail(error))
     }
 }
 

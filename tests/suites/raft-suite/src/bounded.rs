@@ -207,7 +207,8 @@ impl Config {
     async fn must_settle(&self) {
         let until = self.sim().now() + ELECTED_WITHIN;
         loop {
-            let states: Vec<_> = (0..SERVERS).filter_map(|i| Some(self.raft(i)?.get_state())).collect();
+            let states: Vec<_> =
+                (0..SERVERS).filter_map(|i| Some(self.raft(i)?.get_state())).collect();
             let leaders = states.iter().filter(|(_, is_leader)| *is_leader).count();
             if leaders == 1 && states.iter().all(|(term, _)| *term == states[0].0) {
                 return;

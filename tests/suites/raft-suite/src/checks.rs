@@ -60,7 +60,10 @@ impl Config {
         }
         for (term, servers) in &leaders {
             if servers.len() > 1 {
-                self.fail_at(at, format!("term {term} has {} (>1) leaders: {servers:?}", servers.len()));
+                self.fail_at(
+                    at,
+                    format!("term {term} has {} (>1) leaders: {servers:?}", servers.len()),
+                );
             }
         }
         leaders.last_entry().map(|latest| latest.get()[0])
@@ -79,8 +82,10 @@ impl Config {
         let states = self.connected_states();
         let term = states.first().map_or(0, |(_, (term, _))| *term);
         if states.iter().any(|(_, (other, _))| *other != term) {
-            let each: Vec<String> =
-                states.iter().map(|(i, (term, _))| format!("server {i} is in term {term}")).collect();
+            let each: Vec<String> = states
+                .iter()
+                .map(|(i, (term, _))| format!("server {i} is in term {term}"))
+                .collect();
             self.sim().fail(format!("servers disagree on term: {}", each.join(", ")));
         }
         term
@@ -91,8 +96,9 @@ impl Config {
     pub fn check_no_leader(&self) {
         for (i, (_, is_leader)) in self.connected_states() {
             if is_leader {
-                self.sim()
-                    .fail(format!("expected no leader among connected servers, but {i} claims to be leader"));
+                self.sim().fail(format!(
+                    "expected no leader among connected servers, but {i} claims to be leader"
+                ));
             }
         }
     }
@@ -119,8 +125,9 @@ impl Config {
     ) -> impl Future<Output = Waited> + Send + use<> {
         let (config, at) = (self.clone(), Location::caller());
         async move {
-            let _step =
-                config.sim().step_at(format!("waiting for {servers} servers to commit index {index}"), at);
+            let _step = config
+                .sim()
+                .step_at(format!("waiting for {servers} servers to commit index {index}"), at);
             let mut pause = 10;
             for _ in 0..30 {
                 if config.n_committed_at(index, at).0 >= servers {
@@ -200,7 +207,8 @@ fn attempts(config: &Config, command: &Value, expected: usize, accepted: &[Accep
     let Some(Accepted { by, index, term }) = accepted.last() else {
         return "no connected server said that it is the leader".to_owned();
     };
-    let times = if accepted.len() == 1 { "once".to_owned() } else { format!("{} times", accepted.len()) };
+    let times =
+        if accepted.len() == 1 { "once".to_owned() } else { format!("{} times", accepted.len()) };
     let whereabouts = config.logs().whereabouts(*index);
     format!(
         "accepted {times}, at last by server {by} as the leader of term {term}, for index {index}\n\

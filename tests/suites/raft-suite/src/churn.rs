@@ -24,7 +24,8 @@ impl Submitters {
     /// Starts `clients` clients.
     pub fn start(cfg: &Config, clients: u64) -> Submitters {
         let stop = Arc::new(AtomicBool::new(false));
-        let clients = (0..clients).map(|client| tokio::spawn(submit(cfg.clone(), client, stop.clone())));
+        let clients =
+            (0..clients).map(|client| tokio::spawn(submit(cfg.clone(), client, stop.clone())));
         Submitters { clients: clients.collect(), stop }
     }
 

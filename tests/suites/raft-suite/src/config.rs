@@ -75,11 +75,23 @@ impl Config {
         Self::of(sim, cluster, &format!("test {prefix}"), true, None)
     }
 
-    fn with(sim: &Sim, net: Network, servers: usize, reliable: bool, pace: Option<Paces>) -> Config {
+    fn with(
+        sim: &Sim,
+        net: Network,
+        servers: usize,
+        reliable: bool,
+        pace: Option<Paces>,
+    ) -> Config {
         Self::of(sim, Cluster::on(sim, net, servers), "test", reliable, pace)
     }
 
-    fn of(sim: &Sim, cluster: Cluster<Raft>, rng: &str, reliable: bool, pace: Option<Paces>) -> Config {
+    fn of(
+        sim: &Sim,
+        cluster: Cluster<Raft>,
+        rng: &str,
+        reliable: bool,
+        pace: Option<Paces>,
+    ) -> Config {
         let servers = cluster.len();
         let shared = Arc::new(Shared {
             sim: sim.clone(),
@@ -94,7 +106,9 @@ impl Config {
         config.report_servers();
         let weak = Arc::downgrade(&config.shared);
         config.shared.cluster.revive_by(move |i| {
-            if let Some(shared) = weak.upgrade().filter(|shared| !shared.finished.load(Ordering::Acquire)) {
+            if let Some(shared) =
+                weak.upgrade().filter(|shared| !shared.finished.load(Ordering::Acquire))
+            {
                 Config { shared }.restart(i);
             }
         });
@@ -107,7 +121,9 @@ impl Config {
 
     fn report_servers(&self) {
         let shared = Arc::downgrade(&self.shared);
-        self.sim().report_servers_by(move || shared.upgrade().map_or_else(Vec::new, |s| s.cluster.status()));
+        self.sim().report_servers_by(move || {
+            shared.upgrade().map_or_else(Vec::new, |s| s.cluster.status())
+        });
         let net = self.net().clone();
         self.sim().count_by(move || format!("{} requests", net.total_count()));
     }
@@ -173,7 +189,8 @@ impl Config {
     /// which servers crash and must remember their votes. Call it once there is a leader, because
     /// by then its voters have saved something.
     pub fn needs_storage(&self) {
-        if self.shared.cluster.persisters().iter().all(|persister| persister.raft_state_size() == 0) {
+        if self.shared.cluster.persisters().iter().all(|persister| persister.raft_state_size() == 0)
+        {
             self.sim().skip("its servers crash, and save nothing yet: that is Lab 2C");
         }
     }
@@ -209,7 +226,13 @@ impl Config {
 
     /// Size of the largest Raft state in storage, in bytes.
     pub fn log_size(&self) -> usize {
-        self.shared.cluster.persisters().iter().map(raft::Persister::raft_state_size).max().unwrap_or(0)
+        self.shared
+            .cluster
+            .persisters()
+            .iter()
+            .map(raft::Persister::raft_state_size)
+            .max()
+            .unwrap_or(0)
     }
 
     /// Returns the stored snapshot of a running or crashed server, which is empty if there is none.
@@ -307,7 +330,9 @@ impl Config {
         Section {
             title: base.title.clone(),
             warning: warning.into(),
-            line: format!("  ... Passed --  {seconds:4.1}  {servers} {rpcs:4} {bytes:7} {operations:4}"),
+            line: format!(
+                "  ... Passed --  {seconds:4.1}  {servers} {rpcs:4} {bytes:7} {operations:4}"
+            ),
             seconds,
             servers,
             rpcs,

@@ -56,7 +56,8 @@ async fn no_answer_2a(sim: Sim) {
 async fn nobody_applies_2b(sim: Sim) {
     sim.begin(sim.title());
     let net = sim.network();
-    let servers: Vec<(Raft, ApplyReceiver)> = (0..3).map(|i| alone(&net, &i.to_string(), i, 3)).collect();
+    let servers: Vec<(Raft, ApplyReceiver)> =
+        (0..3).map(|i| alone(&net, &i.to_string(), i, 3)).collect();
     for (i, (raft, _)) in servers.iter().enumerate() {
         net.add_server(i, Server::new().with(raft.service()));
     }

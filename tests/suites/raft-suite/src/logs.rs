@@ -85,7 +85,9 @@ impl Logs {
             return Ok(());
         }
         let expected = (1..index).find(|&index| self.get(server, index).is_none()).unwrap_or(index);
-        Err(format!("server {server} apply out of order {index}: expected index {expected}, got {index}"))
+        Err(format!(
+            "server {server} apply out of order {index}: expected index {expected}, got {index}"
+        ))
     }
 
     fn agrees(&self, server: usize, index: Index, value: &Value) -> Result<(), String> {
@@ -147,7 +149,8 @@ impl Logs {
         term: Option<Term>,
         bytes: &Bytes,
     ) -> Result<(), String> {
-        let (known, known_term) = self.snapshots.entry(index).or_insert_with(|| (bytes.clone(), term));
+        let (known, known_term) =
+            self.snapshots.entry(index).or_insert_with(|| (bytes.clone(), term));
         if known != bytes {
             let (one, other) = (known.len(), bytes.len());
             return Err(format!(
@@ -193,7 +196,9 @@ impl Logs {
     /// Describes which servers have delivered which command at `index`.
     pub fn whereabouts(&self, index: Index) -> String {
         let delivered: Vec<String> = (0..self.delivered.len())
-            .filter_map(|server| Some(format!("server {server} has delivered {}", self.get(server, index)?)))
+            .filter_map(|server| {
+                Some(format!("server {server} has delivered {}", self.get(server, index)?))
+            })
             .collect();
         match delivered.is_empty() {
             true => format!("no server has delivered index {index}"),

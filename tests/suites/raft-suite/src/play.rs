@@ -56,7 +56,9 @@ async fn play(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
 /// the leader, and `start a on 2` submits it only to server 2.
 fn start(cfg: &Config, call: &str) {
     let Some(command) = call.strip_prefix("start ") else {
-        cfg.sim().fail(format!("a client of Lab 2 calls `start a`, or `start a on 0`, and not `{call}`"));
+        cfg.sim().fail(format!(
+            "a client of Lab 2 calls `start a`, or `start a on 0`, and not `{call}`"
+        ));
     };
     let (command, only) = match command.rsplit_once(" on ") {
         Some((command, server)) => (command, server.parse::<usize>().ok()),

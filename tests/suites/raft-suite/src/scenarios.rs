@@ -83,7 +83,9 @@ async fn crash_after_commit(sim: Sim) {
     cfg.connect(leader);
     cfg.one(400, 5, true).await;
     must_be_committed(&cfg, index..=index, &[200], 5);
-    sim.scene(format!("server {leader} is back: all five have applied the same command at index {index}"));
+    sim.scene(format!(
+        "server {leader} is back: all five have applied the same command at index {index}"
+    ));
     cfg.end("");
 }
 
@@ -153,7 +155,10 @@ async fn three_uncommitted(cfg: &Config, leader: usize, follower: usize) -> Rang
     cfg.eventually("the follower stores three entries", stored).await;
     for index in indices {
         let (count, _) = cfg.n_committed(index);
-        cfg.sim().check(count == 0, format!("index {index} is committed, and two servers of five have it"));
+        cfg.sim().check(
+            count == 0,
+            format!("index {index} is committed, and two servers of five have it"),
+        );
     }
     indices[0]..=indices[2]
 }

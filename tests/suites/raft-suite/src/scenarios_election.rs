@@ -38,7 +38,10 @@ async fn two_leaders(sim: Sim) {
     sim.scene(format!("server {old} leads term {old_term}, and is cut off"));
     let others = [1, 2, 3, 4].map(|k| (old + k) % 5);
     let (new, new_term) = cfg.require_leader(&others).await;
-    sim.check(new_term > old_term, format!("server {new} leads term {new_term}, and {old} term {old_term}"));
+    sim.check(
+        new_term > old_term,
+        format!("server {new} leads term {new_term}, and {old} term {old_term}"),
+    );
     must_still_lead(&cfg, old, old_term);
     sim.scene(format!(
         "server {new} is elected in term {new_term}; {old} does not know: two leaders, two terms"
@@ -49,7 +52,10 @@ async fn two_leaders(sim: Sim) {
     must_be_committed(&cfg, index..=index, &[300], 4);
     must_still_lead(&cfg, old, old_term);
     let commit_index = status(&cfg, old).map_or(0, |status| status.commit_index);
-    sim.check(commit_index < index, format!("server {old}, all alone, has committed index {commit_index}"));
+    sim.check(
+        commit_index < index,
+        format!("server {old}, all alone, has committed index {commit_index}"),
+    );
     sim.scene(format!(
         "both take a command for index {index}; the four commit theirs, {old} commits nothing"
     ));
@@ -83,9 +89,12 @@ async fn cut_off_candidate(sim: Sim) {
     let cfg = Config::on(&sim, net, 3, true, false).begun();
     let watch = cfg.watch_election_safety();
     repeat_until_seen(&cfg, "a vote is not needed", async |cfg| not_needed(cfg).await).await;
-    repeat_until_seen(&cfg, "the candidate loses a vote it needs", async |cfg| needed(cfg).await).await;
-    repeat_until_seen(&cfg, "the vote is on its way already", async |cfg| on_its_way(cfg).await).await;
-    repeat_until_seen(&cfg, "the vote comes in a later term", async |cfg| too_late(cfg).await).await;
+    repeat_until_seen(&cfg, "the candidate loses a vote it needs", async |cfg| needed(cfg).await)
+        .await;
+    repeat_until_seen(&cfg, "the vote is on its way already", async |cfg| on_its_way(cfg).await)
+        .await;
+    repeat_until_seen(&cfg, "the vote comes in a later term", async |cfg| too_late(cfg).await)
+        .await;
     cfg.end("");
     watch.await.expect("the watch ends with the test");
 }
@@ -116,16 +125,20 @@ async fn not_needed(cfg: &Config) -> bool {
     let begins = || (0..3).find_map(|i| status(cfg, i).filter(|status| status.role != "follower"));
     let first = cfg.eventually("an election begins", begins).await;
     let (candidate, term) = (first.server, first.term);
-    let lost =
-        [1, 2].map(|k| (candidate + k) % 3).into_iter().find(|&i| voted_for(cfg, i) != Some(candidate));
+    let lost = [1, 2]
+        .map(|k| (candidate + k) % 3)
+        .into_iter()
+        .find(|&i| voted_for(cfg, i) != Some(candidate));
     let Some(lost) = lost.filter(|_| first.role == "candidate") else { return false };
     link(cfg, candidate, lost, false);
-    cfg.sim()
-        .scene(format!("server {candidate} asks for votes in term {term}; its connection to {lost} closes"));
+    cfg.sim().scene(format!(
+        "server {candidate} asks for votes in term {term}; its connection to {lost} closes"
+    ));
     let (leader, later) = cfg.require_leader(&[0, 1, 2]).await;
     link(cfg, candidate, lost, true);
     let wins = (leader, later) == (candidate, term);
-    let how = if wins { "not needed: with two votes of three," } else { "the votes are split: later," };
+    let how =
+        if wins { "not needed: with two votes of three," } else { "the votes are split: later," };
     cfg.sim().scene(format!("{how} server {leader} leads term {later}"));
     wins
 }
@@ -141,7 +154,9 @@ async fn needed(cfg: &Config) -> bool {
     let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
     let given = voted_for(cfg, voter) == Some(candidate);
     cfg.disconnect(candidate);
-    if given || status(cfg, candidate).is_none_or(|status| (status.role, status.term) != ("candidate", term))
+    if given
+        || status(cfg, candidate)
+            .is_none_or(|status| (status.role, status.term) != ("candidate", term))
     {
         return false;
     }
@@ -150,7 +165,9 @@ async fn needed(cfg: &Config) -> bool {
     ));
     must_not_lead_after(cfg, candidate, 0, Duration::from_millis(1500)).await;
     if !cfg.campaigns_beyond(candidate, term).await {
-        cfg.sim().skip("this solution begins no term without hope (pre-vote), so the rest cannot be played");
+        cfg.sim().skip(
+            "this solution begins no term without hope (pre-vote), so the rest cannot be played",
+        );
     }
     let later = cfg.alive(candidate).get_state().0;
     cfg.sim().scene(format!("needed: it does not win, and has come to term {later} asking nobody"));
@@ -161,7 +178,9 @@ async fn needed(cfg: &Config) -> bool {
 /// candidate becomes leader, but no other server learns of it.
 async fn on_its_way(cfg: &Config) -> bool {
     let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
-    let over = || status(cfg, candidate).filter(|status| (status.role, status.term) != ("candidate", term));
+    let over = || {
+        status(cfg, candidate).filter(|status| (status.role, status.term) != ("candidate", term))
+    };
     let given = || (voted_for(cfg, voter) == Some(candidate) || over().is_some()).then_some(());
     cfg.eventually("the vote is given, or the election over", given).await;
     let was_over = over().is_some();
@@ -172,16 +191,21 @@ async fn on_its_way(cfg: &Config) -> bool {
     cfg.sim().scene(format!(
         "{voter} votes for {candidate} in term {term}; {candidate} is cut off before it hears of it"
     ));
-    let leads = || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
+    let leads =
+        || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
     let then = cfg.eventually("the vote arrives", leads).await;
     cfg.sim().check(then.term == term, format!("the vote for term {term} has not arrived: {then}"));
-    cfg.sim().scene(format!("on its way: the vote counts, and {candidate} leads term {term}, cut off"));
+    cfg.sim()
+        .scene(format!("on its way: the vote counts, and {candidate} leads term {term}, cut off"));
     let (index, _) = accepted(cfg, candidate, 200);
     let rest = [1, 2].map(|k| (candidate + k) % 3);
     rest.into_iter().for_each(|i| cfg.connect(i));
     let (other, later) = cfg.require_leader(&rest).await;
     must_still_lead(cfg, candidate, term);
-    cfg.sim().check(later > term, format!("server {other} leads term {later}, and {candidate} term {term}"));
+    cfg.sim().check(
+        later > term,
+        format!("server {other} leads term {later}, and {candidate} term {term}"),
+    );
     cfg.one(300, 2, true).await;
     must_be_committed(cfg, index..=index, &[300], 2);
     must_not_lead_after(cfg, candidate, term, Duration::from_millis(500)).await;
@@ -197,8 +221,10 @@ async fn too_late(cfg: &Config) -> bool {
     cfg.net().long_reordering(true);
     let election = election_of_two(cfg).await;
     let Some((candidate, voter, term)) = election else { return false };
-    let over =
-        || status(cfg, candidate).is_some_and(|status| (status.role, status.term) != ("candidate", term));
+    let over = || {
+        status(cfg, candidate)
+            .is_some_and(|status| (status.role, status.term) != ("candidate", term))
+    };
     let given = || (voted_for(cfg, voter) == Some(candidate) || over()).then_some(());
     cfg.eventually("the vote is given, or the election over", given).await;
     let was_over = over();
@@ -207,7 +233,8 @@ async fn too_late(cfg: &Config) -> bool {
     if was_over {
         return false;
     }
-    let decided = || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
+    let decided =
+        || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
     let then = cfg.eventually("the vote arrives, or another term begins", decided).await;
     if then.term == term {
         return false;
@@ -229,7 +256,8 @@ async fn election_of_two(cfg: &Config) -> Option<(usize, usize, Term)> {
     let (leader, old_term) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader);
     let two = [1, 2].map(|k| (leader + k) % 3);
-    let begins = || two.into_iter().filter_map(|i| status(cfg, i)).find(|status| status.term > old_term);
+    let begins =
+        || two.into_iter().filter_map(|i| status(cfg, i)).find(|status| status.term > old_term);
     cfg.eventually("an election begins", begins).await;
     let (candidate, term) = candidate_among(cfg, &two)?;
     let voter = if candidate == two[0] { two[1] } else { two[0] };
@@ -238,7 +266,8 @@ async fn election_of_two(cfg: &Config) -> Option<(usize, usize, Term)> {
 
 /// Returns a server that is currently a candidate, and its term.
 fn candidate_among(cfg: &Config, servers: &[usize]) -> Option<(usize, Term)> {
-    let asks = servers.iter().filter_map(|&i| status(cfg, i)).find(|status| status.role == "candidate");
+    let asks =
+        servers.iter().filter_map(|&i| status(cfg, i)).find(|status| status.role == "candidate");
     asks.map(|status| (status.server, status.term))
 }
 

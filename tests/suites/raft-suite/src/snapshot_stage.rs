@@ -87,8 +87,9 @@ impl Config {
     /// nothing must not count as a pass.
     pub(super) fn must_have_played(&self, scenes: usize) {
         if scenes == 0 {
-            self.sim()
-                .skip("this run has not come to the situation that the test is about; another seed may");
+            self.sim().skip(
+                "this run has not come to the situation that the test is about; another seed may",
+            );
         }
     }
 

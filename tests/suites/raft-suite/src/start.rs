@@ -23,14 +23,17 @@ impl Config {
         let raft = cluster.on_behalf_of(i, || Raft::make(ends, i, persister, sender));
         cluster.on_behalf_of(i, || self.start_applier(i, &raft, receiver));
         let killed = raft.clone();
-        let controls = Controls::new(&raft, Server::new().with(raft.service()), move || killed.kill());
+        let controls =
+            Controls::new(&raft, Server::new().with(raft.service()), move || killed.kill());
         cluster.install(i, raft, controls);
     }
 
     fn start_applier(&self, i: usize, raft: &Raft, receiver: ApplyReceiver) {
         let (config, raft) = (self.clone(), raft.clone());
         match self.shared.pace {
-            Some(pace) => tokio::spawn(applier::apply_and_snapshot(config, i, raft, receiver, pace(i))),
+            Some(pace) => {
+                tokio::spawn(applier::apply_and_snapshot(config, i, raft, receiver, pace(i)))
+            }
             None => tokio::spawn(applier::apply(config, i, receiver)),
         };
     }

@@ -21,7 +21,11 @@ impl Config {
     /// Polls `find` every millisecond and returns its first result. Fails after [`ELECTED_WITHIN`].
     /// `what` completes the sentence "waiting until …".
     #[track_caller]
-    pub fn eventually<T>(&self, what: &str, mut find: impl FnMut() -> Option<T>) -> impl Future<Output = T> {
+    pub fn eventually<T>(
+        &self,
+        what: &str,
+        mut find: impl FnMut() -> Option<T>,
+    ) -> impl Future<Output = T> {
         let at = Location::caller();
         async move {
             let _step = self.sim().step_at(format!("waiting until {what}"), at);
@@ -32,7 +36,11 @@ impl Config {
                 }
                 self.sleep_ms(1).await;
             }
-            self.sim().fail_at(FailureKind::Check, format!("{what}: not within {ELECTED_WITHIN:?}"), at)
+            self.sim().fail_at(
+                FailureKind::Check,
+                format!("{what}: not within {ELECTED_WITHIN:?}"),
+                at,
+            )
         }
     }
 
@@ -45,7 +53,8 @@ impl Config {
         async move {
             // IDs such as `leader + 1` wrap around.
             let numbers: Vec<usize> = candidates.iter().map(|i| i % self.servers()).collect();
-            let _step = self.sim().step_at(format!("waiting for a leader among servers {numbers:?}"), at);
+            let _step =
+                self.sim().step_at(format!("waiting for a leader among servers {numbers:?}"), at);
             let start = Instant::now();
             while start.elapsed() < ELECTED_WITHIN {
                 if let Some(found) = self.latest_leader(candidates) {
@@ -65,7 +74,8 @@ impl Config {
         let state = |&i: &usize| Some((i % self.servers(), self.raft(i)?.get_state()));
         let states: Vec<_> = candidates.iter().filter_map(state).collect();
         let latest = states.iter().map(|(_, (term, _))| *term).max();
-        let leads = |(_, (term, is_leader)): &&(usize, (Term, bool))| *is_leader && Some(*term) == latest;
+        let leads =
+            |(_, (term, is_leader)): &&(usize, (Term, bool))| *is_leader && Some(*term) == latest;
         states.iter().find(leads).map(|(leader, (term, _))| (*leader, *term))
     }
 
@@ -78,11 +88,17 @@ impl Config {
         tokio::spawn(async move {
             while !cfg.is_finished() {
                 for i in 0..cfg.servers() {
-                    let Some((term, true)) = cfg.raft(i).map(|raft| raft.get_state()) else { continue };
-                    let first =
-                        *leaders.lock().unwrap_or_else(PoisonError::into_inner).entry(term).or_insert(i);
-                    let message =
-                        format!("Election Safety (§5.2): servers {first} and {i} have both led term {term}");
+                    let Some((term, true)) = cfg.raft(i).map(|raft| raft.get_state()) else {
+                        continue;
+                    };
+                    let first = *leaders
+                        .lock()
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .entry(term)
+                        .or_insert(i);
+                    let message = format!(
+                        "Election Safety (§5.2): servers {first} and {i} have both led term {term}"
+                    );
                     cfg.sim().check(first == i, message);
                 }
                 cfg.sleep_ms(1).await;

@@ -94,7 +94,8 @@ async fn moves(cfg: &Config, ck: &mut Client) {
     let config = ck.newest().await;
     for (shard, &gid) in config.shards.iter().enumerate() {
         let wanted = target(shard);
-        cfg.sim().check(gid == wanted, format!("expected shard {shard} on gid {wanted} actually {gid}"));
+        cfg.sim()
+            .check(gid == wanted, format!("expected shard {shard} on gid {wanted} actually {gid}"));
     }
     ck.leave(&[GROUPS[0]]).await;
     ck.leave(&[GROUPS[1]]).await;
@@ -131,7 +132,12 @@ async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
         ck.join(numbered(gid, &["a", "b", "b"])).await;
     }
     let after = ck.newest().await;
-    check_minimal_as_in_the_course(cfg.sim(), &before, &after, "non-minimal transfer after Join()s");
+    check_minimal_as_in_the_course(
+        cfg.sim(),
+        &before,
+        &after,
+        "non-minimal transfer after Join()s",
+    );
     cfg.end();
     after
 }
@@ -145,6 +151,11 @@ async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfi
     let after = ck.newest().await;
     // Here the original test starts from the earlier configuration: a group that had a shard must
     // still have it.
-    check_minimal_as_in_the_course(cfg.sim(), &after, before, "non-minimal transfer after Leave()s");
+    check_minimal_as_in_the_course(
+        cfg.sim(),
+        &after,
+        before,
+        "non-minimal transfer after Leave()s",
+    );
     cfg.end();
 }

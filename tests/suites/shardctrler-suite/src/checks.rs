@@ -23,10 +23,16 @@ pub fn check(sim: &Sim, groups: &[Gid], config: &Config) {
     }
     let counts = || config.groups.keys().map(|gid| count(config, *gid));
     let (max, min) = (counts().max().unwrap_or(0), counts().min().unwrap_or(257));
-    let shares: Vec<String> =
-        config.groups.keys().map(|gid| format!("group {gid} has {}", count(config, *gid))).collect();
+    let shares: Vec<String> = config
+        .groups
+        .keys()
+        .map(|gid| format!("group {gid} has {}", count(config, *gid)))
+        .collect();
     let shares = shares.join(", ");
-    sim.check(max <= min + 1, format!("max {max} too much larger than min {min}\nshards: {shares}"));
+    sim.check(
+        max <= min + 1,
+        format!("max {max} too much larger than min {min}\nshards: {shares}"),
+    );
 }
 
 /// How many shards a group has.
@@ -46,7 +52,10 @@ pub fn check_same_config(sim: &Sim, one: &Config, other: &Config) {
     sim.check(one.num == other.num, format!("Num wrong{}{older}", seen()));
     let all = "\n  all servers must divide alike: by the log alone, and by no order of a hash map";
     sim.check(one.shards == other.shards, format!("Shards wrong{}{all}", seen()));
-    sim.check(one.groups.len() == other.groups.len(), format!("number of Groups is wrong{}", seen()));
+    sim.check(
+        one.groups.len() == other.groups.len(),
+        format!("number of Groups is wrong{}", seen()),
+    );
     for (gid, servers) in &one.groups {
         let others = other.groups.get(gid).map(Vec::as_slice).unwrap_or_default();
         sim.check(servers.len() == others.len(), format!("len(Groups) wrong{}", seen()));

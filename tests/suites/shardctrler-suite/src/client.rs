@@ -88,7 +88,11 @@ impl Client {
 
     /// Assigns one shard to one group. Returns the resulting configuration.
     #[track_caller]
-    pub fn move_shard(&mut self, shard: usize, gid: Gid) -> impl Future<Output = ShardConfig> + Send {
+    pub fn move_shard(
+        &mut self,
+        shard: usize,
+        gid: Gid,
+    ) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
         let step = self.begin(format!("Move({shard}, {gid})"), at);
         async move {
@@ -111,13 +115,20 @@ impl Client {
     /// Fails the test on a refusal. The tests' requests are valid, so a controller that refuses one
     /// has lost track of its groups. If the reply does not contain the resulting configuration,
     /// this queries the newest one.
-    async fn accepted(&mut self, what: &str, answer: Answer, at: &'static Location<'static>) -> ShardConfig {
+    async fn accepted(
+        &mut self,
+        what: &str,
+        answer: Answer,
+        at: &'static Location<'static>,
+    ) -> ShardConfig {
         match answer {
             Ok(Some(made)) => made,
             Ok(None) => self.clerk.query(NEWEST).await,
-            Err(refusal) => {
-                self.config.sim().fail_at(FailureKind::Check, format!("{what} was refused: {refusal}"), at)
-            }
+            Err(refusal) => self.config.sim().fail_at(
+                FailureKind::Check,
+                format!("{what} was refused: {refusal}"),
+                at,
+            ),
         }
     }
 }

@@ -138,7 +138,8 @@ impl Config {
         {
             let mut clerk = self.make_client(&self.all());
             let made = clerk.newest().await.num;
-            self.sim().check(made == newest, format!("{newest} changes were asked for, {made} made"));
+            self.sim()
+                .check(made == newest, format!("{newest} changes were asked for, {made} made"));
             for num in 0..=newest {
                 let found = clerk.query(num).await.num;
                 self.sim().check(found == num, format!("configuration {num} says it is {found}"));
@@ -167,7 +168,8 @@ impl Config {
     /// Reports that the current section has passed. This lab prints no statistics.
     pub fn end(&self) {
         let (net, calls) = (&self.cluster().net, self.shared.calls.load(Ordering::Relaxed));
-        let section = self.shared.baseline.lock().section(self.sim(), net, self.cluster().len(), calls);
+        let section =
+            self.shared.baseline.lock().section(self.sim(), net, self.cluster().len(), calls);
         self.sim().passed(Section { line: "  ... Passed".into(), ..section });
     }
 
@@ -191,7 +193,8 @@ pub fn start_server(cluster: &Cluster<ShardCtrlerServer>, i: usize) {
     }
     let ends = cluster.fresh_ends(i).iter().map(labrpc::End::client).collect();
     let persister = cluster.next_persister(i);
-    let server = cluster.on_behalf_of(i, || <ShardCtrlerServer as Server>::start(ends, i, persister));
+    let server =
+        cluster.on_behalf_of(i, || <ShardCtrlerServer as Server>::start(ends, i, persister));
     let killed = server.clone();
     let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
     cluster.install(i, server, controls);

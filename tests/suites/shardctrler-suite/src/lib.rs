@@ -34,5 +34,6 @@ use simulator::Case;
 
 /// The tests of Lab 4A, in the course's order.
 pub fn cases() -> Vec<Case> {
-    [basic::CASES, multi::CASES, &extra::cases(), bounded::CASES, play::CASES, fixtures::CASES].concat()
+    [basic::CASES, multi::CASES, &extra::cases(), bounded::CASES, play::CASES, fixtures::CASES]
+        .concat()
 }

@@ -83,7 +83,12 @@ async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     let before = ck.newest().await;
     ck.join(all((11..=15).map(|gid| numbered(gid, &["a", "b"])))).await;
     let after = ck.newest().await;
-    check_minimal_as_in_the_course(cfg.sim(), &before, &after, "non-minimal transfer after Join()s");
+    check_minimal_as_in_the_course(
+        cfg.sim(),
+        &before,
+        &after,
+        "non-minimal transfer after Join()s",
+    );
     cfg.end();
     after
 }
@@ -93,7 +98,12 @@ async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfi
     cfg.begin("Test: Minimal transfers after multileaves");
     ck.leave(&[11, 12, 13, 14, 15]).await;
     let after = ck.newest().await;
-    check_minimal_as_in_the_course(cfg.sim(), &after, before, "non-minimal transfer after Leave()s");
+    check_minimal_as_in_the_course(
+        cfg.sim(),
+        &after,
+        before,
+        "non-minimal transfer after Leave()s",
+    );
     cfg.end();
 }
 

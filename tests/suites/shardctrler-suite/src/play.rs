@@ -44,7 +44,9 @@ async fn ask(client: &mut Client, call: &str) -> Option<shardctrler::Config> {
     let number = |place: usize| words.get(place)?.parse::<u64>().ok();
     match (words.first().copied()?, words.len()) {
         ("query", 1) => Some(client.newest().await),
-        ("join", 2) => Some(client.join(group(number(1)?, &[&format!("server-{}", words[1])])).await),
+        ("join", 2) => {
+            Some(client.join(group(number(1)?, &[&format!("server-{}", words[1])])).await)
+        }
         ("leave", 2) => Some(client.leave(&[number(1)?]).await),
         ("move", 3) => Some(client.move_shard(usize::try_from(number(1)?).ok()?, number(2)?).await),
         _ => None,

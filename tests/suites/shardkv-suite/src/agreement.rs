@@ -25,7 +25,11 @@ pub(super) fn together(lines: Vec<String>) -> Vec<String> {
 fn parts(line: &str) -> Option<(&str, &str, &str)> {
     let (server, status) = line.split_once(": ")?;
     let (role, state) = status.split_once(' ')?;
-    matches!(role, "leader" | "follower" | "candidate").then_some((server, role, state.trim_start()))
+    matches!(role, "leader" | "follower" | "candidate").then_some((
+        server,
+        role,
+        state.trim_start(),
+    ))
 }
 
 #[cfg(test)]
@@ -38,13 +42,15 @@ mod tests {
 
     #[test]
     fn servers_that_agree_have_one_line() {
-        let agreed = ["server 0: follower  term 2, committed 9", "server 1: leader    term 2, committed 9"];
+        let agreed =
+            ["server 0: follower  term 2, committed 9", "server 1: leader    term 2, committed 9"];
         assert_eq!(together_of(&agreed), ["all 2 servers, server 1 leads: term 2, committed 9"]);
     }
 
     #[test]
     fn a_server_that_differs_is_shown() {
-        let behind = ["server 0: follower  term 2, committed 8", "server 1: leader    term 2, committed 9"];
+        let behind =
+            ["server 0: follower  term 2, committed 8", "server 1: leader    term 2, committed 9"];
         assert_eq!(together_of(&behind), behind);
         let dead = ["server 0: dead", "server 1: dead"];
         assert_eq!(together_of(&dead), ["all 2 servers: dead"]);

@@ -31,7 +31,10 @@ async fn static_shards(sim: Sim) {
     // Forbids snapshots.
     cfg.check_logs();
     let completed = gets_until_quiet(&cfg, &values, CONTROLLER).await;
-    sim.check(completed == 5, format!("expected 5 completions with one shard dead; got {completed}"));
+    sim.check(
+        completed == 5,
+        format!("expected 5 completions with one shard dead; got {completed}"),
+    );
 
     cfg.start_group(1);
     values.verify(&mut ck).await;
@@ -43,7 +46,8 @@ async fn static_shards(sim: Sim) {
 pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: &str) -> usize {
     let (sender, mut reports) = mpsc::unbounded_channel();
     for (key, wanted) in values.0.clone().into_iter().enumerate() {
-        let (mut client, sender, sim) = (cfg.make_client_of(controller), sender.clone(), cfg.sim().clone());
+        let (mut client, sender, sim) =
+            (cfg.make_client_of(controller), sender.clone(), cfg.sim().clone());
         tokio::spawn(async move {
             sim.scatter().await;
             let got = client.get(&key.to_string()).await;
@@ -52,11 +56,15 @@ pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: 
         });
     }
     let mut completed = 0;
-    while let Ok(Some((key, right, got))) = tokio::time::timeout(Duration::from_secs(2), reports.recv()).await
+    while let Ok(Some((key, right, got))) =
+        tokio::time::timeout(Duration::from_secs(2), reports.recv()).await
     {
         if !right {
             let details = cfg.describe_key("one of ten clients", &key.to_string());
-            cfg.sim().fail(format!("Get({key}): expected:\n{}\nreceived:\n{got}\n{details}", values.0[key]));
+            cfg.sim().fail(format!(
+                "Get({key}): expected:\n{}\nreceived:\n{got}\n{details}",
+                values.0[key]
+            ));
         }
         completed += 1;
     }

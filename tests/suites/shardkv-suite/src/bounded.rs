@@ -87,7 +87,9 @@ async fn must_be_whole(sim: &Sim, cfg: &Config) {
 /// limit.
 async fn answered<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
     let answer = timeout(PATIENCE, call).await;
-    answer.unwrap_or_else(|_| sim.fail(format!("a client has no answer after {} s", PATIENCE.as_secs())))
+    answer.unwrap_or_else(|_| {
+        sim.fail(format!("a client has no answer after {} s", PATIENCE.as_secs()))
+    })
 }
 
 fn repair(cfg: &Config) {

@@ -112,10 +112,13 @@ impl Client {
         async move {
             let got = self.call(Op::Get, &key, "", at).await;
             if got != wanted {
-                let (parting, details) =
-                    (clients::difference(&wanted, &got), self.config.describe_key(self.name(), &key));
-                let message =
-                    format!("Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}{details}");
+                let (parting, details) = (
+                    clients::difference(&wanted, &got),
+                    self.config.describe_key(self.name(), &key),
+                );
+                let message = format!(
+                    "Get({key}): expected:\n{wanted}\nreceived:\n{got}\n{parting}{details}"
+                );
                 self.config.sim().fail_at(FailureKind::Check, message, at);
             }
         }
@@ -167,7 +170,13 @@ impl Values {
     }
 
     /// Appends a random text of this length to one key.
-    pub async fn append(&mut self, config: &Config, client: &mut Client, key: usize, length: usize) {
+    pub async fn append(
+        &mut self,
+        config: &Config,
+        client: &mut Client,
+        key: usize,
+        length: usize,
+    ) {
         let text = config.random_string(length);
         client.append(&key.to_string(), &text).await;
         self.0[key] += &text;

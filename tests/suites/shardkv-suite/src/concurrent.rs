@@ -20,7 +20,8 @@ pub(super) const CASES: &[Case] = cases! {
 async fn concurrent_1(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(100)).begun();
     let (mut ck, values) = ten_keys(&cfg).await;
-    let appenders = Appending { length: 5, pause: Some(ms(10)), made_by_main: false }.start(&cfg, values);
+    let appenders =
+        Appending { length: 5, pause: Some(ms(10)), made_by_main: false }.start(&cfg, values);
 
     sleep(ms(150)).await;
     cfg.join(&[1]).await;
@@ -58,7 +59,8 @@ async fn concurrent_2(sim: Sim) {
     cfg.join(&[0]).await;
     cfg.join(&[2]).await;
     let values = Values::fill(&cfg, &mut ck, 10, 1).await;
-    let appenders = Appending { length: 1, pause: Some(ms(50)), made_by_main: true }.start(&cfg, values);
+    let appenders =
+        Appending { length: 1, pause: Some(ms(50)), made_by_main: true }.start(&cfg, values);
 
     cfg.leave(&[0]).await;
     cfg.leave(&[2]).await;

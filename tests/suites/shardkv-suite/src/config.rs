@@ -132,7 +132,9 @@ impl Config {
         });
         shared.sight.watch(&shared.net);
         let weak = Arc::downgrade(&shared);
-        sim.report_servers_by(move || weak.upgrade().map_or_else(Vec::new, |shared| shared.status()));
+        sim.report_servers_by(move || {
+            weak.upgrade().map_or_else(Vec::new, |shared| shared.status())
+        });
         let config = Config { shared };
         let net = config.shared.net.clone();
         sim.count_by(move || format!("{} requests", net.total_count()));
@@ -205,8 +207,10 @@ impl Config {
     #[track_caller]
     pub fn join(&self, groups: &[usize]) -> impl Future<Output = Configuration> + Send {
         let step = self.sim().step(format!("Join({groups:?})"));
-        let servers =
-            groups.iter().map(|&group| (self.group(group).gid, self.group(group).names())).collect();
+        let servers = groups
+            .iter()
+            .map(|&group| (self.group(group).gid, self.group(group).names()))
+            .collect();
         let config = self.clone();
         async move {
             let _step = step;
@@ -274,7 +278,8 @@ impl Config {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
         let name = super::client::name_of(number);
         let ends = &self.shared.ends;
-        let clerk = shardkv::Clerk::new(&ends.to_controller(&name, controller).1, ends.make_end(&name));
+        let clerk =
+            shardkv::Clerk::new(&ends.to_controller(&name, controller).1, ends.make_end(&name));
         (number, clerk)
     }
 
@@ -313,7 +318,8 @@ impl Config {
 
     /// Returns a string of this length from the workload's random stream.
     pub fn random_string(&self, length: usize) -> String {
-        const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+        const ALPHABET: &[u8; 64] =
+            b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
         let mut rng = self.shared.workload.lock();
         (0..length).map(|_| char::from(ALPHABET[rng.random_range(0..ALPHABET.len())])).collect()
     }
@@ -357,14 +363,20 @@ impl Shared {
         let of = |name: String, lines: Vec<String>| {
             together(lines).into_iter().map(move |line| format!("{name}: {line}"))
         };
-        let groups =
-            self.groups.iter().flat_map(|group| of(format!("group {}", group.gid), group.cluster.status()));
+        let groups = self
+            .groups
+            .iter()
+            .flat_map(|group| of(format!("group {}", group.gid), group.cluster.status()));
         of("controller".into(), self.controller.status()).chain(groups).collect()
     }
 }
 
 /// Starts a controller whose server names start with `prefix`.
-pub(super) fn start_controller(sim: &Sim, net: &Network, prefix: &str) -> Cluster<ShardCtrlerServer> {
+pub(super) fn start_controller(
+    sim: &Sim,
+    net: &Network,
+    prefix: &str,
+) -> Cluster<ShardCtrlerServer> {
     let controller = Cluster::named(sim, net.clone(), prefix, SERVERS);
     (0..SERVERS).for_each(|i| start_controller_server(&controller, i));
     controller

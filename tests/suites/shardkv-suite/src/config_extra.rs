@@ -28,7 +28,11 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 impl Config {
     /// Moves one shard to one group, by its index.
     #[track_caller]
-    pub fn move_shard(&self, shard: usize, group: usize) -> impl Future<Output = Configuration> + Send {
+    pub fn move_shard(
+        &self,
+        shard: usize,
+        group: usize,
+    ) -> impl Future<Output = Configuration> + Send {
         let step = self.sim().step(format!("Move({shard}, {group})"));
         let (config, gid) = (self.clone(), self.group(group).gid);
         async move {
@@ -102,7 +106,8 @@ impl Config {
     pub(super) fn describe_key(&self, client: &str, key: &str) -> String {
         let shard = shardkv::key2shard(key);
         let serving = self.known_serving(shard);
-        let serving = serving.map_or_else(String::new, |gids| format!(", which groups {gids:?} serve now"));
+        let serving =
+            serving.map_or_else(String::new, |gids| format!(", which groups {gids:?} serve now"));
         format!("asked by {client}; the key is in shard {shard}{serving}")
     }
 
@@ -132,7 +137,8 @@ impl Config {
             if all.any(|server| views::has_settled(&server, newest.num).is_none()) {
                 return tokio::time::sleep(usually).await;
             }
-            let open = || groups.iter().filter_map(|&group| config.unsettled(group, &newest)).collect();
+            let open =
+                || groups.iter().filter_map(|&group| config.unsettled(group, &newest)).collect();
             config.within(ARRIVED_WITHIN, "all shards have arrived", at, open).await;
         }
     }
@@ -149,7 +155,8 @@ impl Config {
         let (config, newest, shards) = (self.clone(), newest.clone(), shards.to_vec());
         let at = Location::caller();
         async move {
-            let open = || shards.iter().filter_map(|&shard| config.misplaced(shard, &newest)).collect();
+            let open =
+                || shards.iter().filter_map(|&shard| config.misplaced(shard, &newest)).collect();
             config.within(limit, "all shards are served by their groups", at, open).await;
         }
     }
@@ -170,8 +177,10 @@ impl Config {
                 return;
             }
             if Instant::now() > deadline {
-                let message =
-                    format!("{what}: this has not come about within {limit:?}\n{}", open.join("\n"));
+                let message = format!(
+                    "{what}: this has not come about within {limit:?}\n{}",
+                    open.join("\n")
+                );
                 self.sim().fail_at(FailureKind::Check, message, at);
             }
             tokio::time::sleep(LOOK_INTERVAL).await;
@@ -180,7 +189,8 @@ impl Config {
 
     /// Describes why a group has not settled in this configuration, or returns `None` if it has.
     fn unsettled(&self, group: usize, newest: &Configuration) -> Option<String> {
-        let is_behind = |server: &&ShardKvServer| views::has_settled(server, newest.num) == Some(false);
+        let is_behind =
+            |server: &&ShardKvServer| views::has_settled(server, newest.num) == Some(false);
         let behind = self.replicas(group).iter().filter(is_behind).count();
         let (gid, num) = (self.group(group).gid, newest.num);
         (behind > 0).then(|| {

@@ -88,7 +88,12 @@ impl Ends {
 }
 
 impl Group {
-    pub(super) fn new(sim: &Sim, ends: &Arc<Ends>, gid: Gid, raft_state_bytes_max: Option<usize>) -> Group {
+    pub(super) fn new(
+        sim: &Sim,
+        ends: &Arc<Ends>,
+        gid: Gid,
+        raft_state_bytes_max: Option<usize>,
+    ) -> Group {
         let cluster = Cluster::named(sim, ends.net.clone(), &format!("server-{gid}-"), SERVERS);
         let controller_ends = Lock::new(vec![Vec::new(); SERVERS]);
         Group { gid, cluster, ends: ends.clone(), raft_state_bytes_max, controller_ends }

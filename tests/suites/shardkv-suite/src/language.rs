@@ -20,7 +20,10 @@ pub(super) fn answering(
 ) -> Service {
     Service::new(SERVICE, move |_context, request: Request<Command>| {
         let Command::Query { num } = request.command else {
-            panic!("a list of configurations takes no {:?}: write it into the script", request.command);
+            panic!(
+                "a list of configurations takes no {:?}: write it into the script",
+                request.command
+            );
         };
         let config = config(num);
         async move { Ok(Reply::Done(Ok::<_, Refusal>(config))) }
@@ -71,13 +74,18 @@ impl StateMachine for Swapper {
 
 /// Starts a controller that has both groups swap their shards at every Move. Its servers' names
 /// begin with `prefix`.
-pub(super) fn start_swapper(sim: &Sim, net: &Network, prefix: &str) -> Cluster<impl Clone + Send + use<>> {
+pub(super) fn start_swapper(
+    sim: &Sim,
+    net: &Network,
+    prefix: &str,
+) -> Cluster<impl Clone + Send + use<>> {
     let cluster = Cluster::named(sim, net.clone(), prefix, SERVERS);
     for i in 0..SERVERS {
         let ends = cluster.fresh_ends(i).iter().map(End::client).collect();
         let machine = Swapper { configs: vec![Configuration::default()] };
         let persister = cluster.next_persister(i);
-        let server = cluster.on_behalf_of(i, || Server::start_with(ends, i, persister, None, machine));
+        let server =
+            cluster.on_behalf_of(i, || Server::start_with(ends, i, persister, None, machine));
         let killed = server.clone();
         let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
         cluster.install(i, server, controls);

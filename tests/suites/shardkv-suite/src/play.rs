@@ -18,15 +18,17 @@ async fn play_4b(sim: Sim) {
     sim.allow_faults(AllowedFaults::All);
     let unanswered = Unanswered::new(cfg.log());
     for (number, (_, calls)) in sim.calls().into_iter().enumerate() {
-        let (mut client, cfg, unanswered) = (cfg.make_client().logged(), cfg.clone(), unanswered.clone());
+        let (mut client, cfg, unanswered) =
+            (cfg.make_client().logged(), cfg.clone(), unanswered.clone());
         tokio::spawn(async move {
             for (due, text) in calls {
                 cfg.sim().comes(&due).await;
                 if change(&cfg, &text).await {
                     continue;
                 }
-                let call = Call::read(&text)
-                    .unwrap_or_else(|why| cfg.sim().fail(format!("{why}; or `join 100`, `leave 100`")));
+                let call = Call::read(&text).unwrap_or_else(|why| {
+                    cfg.sim().fail(format!("{why}; or `join 100`, `leave 100`"))
+                });
                 unanswered.begins(number, &call);
                 ask(&mut client, &call).await;
                 unanswered.is_answered(number);

@@ -30,7 +30,11 @@ pub struct Script {
 impl Script {
     /// Starts all groups and begins the test's section. The list holds only configuration 0, in
     /// which all shards are unassigned.
-    pub fn start(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> (Config, Script) {
+    pub fn start(
+        sim: &Sim,
+        unreliable: bool,
+        raft_state_bytes_max: Option<usize>,
+    ) -> (Config, Script) {
         Self::with_groups(sim, GROUPS, unreliable, raft_state_bytes_max)
     }
 
@@ -73,8 +77,9 @@ fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> 
     let all = cfg.all();
     let names: Vec<String> = all.iter().map(usize::to_string).collect();
     let names = names.join(", ");
-    let wrong =
-        || format!("`{text}` is no configuration: {N_SHARDS} characters, each {names} or . for nobody");
+    let wrong = || {
+        format!("`{text}` is no configuration: {N_SHARDS} characters, each {names} or . for nobody")
+    };
     let groups: Vec<&Group> = all.iter().map(|&group| cfg.group(group)).collect();
     let gid = |character: char| match character {
         '.' => Ok(NO_GROUP),
@@ -89,6 +94,7 @@ fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> 
         let shards: &[shardctrler::Gid; N_SHARDS] = &shards;
         shards.contains(&group.gid)
     };
-    let named = groups.iter().copied().filter(has_any).map(|group| (group.gid, group.names())).collect();
+    let named =
+        groups.iter().copied().filter(has_any).map(|group| (group.gid, group.names())).collect();
     Ok(Configuration { num: num as u64, shards, groups: named })
 }

@@ -71,7 +71,8 @@ impl Sight {
         }
         let mut seen = self.0.lock();
         let begin: String = value.chars().take(MARK).collect();
-        let last = seen.keys.entry(key.to_owned()).or_insert_with(|| [begin.clone(), begin.clone()]);
+        let last =
+            seen.keys.entry(key.to_owned()).or_insert_with(|| [begin.clone(), begin.clone()]);
         if op == Op::Put {
             // Keep the previous value too, because the key has it until the put is executed.
             last.rotate_left(1);
@@ -92,7 +93,9 @@ impl Seen {
             (Some(source), Some(destination)) if source != destination => {
                 self.carries(message, source, destination);
             }
-            (None, Some(_)) if is_reply && !self.hears(to, bytes) && self.unread.len() < UNREAD_MAX => {
+            (None, Some(_))
+                if is_reply && !self.hears(to, bytes) && self.unread.len() < UNREAD_MAX =>
+            {
                 self.unread.push((to.to_owned(), bytes.to_owned()));
             }
             _ => {}
@@ -112,11 +115,18 @@ impl Seen {
 
     /// Handles a message from one group to another. A shard that is resent in the same
     /// configuration produces no new event.
-    fn carries(&mut self, Message { from, to, bytes, .. }: Message<'_>, source: Gid, destination: Gid) {
+    fn carries(
+        &mut self,
+        Message { from, to, bytes, .. }: Message<'_>,
+        source: Gid,
+        destination: Gid,
+    ) {
         let mut shards: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
         for (key, values) in &self.keys {
             let name = inside(key);
-            if contains(bytes, &name) && values.iter().any(|value| contains(bytes, value.as_bytes())) {
+            if contains(bytes, &name)
+                && values.iter().any(|value| contains(bytes, value.as_bytes()))
+            {
                 shards.entry(shardkv::key2shard(key)).or_default().push(key);
             }
         }
@@ -140,7 +150,10 @@ fn inside(value: &impl Serialize) -> Vec<u8> {
 fn contains(bytes: &[u8], part: &[u8]) -> bool {
     let Some((first, _)) = part.split_first() else { return true };
     let last = bytes.len().saturating_sub(part.len() - 1);
-    bytes[..last].iter().enumerate().any(|(at, byte)| byte == first && bytes[at..].starts_with(part))
+    bytes[..last]
+        .iter()
+        .enumerate()
+        .any(|(at, byte)| byte == first && bytes[at..].starts_with(part))
 }
 
 #[cfg(test)]
@@ -156,7 +169,8 @@ mod tests {
 
     #[test]
     fn values_are_known_again_inside_of_others() {
-        let message = labgob::encode(&(7_u8, vec![("key".to_owned(), 300_u64)])).expect("plain values");
+        let message =
+            labgob::encode(&(7_u8, vec![("key".to_owned(), 300_u64)])).expect("plain values");
         assert!(contains(&message, &inside(&"key")) && contains(&message, &inside(&300_u64)));
         assert!(!contains(&message, &inside(&"ke")), "its length is another one");
     }

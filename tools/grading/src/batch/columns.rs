@@ -72,9 +72,13 @@ pub(super) fn submissions(rows: &[Row], is_page: bool) -> Table {
             ("", _) => {}
             (heading, One(.., cell)) => table.add(heading, rows.iter().map(cell)),
             (heading, Parts(..)) => {
-                for name in rows.iter().flat_map(|row| row.grade.parts()).map(|part| part.name).unique() {
-                    let parts = rows.iter().map(|row| row.grade.parts().find(|part| part.name == name));
-                    let cells = parts.map(|part| part.map_or(Empty, |part| Points(part.totals.points)));
+                for name in
+                    rows.iter().flat_map(|row| row.grade.parts()).map(|part| part.name).unique()
+                {
+                    let parts =
+                        rows.iter().map(|row| row.grade.parts().find(|part| part.name == name));
+                    let cells =
+                        parts.map(|part| part.map_or(Empty, |part| Points(part.totals.points)));
                     table.add(&heading.replace("PART", name), cells);
                 }
             }

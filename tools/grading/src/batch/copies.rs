@@ -19,14 +19,19 @@ pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
     let mut holders = lines.into_group_map();
     holders.retain(|_, rows_with_it| rows_with_it.len() <= HOLDERS.max(rows.len() / 2));
     let own = holders.values().flatten().copied().counts();
-    let common =
-        holders.values().flat_map(|rows| rows.iter().copied().tuple_combinations::<(_, _)>()).counts();
+    let common = holders
+        .values()
+        .flat_map(|rows| rows.iter().copied().tuple_combinations::<(_, _)>())
+        .counts();
     let mut notes = vec![Vec::new(); rows.len()];
-    for ((one, other), lines) in common.into_iter().filter(|(_, lines)| *lines >= LINES_MIN).sorted() {
+    for ((one, other), lines) in
+        common.into_iter().filter(|(_, lines)| *lines >= LINES_MIN).sorted()
+    {
         for (here, there) in [(one, other), (other, one)] {
             let percent = lines * 100 / own[&here];
             if percent >= MUCH {
-                notes[here].push(format!("{percent} % of its own lines are in {} too", rows[there].name));
+                notes[here]
+                    .push(format!("{percent} % of its own lines are in {} too", rows[there].name));
             }
         }
     }

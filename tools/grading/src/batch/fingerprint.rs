@@ -25,7 +25,8 @@ pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
     let mut hash = Sha256::new();
     // `--jobs` does not affect the points. Neither does the policy's path, because its text is
     // hashed below.
-    let is_rule = |argument: &&String| !argument.starts_with("--jobs") && !argument.starts_with("--policy");
+    let is_rule =
+        |argument: &&String| !argument.starts_with("--jobs") && !argument.starts_with("--policy");
     for argument in batch.arguments.iter().filter(is_rule) {
         add(&mut hash, argument.as_bytes());
     }

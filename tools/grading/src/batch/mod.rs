@@ -51,7 +51,11 @@ pub fn grade_all(options: &Options) -> io::Result<u8> {
 
 /// Like `grade_all`, but runs `command` in place of `lab grade`. Reuses the build in the `earlier`
 /// cache, if there is one.
-fn grade_all_with(options: &Options, command: &[OsString], earlier: Option<PathBuf>) -> io::Result<u8> {
+fn grade_all_with(
+    options: &Options,
+    command: &[OsString],
+    earlier: Option<PathBuf>,
+) -> io::Result<u8> {
     options::Batch::new(options).map_or_else(refuse, |batch| {
         merge::merge(&batch, &options.merge)?;
         runtime()?.block_on(workers::run(&batch, command, earlier))

@@ -90,7 +90,12 @@ async fn asked(stop: &mut watch::Receiver<bool>) {
     stop.wait_for(|stop| *stop).await.map(drop).ok();
 }
 
-fn start(batch: &Batch, submission: &Submission, command: &[OsString], slot: &Path) -> io::Result<Child> {
+fn start(
+    batch: &Batch,
+    submission: &Submission,
+    command: &[OsString],
+    slot: &Path,
+) -> io::Result<Child> {
     fs::create_dir_all(&submission.out)?;
     // Remove the old grade first, so that the submission counts as not graded from here on.
     if_there(fs::remove_file(submission.out.join(COMPLETE)))?;
@@ -98,7 +103,11 @@ fn start(batch: &Batch, submission: &Submission, command: &[OsString], slot: &Pa
     let log = File::create(submission.out.join(LOG))?;
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let mut call = Command::new(program);
-    call.args(arguments).arg("--submission").arg(&submission.place).arg("--out").arg(&submission.out);
+    call.args(arguments)
+        .arg("--submission")
+        .arg(&submission.place)
+        .arg("--out")
+        .arg(&submission.out);
     call.arg("--cache").arg(slot).arg("--tied").args(&batch.arguments);
     call.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log);
     // Use a new process group, so that Ctrl-C on the terminal reaches only this process.
@@ -117,7 +126,9 @@ fn judge(submission: &Submission, status: io::Result<ExitStatus>) -> Ending {
         (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Ending::Graded,
         (_, Some(PASSED | FAILED), _) => format!("lab grade left no complete {COMPLETE}"),
         // `lab grade` explains a problem with the submission or the machine in one sentence.
-        (_, Some(USAGE | HARNESS_FAULT), Some(line)) => line.trim_start_matches("error: ").to_owned(),
+        (_, Some(USAGE | HARNESS_FAULT), Some(line)) => {
+            line.trim_start_matches("error: ").to_owned()
+        }
         (Ok(status), _, Some(line)) => format!("lab grade ended with {status}: {line}"),
         (Ok(status), _, None) => format!("lab grade ended with {status}"),
     })

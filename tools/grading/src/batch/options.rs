@@ -15,8 +15,8 @@ use toml_edit::{DocumentMut, Item};
 
 use super::class::Class;
 use crate::{
-    cores, files::read_report, lock::Lock, options::Isolate, policy::HIDDEN_SEEDS, report::COMPLETE,
-    result::Grade, submission::archive,
+    cores, files::read_report, lock::Lock, options::Isolate, policy::HIDDEN_SEEDS,
+    report::COMPLETE, result::Grade, submission::archive,
 };
 use handout::Lab;
 use runner::output::note;
@@ -158,8 +158,13 @@ impl Batch {
         let (rules, late_percent) = rules(options.policy.as_deref())?;
         let out = apart(&folder, &options.out)?;
         let submissions = find(&folder, &out, options.shard)?;
-        let names: Vec<&str> = submissions.iter().map(|submission| submission.name.as_str()).collect();
-        let class = options.class.as_ref().map(|file| Class::read(file, &names, late_percent)).transpose()?;
+        let names: Vec<&str> =
+            submissions.iter().map(|submission| submission.name.as_str()).collect();
+        let class = options
+            .class
+            .as_ref()
+            .map(|file| Class::read(file, &names, late_percent))
+            .transpose()?;
         let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
         let lock = lock(&out.join(format!(".lock-{shard}")))?;
         let jobs = options.jobs.map_or_else(cores, NonZeroUsize::get);
@@ -195,10 +200,11 @@ fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64), String> {
     }
     let late = table.remove("late");
     let percent = late.as_ref().and_then(|late| late.get("percent"));
-    let percent =
-        percent.and_then(|percent| percent.as_float().or(percent.as_integer().map(|whole| whole as f64)));
+    let percent = percent
+        .and_then(|percent| percent.as_float().or(percent.as_integer().map(|whole| whole as f64)));
     rules.extend(table.to_string().into_bytes());
-    let hidden = table.get("seeds").and_then(|seeds| seeds.get("hidden_file")).and_then(Item::as_str);
+    let hidden =
+        table.get("seeds").and_then(|seeds| seeds.get("hidden_file")).and_then(Item::as_str);
     if let Some(file) = hidden.map(|name| policy.parent().unwrap_or(Path::new("")).join(name)) {
         rules.extend(fs::read(&file).map_err(|error| refused(&file, &error))?);
     }
@@ -220,17 +226,22 @@ fn without(table: &mut DocumentMut, section: &str, settings: &[&str]) {
 fn apart(submissions: &Path, out: &Path) -> Result<PathBuf, String> {
     // Check before creating the folder, so that a refusal leaves nothing behind.
     let wanted = std::path::absolute(out).map_err(|error| refused(out, &error))?;
-    let around = wanted.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
+    let around =
+        wanted.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
     let (given, inputs) = (out.display(), submissions.display());
     if around.starts_with(submissions) {
-        return Err(format!("--out {given} is inside of the submissions; choose a folder next to {inputs}"));
+        return Err(format!(
+            "--out {given} is inside of the submissions; choose a folder next to {inputs}"
+        ));
     }
     if submissions.starts_with(around.join("graded")) && wanted.exists() {
         return Err(format!("{inputs} has the reports of --out {given}, not submissions"));
     }
     let foreign = ["summary.csv", "index.html"].into_iter().find(|name| wanted.join(name).exists());
     if let Some(file) = foreign.filter(|_| !wanted.join("graded").is_dir()) {
-        return Err(format!("--out {given}: {file} there is no summary of ours; choose another folder"));
+        return Err(format!(
+            "--out {given}: {file} there is no summary of ours; choose another folder"
+        ));
     }
     fs::create_dir_all(wanted.join("graded")).map_err(|error| refused(out, &error))?;
     wanted.canonicalize().map_err(|error| refused(out, &error))
@@ -243,7 +254,9 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>, Stri
     let mut found: BTreeMap<String, PathBuf> = BTreeMap::new();
     for entry in entries {
         let path = entry.map_err(|error| refused(folder, &error))?.path();
-        let Some(file) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else { continue };
+        let Some(file) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else {
+            continue;
+        };
         let name = if path.is_dir() { Some(&*file) } else { archive::any_stem(&file) };
         match name {
             _ if file.starts_with('.') => {}
@@ -257,11 +270,16 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>, Stri
         }
     }
     if found.is_empty() {
-        return Err(format!("{} has no folders and no archives; every submission is one", folder.display()));
+        return Err(format!(
+            "{} has no folders and no archives; every submission is one",
+            folder.display()
+        ));
     }
     let submission = |(index, (name, place)): (usize, (String, PathBuf))| {
-        let reports =
-            place.file_name().filter(|_| place.is_dir()).map_or_else(|| name.clone().into(), OsString::from);
+        let reports = place
+            .file_name()
+            .filter(|_| place.is_dir())
+            .map_or_else(|| name.clone().into(), OsString::from);
         Submission {
             out: out.join("graded").join(reports),
             ours: index % shard.of == shard.index - 1,
@@ -284,12 +302,17 @@ fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>, String> {
     let mut arguments = vec![format!("--jobs={jobs}")];
     if let Some(policy) = &options.policy {
         let path = std::path::absolute(policy).map_err(|error| refused(policy, &error))?;
-        let path = path.to_str().ok_or_else(|| format!("{}: the name is no text", policy.display()))?;
+        let path =
+            path.to_str().ok_or_else(|| format!("{}: the name is no text", policy.display()))?;
         arguments.push(format!("--policy={path}"));
     }
-    let word =
-        |value: Option<PossibleValue>| value.map(|value| value.get_name().to_owned()).unwrap_or_default();
-    arguments.extend(options.lab.iter().map(|lab| format!("--lab={}", word(lab.to_possible_value()))));
-    arguments.extend(options.isolate.map(|runs| format!("--isolate={}", word(runs.to_possible_value()))));
+    let word = |value: Option<PossibleValue>| {
+        value.map(|value| value.get_name().to_owned()).unwrap_or_default()
+    };
+    arguments
+        .extend(options.lab.iter().map(|lab| format!("--lab={}", word(lab.to_possible_value()))));
+    arguments.extend(
+        options.isolate.map(|runs| format!("--isolate={}", word(runs.to_possible_value()))),
+    );
     Ok(arguments)
 }

@@ -26,10 +26,12 @@ pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
     });
     // Skip submissions that do not compile, which take no time, and grades from earlier versions,
     // which recorded none.
-    let times = graded(rows).filter(|row| row.build == "done").map(|row| row.grade.processor_seconds);
+    let times =
+        graded(rows).filter(|row| row.build == "done").map(|row| row.grade.processor_seconds);
     let (_, seconds_max) = fences(times.filter(|&seconds| seconds > 0.0).collect());
     let (share_min, _) = fences(graded(rows).map(|row| row.totals.share()).collect());
-    let kinds = rows.iter().flat_map(|row| row.grade.notes.iter().map(|note| kind(note)).unique()).counts();
+    let kinds =
+        rows.iter().flat_map(|row| row.grade.notes.iter().map(|note| kind(note)).unique()).counts();
     let is_rare = |note: &&String| rows.len() < CLASS || kinds[kind(note)] * FEW <= rows.len();
     let reasons = |row: &Row, copies: Vec<String>| {
         let mut reasons = vec![row.reason.clone(), row.look_at()];
@@ -43,11 +45,22 @@ pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
         }
         let seconds = row.grade.processor_seconds;
         if seconds > seconds_max {
-            reasons.push(format!("it took {seconds:.0} s of processor time, far more than the others"));
+            reasons.push(format!(
+                "it took {seconds:.0} s of processor time, far more than the others"
+            ));
         }
         for (test, Totals { passed, failed, .. }) in &easy {
-            if row.grade.tests.iter().any(|own| own.key() == test.key() && own.status == Status::Failed) {
-                reasons.push(format!("fails {}, which {passed} of {} pass", test.name, passed + failed));
+            if row
+                .grade
+                .tests
+                .iter()
+                .any(|own| own.key() == test.key() && own.status == Status::Failed)
+            {
+                reasons.push(format!(
+                    "fails {}, which {passed} of {} pass",
+                    test.name,
+                    passed + failed
+                ));
             }
         }
         reasons

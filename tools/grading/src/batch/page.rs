@@ -39,7 +39,8 @@ pub(super) fn page(rows: &[Row], class: Option<&Class>) -> String {
 /// Returns a warning if the submissions were graded by different versions of the tests.
 pub(super) fn versions(rows: &[Row]) -> Option<String> {
     let versions = graded(rows).counts_by(|row| &row.grade.version.tests);
-    let list = versions.iter().sorted().map(|(version, count)| format!("{count} by {version}")).join(", ");
+    let list =
+        versions.iter().sorted().map(|(version, count)| format!("{count} by {version}")).join(", ");
     let (count, fix) = (versions.len(), "for the same one, call again with a new --out");
     (count > 1).then(|| format!("{count} versions of the tests have graded them ({list}): {fix}"))
 }
@@ -70,7 +71,8 @@ fn distribution(rows: &[Row]) -> Markup {
     // A full score belongs in the last bar.
     shares.iter().for_each(|share| bars[((share * BARS as f64) as usize).min(BARS - 1)] += 1);
     let most = bars.into_iter().max().unwrap_or(1);
-    let quartiles = outliers::quartiles(shares).map(|all| all.map(|share| format!("{:.0} %", share * 100.0)));
+    let quartiles =
+        outliers::quartiles(shares).map(|all| all.map(|share| format!("{:.0} %", share * 100.0)));
     html! {
         @if let Some([low, middle, high]) = quartiles {
             h2 { "How the points lie" }

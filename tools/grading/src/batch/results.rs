@@ -52,5 +52,8 @@ pub(super) fn close(batch: &Batch, rows: &mut [Row], before: usize) -> io::Resul
     warnings.chain(page::versions(rows)).for_each(|warning| note(&warning));
     let ours = batch.submissions.iter().filter(|submission| submission.ours).count();
     let (progress, index) = (progress(rows), batch.out.join("index.html"));
-    line(&format!("{ours} submissions here, {before} of them graded before; {progress}: {}", index.display()))
+    line(&format!(
+        "{ours} submissions here, {before} of them graded before; {progress}: {}",
+        index.display()
+    ))
 }

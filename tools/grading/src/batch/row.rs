@@ -69,12 +69,16 @@ impl Row {
     /// The state with all its reasons.
     pub(super) fn state_in_full(&self) -> String {
         let build = if self.build == "done" { "" } else { self.build };
-        [self.state, build, &self.reason, &self.look_at()].iter().filter(|word| !word.is_empty()).join(": ")
+        [self.state, build, &self.reason, &self.look_at()]
+            .iter()
+            .filter(|word| !word.is_empty())
+            .join(": ")
     }
 
     /// Points and time, in one line.
     pub(super) fn score(&self) -> String {
-        let build = if self.build == "done" { String::new() } else { format!(" (build {})", self.build) };
+        let build =
+            if self.build == "done" { String::new() } else { format!(" (build {})", self.build) };
         let Totals { points, points_max, .. } = self.totals;
         format!("{points:.2} of {points_max:.2} points{build}, {:.0} s", self.grade.wall_seconds)
     }

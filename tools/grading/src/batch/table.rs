@@ -70,7 +70,9 @@ impl Table {
         for (row, cells) in (1..).zip(&self.rows) {
             for (column, cell) in (0..).zip(cells) {
                 match cell {
-                    Cell::Text(text) | Cell::Link(text, _) => sheet.write_string(row, column, text)?,
+                    Cell::Text(text) | Cell::Link(text, _) => {
+                        sheet.write_string(row, column, text)?
+                    }
                     Cell::Number(n) | Cell::Points(n) | Cell::Seconds(n) => {
                         sheet.write_number(row, column, *n)?
                     }
@@ -104,6 +106,7 @@ impl Table {
 
 fn percent_encoded(path: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte);
-    let letter = |byte: u8| if plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
+    let letter =
+        |byte: u8| if plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
     path.bytes().map(letter).collect()
 }

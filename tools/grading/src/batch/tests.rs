@@ -63,7 +63,8 @@ impl Stage {
         let whole = report::tests::mixed();
         let half = Grade { finished: false, ..whole.clone() };
         for (name, grade) in [("whole.json", whole), ("half.json", half)] {
-            fs::write(stage.path(name), serde_json::to_vec(&grade).expect("JSON")).expect("written");
+            fs::write(stage.path(name), serde_json::to_vec(&grade).expect("JSON"))
+                .expect("written");
         }
         fs::write(stage.path("policy.toml"), "a").expect("written");
         stage.write_script();
@@ -139,8 +140,7 @@ fn a_second_call_does_only_what_is_new() {
     assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 0));
     fs::write(stage.path("hidden"), "4 5 6").expect("written");
     assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 3));
-    let more_time =
-        "[limits]\ntotal_seconds = 7\n[defaults]\nwall_seconds = 90\n[seeds]\nhidden_file = \"hidden\"";
+    let more_time = "[limits]\ntotal_seconds = 7\n[defaults]\nwall_seconds = 90\n[seeds]\nhidden_file = \"hidden\"";
     fs::write(stage.path("policy.toml"), more_time).expect("written");
     assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 0), "nobody had too little");
     assert!(!stage.path("clashes").exists(), "two processes had the same slot");
@@ -237,7 +237,9 @@ fn the_page_cannot_be_broken_by_a_name() {
     assert_eq!(stage.grade("1/1"), PASSED);
     let page = fs::read_to_string(stage.path("out/index.html")).expect("a page");
     assert!(
-        page.contains("href=\"graded/%3Cb%3E%26%22%27x%20%231%3F/for-students/grade.html\">&lt;b&gt;&amp;"),
+        page.contains(
+            "href=\"graded/%3Cb%3E%26%22%27x%20%231%3F/for-students/grade.html\">&lt;b&gt;&amp;"
+        ),
         "{page}"
     );
     assert!(!page.contains("<b>"), "{page}");
@@ -269,12 +271,15 @@ fn archives_are_submissions() {
     let stage = Stage::new(&["ada"]);
     fs::write(stage.path("in/Bob B.zip"), "packed").expect("written");
     fs::write(stage.path("in/notes.txt"), "no submission").expect("written");
-    assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec!["Bob B.zip".into(), "ada".into()]));
+    assert_eq!(
+        (stage.grade("1/1"), stage.called()),
+        (PASSED, vec!["Bob B.zip".into(), "ada".into()])
+    );
     assert!(stage.csv().contains("Bob B,graded,"), "{}", stage.csv());
     let moved = stage.path("elsewhere.toml");
     fs::copy(stage.path("policy.toml"), &moved).expect("copied");
-    let batch =
-        options::Batch::new(&Options { policy: Some(moved), ..stage.options("1/1") }).expect("a batch");
+    let batch = options::Batch::new(&Options { policy: Some(moved), ..stage.options("1/1") })
+        .expect("a batch");
     assert!(batch.submissions.iter().all(|submission| one::is_graded(&batch, submission)));
     fs::write(stage.path("in/ada.tgz"), "packed").expect("written");
     assert!(Stage::complaint(&stage.options("1/2")).contains("have one name"));
@@ -345,7 +350,10 @@ fn what_is_interrupted_is_not_graded() {
     let pipe = stage.path("pipe");
     let (ending, process) = runtime.block_on(async {
         let up = async {
-            let said = spawn_blocking(|| fs::read_to_string(pipe)).await.expect("it ends").expect("a line");
+            let said = spawn_blocking(|| fs::read_to_string(pipe))
+                .await
+                .expect("it ends")
+                .expect("a line");
             stop.send_replace(true);
             Pid::from_raw(said.trim().parse().expect("a number"))
         };

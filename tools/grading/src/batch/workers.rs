@@ -45,7 +45,11 @@ struct Work<'a> {
 }
 
 /// Grades all that is not graded yet, and returns the exit code.
-pub(super) async fn run(batch: &Batch, command: &[OsString], earlier: Option<PathBuf>) -> io::Result<u8> {
+pub(super) async fn run(
+    batch: &Batch,
+    command: &[OsString],
+    earlier: Option<PathBuf>,
+) -> io::Result<u8> {
     // Install the handlers before starting any process, so that a signal stops the children too.
     let mut signals = Signals::new()?;
     let rows: Vec<Row> = batch.submissions.iter().map(Row::read).collect();
@@ -54,19 +58,34 @@ pub(super) async fn run(batch: &Batch, command: &[OsString], earlier: Option<Pat
     let left: VecDeque<usize> =
         ours().filter(|&index| !one::is_graded(batch, &batch.submissions[index])).collect();
     let before = ours().count() - left.len();
-    let slots: Vec<Slot> =
-        left.iter().take(batch.jobs).map(|_| Slot::take(&batch.cache)).collect::<io::Result<_>>()?;
-    let built =
-        slots.iter().map(|slot| slot.folder.clone()).chain(earlier).find(|cache| scratch::is_built(cache));
+    let slots: Vec<Slot> = left
+        .iter()
+        .take(batch.jobs)
+        .map(|_| Slot::take(&batch.cache))
+        .collect::<io::Result<_>>()?;
+    let built = slots
+        .iter()
+        .map(|slot| slot.folder.clone())
+        .chain(earlier)
+        .find(|cache| scratch::is_built(cache));
     if built.is_none() && !slots.is_empty() {
         note("the first submission takes some minutes more: the tests are built for all");
     }
     let bar = Bar::of(left.len() as u64, "submissions");
     let (built, stop) = (Sender::new(built), Sender::new(false));
-    let work =
-        Work { batch, command, rows: rows.into(), left: left.into(), built, stop, bar, done: Cell::new(0) };
-    let mut workers =
-        pin!(try_join_all(slots.iter().enumerate().map(|(number, slot)| work.grade(slot, number == 0))));
+    let work = Work {
+        batch,
+        command,
+        rows: rows.into(),
+        left: left.into(),
+        built,
+        stop,
+        bar,
+        done: Cell::new(0),
+    };
+    let mut workers = pin!(try_join_all(
+        slots.iter().enumerate().map(|(number, slot)| work.grade(slot, number == 0))
+    ));
     let (mut interrupted, mut now_and_then) = (None, interval(Duration::from_secs(10)));
     loop {
         tokio::select! {
@@ -81,7 +100,8 @@ pub(super) async fn run(batch: &Batch, command: &[OsString], earlier: Option<Pat
     work.bar.clear();
     let mut rows = work.rows.take();
     results::close(batch, &mut rows, before)?;
-    let is_complete = rows.iter().zip(&batch.submissions).all(|(row, one)| row.is_graded() || !one.ours);
+    let is_complete =
+        rows.iter().zip(&batch.submissions).all(|(row, one)| row.is_graded() || !one.ours);
     Ok(interrupted.unwrap_or(if is_complete { PASSED } else { FAILED }))
 }
 
@@ -106,11 +126,13 @@ impl Work<'_> {
         while !*stop.borrow() {
             let Some(index) = self.left.borrow_mut().pop_front() else { break };
             let submission = &self.batch.submissions[index];
-            let ending = one::run(self.batch, submission, self.command, &slot.folder, &mut stop).await;
+            let ending =
+                one::run(self.batch, submission, self.command, &slot.folder, &mut stop).await;
             // If the queue is empty, also wake the workers that wait for a build, so that they can
             // finish.
             if scratch::is_built(&slot.folder) || self.left.borrow().is_empty() {
-                self.built.send_modify(|built| _ = built.get_or_insert_with(|| slot.folder.clone()));
+                self.built
+                    .send_modify(|built| _ = built.get_or_insert_with(|| slot.folder.clone()));
             }
             self.enter(index, ending)?;
         }

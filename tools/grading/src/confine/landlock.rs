@@ -4,8 +4,8 @@
 use std::{io, path::PathBuf};
 
 use landlock::{
-    ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetStatus, Scope,
-    path_beneath_rules,
+    ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetStatus,
+    Scope, path_beneath_rules,
 };
 
 /// The Landlock version that we use. An older kernel enforces the part that it supports.
@@ -23,7 +23,9 @@ pub(super) fn restrict(read: &[PathBuf], write: &[PathBuf]) -> io::Result<Rulese
         // Paths that do not exist need no rule.
         .and_then(|rules| rules.add_rules(path_beneath_rules(read, quiet)))
         .and_then(|rules| rules.add_rules(path_beneath_rules(write, all)))
-        .and_then(|rules| rules.add_rules(path_beneath_rules(["/dev/null"], quiet | AccessFs::WriteFile)))
+        .and_then(|rules| {
+            rules.add_rules(path_beneath_rules(["/dev/null"], quiet | AccessFs::WriteFile))
+        })
         .and_then(landlock::RulesetCreated::restrict_self);
     restricted.map(|status| status.ruleset).map_err(io::Error::other)
 }

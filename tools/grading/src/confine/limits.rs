@@ -26,7 +26,10 @@ impl Limits {
     /// Applies the limits to this process and its descendants. The process limit applies only if
     /// `alone`, because without its own UID or namespace a run would be charged for all of the
     /// user's processes.
-    #[cfg_attr(not(target_os = "linux"), allow(unused_variables, reason = "only Linux counts processes"))]
+    #[cfg_attr(
+        not(target_os = "linux"),
+        allow(unused_variables, reason = "only Linux counts processes")
+    )]
     pub(super) fn set(self, alone: bool) -> io::Result<()> {
         lower(Resource::RLIMIT_CPU, self.cpu_seconds, self.cpu_seconds + 1)?;
         same(Resource::RLIMIT_FSIZE, self.file_mb * MB)?;

@@ -10,7 +10,9 @@ use std::{
 
 use nix::unistd::geteuid;
 
-use super::{CONFINE_ARGUMENT, Confinement, GAP, SYSTEM, UID_FIRST, Users, own_program, stage::PROBE};
+use super::{
+    CONFINE_ARGUMENT, Confinement, GAP, SYSTEM, UID_FIRST, Users, own_program, stage::PROBE,
+};
 
 /// The answer of a probe that was denied access to a path that its confinement allows.
 pub(super) const LOCKED_OUT: &str = "locked out";
@@ -43,7 +45,8 @@ impl Means {
             landlock = None;
         }
         let namespaces = with(|confinement| confinement.namespaces = true)?.is_some();
-        let users = geteuid().is_root() && with(|confinement| confinement.uid = Some(UID_FIRST))?.is_some();
+        let users =
+            geteuid().is_root() && with(|confinement| confinement.uid = Some(UID_FIRST))?.is_some();
         Ok(Self {
             namespaces,
             counted: users || namespaces && !geteuid().is_root(),
@@ -127,7 +130,10 @@ pub(super) fn is_locked_out(confinement: &Confinement) -> bool {
         fs::write(&file, "probe")?;
         fs::read(&file).map(drop)
     };
-    let own = confinement.read.iter().filter(|path| !SYSTEM.iter().any(|system| path == &Path::new(system)));
+    let own = confinement
+        .read
+        .iter()
+        .filter(|path| !SYSTEM.iter().any(|system| path == &Path::new(system)));
     let reads = own.map(|path| File::open(path).map(drop));
     let mut trials = reads.chain(confinement.write.iter().map(|folder| write_and_read(folder)));
     trials.any(|trial| trial.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied))

@@ -44,7 +44,9 @@ pub(crate) fn main() -> ! {
 
 /// Exits with the program's status or signal, so that the parent process sees it.
 fn end_as(code: i32) -> ! {
-    if let Some(signal) = code.checked_sub(SIGNALLED).and_then(|number| Signal::try_from(number).ok()) {
+    if let Some(signal) =
+        code.checked_sub(SIGNALLED).and_then(|number| Signal::try_from(number).ok())
+    {
         // The first process of a namespace ignores its own signals, so it exits with the code
         // instead.
         raise(signal).ok();
@@ -69,7 +71,10 @@ fn guard() -> io::Result<i32> {
     let landlock = system::give_up_rights(&confinement)?;
     match rest.split_first() {
         Some((program, _)) if program == PROBE => {
-            println!("{}", if probe::is_locked_out(&confinement) { probe::LOCKED_OUT } else { landlock });
+            println!(
+                "{}",
+                if probe::is_locked_out(&confinement) { probe::LOCKED_OUT } else { landlock }
+            );
             Ok(0)
         }
         Some((program, arguments)) => run(&confinement, program, arguments),
@@ -94,7 +99,10 @@ fn run(confinement: &Confinement, program: &OsStr, arguments: &[OsString]) -> io
 }
 
 fn code_of(status: ExitStatus) -> i32 {
-    status.code().or_else(|| status.signal().map(|signal| SIGNALLED + signal)).unwrap_or(NOT_STARTED)
+    status
+        .code()
+        .or_else(|| status.signal().map(|signal| SIGNALLED + signal))
+        .unwrap_or(NOT_STARTED)
 }
 
 #[cfg(target_os = "linux")]

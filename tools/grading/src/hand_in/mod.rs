@@ -137,15 +137,21 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
 
 /// Returns the labs to hand in: those on the command line, or else those in the policy, or else the
 /// lab that this workspace was made for.
-fn labs(options: &Options, policy: Option<&Path>, submission: &Submission) -> Result<Vec<Lab>, String> {
+fn labs(
+    options: &Options,
+    policy: Option<&Path>,
+    submission: &Submission,
+) -> Result<Vec<Lab>, String> {
     let policy = policy.map(|file| Policy::read(Some(file), None, &suites::cases())).transpose()?;
     let said = Some(options.lab.clone()).filter(|labs| !labs.is_empty());
     let labs = said.or(policy.and_then(|policy| policy.labs));
     let labs = labs.unwrap_or_else(|| submission.present.last().copied().into_iter().collect());
     match labs.iter().find(|lab| !submission.present.contains(lab)) {
-        Some(absent) => {
-            Err(format!("Lab {} is not here: there is no {}/src", absent.pattern(), absent.folder()))
-        }
+        Some(absent) => Err(format!(
+            "Lab {} is not here: there is no {}/src",
+            absent.pattern(),
+            absent.folder()
+        )),
         None => Ok(labs),
     }
 }

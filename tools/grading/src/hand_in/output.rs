@@ -13,13 +13,19 @@ use crate::{
 };
 
 /// Lists what the archive contains, and what was left out and why.
-pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab], manifest: &Manifest) -> String {
+pub(super) fn archive(
+    archive: &Path,
+    submission: &Submission,
+    labs: &[Lab],
+    manifest: &Manifest,
+) -> String {
     let files = &submission.files;
     let bytes: usize = files.values().map(Vec::len).sum();
     let kilobytes = bytes.div_ceil(1 << 10);
     let contents: String = files.keys().map(|path| format!("  {}\n", path.display())).collect();
     let notes: String = submission.notes.iter().map(|note| format!("  {note}\n")).collect();
-    let given: String = submission.given.iter().map(|path| format!("{}, ", path.display())).collect();
+    let given: String =
+        submission.given.iter().map(|path| format!("{}, ", path.display())).collect();
     let folders = labs.iter().map(|&lab| manifest.folder(lab).display()).join(", ");
     format!(
         "{}: hand in this file. Its contents, {kilobytes} KB:\n{contents}\

@@ -70,9 +70,12 @@ impl Policy {
         all: &[TestCase],
     ) -> Result<Self, String> {
         let source = match path {
-            None => {
-                Source { name: "default policy".into(), text: DEFAULT.into(), folder: Path::new("."), hidden }
-            }
+            None => Source {
+                name: "default policy".into(),
+                text: DEFAULT.into(),
+                folder: Path::new("."),
+                hidden,
+            },
             Some(path) => Source {
                 name: path.display().to_string(),
                 text: plain_text::read(path, BYTES_MAX)
@@ -81,8 +84,15 @@ impl Policy {
                 hidden,
             },
         };
-        if source.text.lines().all(|line| line.trim().is_empty() || line.trim_start().starts_with('#')) {
-            note(&format!("note: {} sets nothing: everything is as in the default policy", source.name));
+        if source
+            .text
+            .lines()
+            .all(|line| line.trim().is_empty() || line.trim_start().starts_with('#'))
+        {
+            note(&format!(
+                "note: {} sets nothing: everything is as in the default policy",
+                source.name
+            ));
         }
         plan::plan(&source, all)
     }
@@ -91,8 +101,11 @@ impl Policy {
 impl Source<'_> {
     /// Formats an error message with the line number of byte offset `at`.
     fn complain(&self, at: usize, message: &str) -> String {
-        let line =
-            self.text.as_bytes()[..at.min(self.text.len())].iter().filter(|byte| **byte == b'\n').count() + 1;
+        let line = self.text.as_bytes()[..at.min(self.text.len())]
+            .iter()
+            .filter(|byte| **byte == b'\n')
+            .count()
+            + 1;
         format!("{}:{line}: {message}", self.name)
     }
 }

@@ -15,10 +15,14 @@ impl Policy {
             tests.retain(|test| lab_of(test.case.part).is_some_and(|lab| labs.contains(&lab)));
         }
         let mut text = line("part", ["points", "tests", "runs", "hidden runs", "hidden tests"]);
-        text.extend(parts(&tests).map(|part| row(part.name, part.tests)).chain([row("all", &tests)]));
+        text.extend(
+            parts(&tests).map(|part| row(part.name, part.tests)).chain([row("all", &tests)]),
+        );
         if self.late_percent > 0.0 {
-            text +=
-                &format!("each late day that is not granted: {} % of the points less\n", self.late_percent);
+            text += &format!(
+                "each late day that is not granted: {} % of the points less\n",
+                self.late_percent
+            );
         }
         text
     }

@@ -73,17 +73,24 @@ impl Scored for Planned {
 pub(super) fn plan(source: &Source<'_>, all: &[TestCase]) -> Result<Policy, String> {
     let file: File = toml::from_str(&source.text)
         .map_err(|error| format!("{}: {}", source.name, plainly(error.to_string().trim_end())))?;
-    let general: File = toml::from_str(DEFAULT).map_err(|error| format!("default policy: {error}"))?;
-    let planner =
-        Planner { source, seeds: Seeds::read(source, &file.seeds)?, file: &file, general: &general };
+    let general: File =
+        toml::from_str(DEFAULT).map_err(|error| format!("default policy: {error}"))?;
+    let planner = Planner {
+        source,
+        seeds: Seeds::read(source, &file.seeds)?,
+        file: &file,
+        general: &general,
+    };
     planner.check_names(all)?;
     let (limits, usual) = (&file.limits, &general.limits);
     Ok(Policy {
         text: source.text.clone(),
         labs: file.labs.as_ref().map(|labs| planner.labs(labs)).transpose()?,
         tests: planner.tests(all)?,
-        total: planner.seconds("total_seconds", either(&limits.total_seconds, &usual.total_seconds))?,
-        build: planner.seconds("build_seconds", either(&limits.build_seconds, &usual.build_seconds))?,
+        total: planner
+            .seconds("total_seconds", either(&limits.total_seconds, &usual.total_seconds))?,
+        build: planner
+            .seconds("build_seconds", either(&limits.build_seconds, &usual.build_seconds))?,
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
@@ -113,8 +120,8 @@ struct Planner<'a> {
 /// Returns the error message for an unknown test name.
 fn unknown(all: &[TestCase], name: &str) -> String {
     let named = all.iter().filter(|case| lab_of(case.part).is_some()).map(|case| case.name);
-    let hint =
-        most_alike(named, name).map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
+    let hint = most_alike(named, name)
+        .map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
     if is_my_test(name) && !all.iter().any(|case| is_my_test(case.name)) {
         return format!(
             "there is no test {name}: {MY_TESTS} is not built (cargo build --workspace --bin {MY_TESTS})"
@@ -130,11 +137,14 @@ impl Planner<'_> {
         for name in self.file.part.keys() {
             if lab_of(name.get_ref()).is_none() {
                 let known = Lab::ALL.iter().flat_map(|lab| lab.parts()).join(", ");
-                return Err(self.blame(name, &format!("there is no part {name}; parts are {known}")));
+                return Err(
+                    self.blame(name, &format!("there is no part {name}; parts are {known}"))
+                );
             }
         }
         for name in self.file.test.keys() {
-            let found: Vec<&TestCase> = all.iter().filter(|case| is_called(case, name.get_ref())).collect();
+            let found: Vec<&TestCase> =
+                all.iter().filter(|case| is_called(case, name.get_ref())).collect();
             let message = match found.as_slice() {
                 [_] => continue,
                 [] => unknown(all, name.get_ref()),
@@ -159,7 +169,8 @@ impl Planner<'_> {
 
     fn labs(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>, String> {
         let one = |name: &Spanned<String>| {
-            let lab = Lab::ALL.into_iter().find(|lab| lab.pattern().eq_ignore_ascii_case(name.get_ref()));
+            let lab =
+                Lab::ALL.into_iter().find(|lab| lab.pattern().eq_ignore_ascii_case(name.get_ref()));
             lab.ok_or_else(|| {
                 self.blame(name, &format!("there is no lab {name}; labs are 1, 2, 3, 4A and 4B"))
             })
@@ -178,13 +189,21 @@ impl Planner<'_> {
         };
         // Reports have a section for each part.
         let cases = all.iter().filter(wanted).sorted_by_key(|case| case.part).collect_vec();
-        let sharing = cases.iter().filter(|case| self.own_points(case).is_none()).counts_by(|case| case.part);
-        cases.iter().map(|case| self.test(case, sharing.get(case.part).copied().unwrap_or(1))).collect()
+        let sharing =
+            cases.iter().filter(|case| self.own_points(case).is_none()).counts_by(|case| case.part);
+        cases
+            .iter()
+            .map(|case| self.test(case, sharing.get(case.part).copied().unwrap_or(1)))
+            .collect()
     }
 
     /// Returns the settings under this test's own name.
     fn named(&self, case: &TestCase) -> Option<&Entry> {
-        self.file.test.iter().find(|(name, _)| is_called(case, name.get_ref())).map(|(_, entry)| entry)
+        self.file
+            .test
+            .iter()
+            .find(|(name, _)| is_called(case, name.get_ref()))
+            .map(|(_, entry)| entry)
     }
 
     fn own_points(&self, case: &TestCase) -> Option<&Spanned<f64>> {
@@ -221,9 +240,13 @@ impl Planner<'_> {
     fn test(&self, case: &TestCase, sharing: usize) -> Result<Planned, String> {
         let entry = self.entry(case);
         let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.count("runs", runs))?;
-        let public =
-            self.seeds.public(self.source, runs)?.into_iter().map(|value| Seed { value, hidden: false });
-        let hidden = self.hidden(&entry)?.iter().map(|&value| Seed { value, hidden: !self.seeds.reveal });
+        let public = self
+            .seeds
+            .public(self.source, runs)?
+            .into_iter()
+            .map(|value| Seed { value, hidden: false });
+        let hidden =
+            self.hidden(&entry)?.iter().map(|&value| Seed { value, hidden: !self.seeds.reveal });
         let seeds = public.chain(hidden).collect_vec();
         if seeds.is_empty() {
             let message = format!("{} has no runs; say `skip = true`", full_name(case));
@@ -235,7 +258,8 @@ impl Planner<'_> {
         })?;
         let wall = self.seconds("wall_seconds", either(&entry.wall_seconds, &None))?;
         let (limits, usual) = (&self.file.limits, &self.general.limits);
-        let cpu = entry.cpu_seconds.as_ref().map(|cpu| self.seconds("cpu_seconds", cpu)).transpose()?;
+        let cpu =
+            entry.cpu_seconds.as_ref().map(|cpu| self.seconds("cpu_seconds", cpu)).transpose()?;
         Ok(Planned {
             case: *case,
             points: self.points(case, sharing)?,
@@ -245,7 +269,10 @@ impl Planner<'_> {
             wall,
             limits: Limits {
                 cpu_seconds: cpu.unwrap_or(wall * 4 + LAST_WORDS).as_secs_f64().ceil() as u64,
-                memory_mb: entry.memory_mb.as_ref().map_or(Ok(512), |mb| self.size("memory_mb", mb))?,
+                memory_mb: entry
+                    .memory_mb
+                    .as_ref()
+                    .map_or(Ok(512), |mb| self.size("memory_mb", mb))?,
                 file_mb: self.size("file_mb", either(&limits.file_mb, &usual.file_mb))?,
                 processes: self.size("processes", either(&limits.processes, &usual.processes))?,
             },
@@ -262,8 +289,10 @@ impl Planner<'_> {
             None => Ok(0),
             Some(faults) if case.kind == Kind::World => Ok(self.count("faults", faults)? as usize),
             Some(faults) => {
-                let message =
-                    format!("{} is no bounded scenario, and only those have `faults`", full_name(case));
+                let message = format!(
+                    "{} is no bounded scenario, and only those have `faults`",
+                    full_name(case)
+                );
                 Err(self.blame(faults, &message))
             }
         }
@@ -274,8 +303,10 @@ impl Planner<'_> {
         let Some(wanted) = &entry.hidden_runs else { return Ok(there) };
         let count = self.count("hidden_runs", wanted)?;
         usize::try_from(count).ok().and_then(|count| there.get(..count)).ok_or_else(|| {
-            let message =
-                format!("{count} hidden runs are wanted, but there are {} hidden seeds", there.len());
+            let message = format!(
+                "{count} hidden runs are wanted, but there are {} hidden seeds",
+                there.len()
+            );
             self.blame(wanted, &message)
         })
     }

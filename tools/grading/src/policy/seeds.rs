@@ -19,17 +19,19 @@ pub(super) struct Seeds {
 impl Seeds {
     /// Reads hidden seeds from the environment, or else from their file.
     pub(super) fn read(source: &Source<'_>, seeds: &file::Seeds) -> Result<Self, String> {
-        let hidden =
-            match (source.hidden.as_deref().filter(|text| !text.trim().is_empty()), &seeds.hidden_file) {
-                (Some(text), _) => numbers(text).map_err(|why| format!("{HIDDEN_SEEDS}: {why}"))?,
-                (None, Some(name)) => {
-                    let path = source.folder.join(name.get_ref());
-                    let complain =
-                        |why| source.complain(name.span().start, &format!("{}: {why}", path.display()));
-                    in_file(&path).map_err(complain)?
-                }
-                (None, None) => Vec::new(),
-            };
+        let hidden = match (
+            source.hidden.as_deref().filter(|text| !text.trim().is_empty()),
+            &seeds.hidden_file,
+        ) {
+            (Some(text), _) => numbers(text).map_err(|why| format!("{HIDDEN_SEEDS}: {why}"))?,
+            (None, Some(name)) => {
+                let path = source.folder.join(name.get_ref());
+                let complain =
+                    |why| source.complain(name.span().start, &format!("{}: {why}", path.display()));
+                in_file(&path).map_err(complain)?
+            }
+            (None, None) => Vec::new(),
+        };
         let listed = seeds.public.as_ref().map(|list| (list.span().start, list.get_ref().clone()));
         let (first, reveal) = (seeds.first.unwrap_or(1), seeds.reveal_hidden.unwrap_or(false));
         Ok(Self { first, listed, hidden, reveal })
@@ -40,8 +42,12 @@ impl Seeds {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
         };
-        let message = format!("{} public seeds are listed, but a test has {count} runs", listed.len());
-        listed.get(..count as usize).map(<[u64]>::to_vec).ok_or_else(|| source.complain(*at, &message))
+        let message =
+            format!("{} public seeds are listed, but a test has {count} runs", listed.len());
+        listed
+            .get(..count as usize)
+            .map(<[u64]>::to_vec)
+            .ok_or_else(|| source.complain(*at, &message))
     }
 }
 
@@ -57,5 +63,7 @@ fn in_file(path: &Path) -> Result<Vec<u64>, String> {
 /// secret.
 fn numbers(text: &str) -> Result<Vec<u64>, String> {
     let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    words.map(|word| word.parse().map_err(|_| "not all that is in it are seeds (numbers)".into())).collect()
+    words
+        .map(|word| word.parse().map_err(|_| "not all that is in it are seeds (numbers)".into()))
+        .collect()
 }

@@ -30,7 +30,10 @@ impl Policy {
                 && !shown.iter().any(|test| test.case == **case)
         };
         let left_out: Vec<String> = all.iter().filter(is_left_out).map(full_name).collect();
-        Rules { policy: self.text_of(lab, &shown, &left_out), words: self.words_of(&shown, &hidden) }
+        Rules {
+            policy: self.text_of(lab, &shown, &left_out),
+            words: self.words_of(&shown, &hidden),
+        }
     }
 
     fn text_of(&self, lab: Lab, shown: &[Planned], left_out: &[String]) -> String {
@@ -43,8 +46,14 @@ impl Policy {
         );
         for Planned { case, points, seeds, rule, wall, limits, faults, strict, .. } in shown {
             let (name, runs, rule) = (full_name(case), seeds.len(), rule.words(seeds.len() as u64));
-            text += &format!("\n[test.\"{name}\"]\npoints = {points}\nruns = {runs}\nrule = \"{rule}\"\n");
-            text += &format!("wall_seconds = {}\nmemory_mb = {}\n", wall.as_secs_f64(), limits.memory_mb);
+            text += &format!(
+                "\n[test.\"{name}\"]\npoints = {points}\nruns = {runs}\nrule = \"{rule}\"\n"
+            );
+            text += &format!(
+                "wall_seconds = {}\nmemory_mb = {}\n",
+                wall.as_secs_f64(),
+                limits.memory_mb
+            );
             text.extend(strict.then_some("strict = true\n"));
             text.extend((case.kind == Kind::World).then(|| format!("faults = {faults}\n")));
         }
@@ -62,7 +71,10 @@ impl Policy {
             text += &format!("| all | {} | |\n", total(shown));
         }
         if !hidden.is_empty() {
-            text += &format!("\n{} points more are for tests that are not named here.\n", total(hidden));
+            text += &format!(
+                "\n{} points more are for tests that are not named here.\n",
+                total(hidden)
+            );
         }
         if shown.iter().any(|test| test.seeds.iter().any(|seed| seed.hidden)) {
             text += "\nSome of these runs have seeds that stay secret until all are graded.\n";
@@ -87,8 +99,9 @@ fn is_shown(test: &Planned) -> bool {
 /// Returns enough public seeds for the test with the most runs, starting with the course's seeds.
 fn seeds(shown: &[Planned]) -> Vec<u64> {
     let most = shown.iter().map(|test| test.seeds.len()).max().unwrap_or(1);
-    let public =
-        |test: &Planned| test.seeds.iter().filter(|seed| !seed.hidden).map(|seed| seed.value).collect();
+    let public = |test: &Planned| {
+        test.seeds.iter().filter(|seed| !seed.hidden).map(|seed| seed.value).collect()
+    };
     let public: Vec<u64> = shown.iter().map(public).max_by_key(Vec::len).unwrap_or_default();
     public.iter().copied().chain((1..).filter(|seed| !public.contains(seed))).take(most).collect()
 }
@@ -102,5 +115,10 @@ fn runs(tests: &[Planned]) -> String {
         (runs, Rule::Fraction) => format!("{runs} runs, each of which counts"),
     };
     let counts = tests.iter().counts_by(words);
-    tests.iter().map(words).unique().map(|words| format!("{} with {words}", counts[&words])).join("; ")
+    tests
+        .iter()
+        .map(words)
+        .unique()
+        .map(|words| format!("{} with {words}", counts[&words]))
+        .join("; ")
 }

@@ -25,14 +25,18 @@ fn points(tests: &[Planned], part: &str) -> Vec<f64> {
 #[test]
 fn the_default_grades_every_official_and_every_threaded_test_once() {
     let tests = planned(DEFAULT, None);
-    let official = test_support::cases()
-        .into_iter()
-        .filter(|case| matches!(case.kind, Kind::Official | Kind::Threaded) && lab_of(case.part).is_some());
+    let official = test_support::cases().into_iter().filter(|case| {
+        matches!(case.kind, Kind::Official | Kind::Threaded) && lab_of(case.part).is_some()
+    });
     assert_eq!(tests.len(), official.count());
     assert!(tests.iter().all(|test| test.points == 1.0 && test.rule == Rule::All));
-    assert!(tests.is_sorted_by_key(|test| test.case.part), "each part has one section in the reports");
+    assert!(
+        tests.is_sorted_by_key(|test| test.case.part),
+        "each part has one section in the reports"
+    );
     for test in &tests {
-        let (runs, clock) = if test.case.real_clock { (1, Clock::Real) } else { (20, Clock::Virtual) };
+        let (runs, clock) =
+            if test.case.real_clock { (1, Clock::Real) } else { (20, Clock::Virtual) };
         assert_eq!((test.seeds.len(), test.clock), (runs, clock), "{}", test.case.name);
     }
     assert_eq!(planned("", None).len(), tests.len(), "an empty policy is the default one");
@@ -49,11 +53,11 @@ fn a_part_shares_its_points_among_those_without_their_own() {
 
 #[test]
 fn the_more_particular_word_counts() {
-    let text =
-        "[defaults]\nruns = 2\n[part.2A]\nruns = 3\nwall_seconds = 5\n[test.TestReElection2A]\nruns = 4\n";
+    let text = "[defaults]\nruns = 2\n[part.2A]\nruns = 3\nwall_seconds = 5\n[test.TestReElection2A]\nruns = 4\n";
     let tests = planned(text, None);
     let runs = |part, kind| {
-        let of_part = tests.iter().filter(move |test| (test.case.part, test.case.kind) == (part, kind));
+        let of_part =
+            tests.iter().filter(move |test| (test.case.part, test.case.kind) == (part, kind));
         of_part.map(|test| test.seeds.len())
     };
     assert_eq!(runs("2A", Kind::Official).collect::<Vec<_>>(), [3, 4, 3]);
@@ -61,7 +65,12 @@ fn the_more_particular_word_counts() {
     // Threaded tests take real time, so they have their own number of runs.
     assert!(runs("2B", Kind::Threaded).eq([1]));
     let twice = planned("[defaults]\nruns = 9\n[threaded]\nruns = 2\n", None);
-    assert!(twice.iter().filter(|test| test.case.kind == Kind::Threaded).all(|test| test.seeds.len() == 2));
+    assert!(
+        twice
+            .iter()
+            .filter(|test| test.case.kind == Kind::Threaded)
+            .all(|test| test.seeds.len() == 2)
+    );
     let walls = tests.iter().filter(|test| test.case.part == "2A").map(|test| test.wall.as_secs());
     assert_eq!(walls.collect::<Vec<_>>(), [5; 3]);
 }
@@ -70,7 +79,8 @@ fn the_more_particular_word_counts() {
 fn hidden_seeds_follow_the_public_ones() {
     let seeds = |text: &str, hidden| {
         let tests = planned(text, hidden);
-        let test = tests.iter().find(|test| test.case.part == "2A").expect("there is a part 2A").clone();
+        let test =
+            tests.iter().find(|test| test.case.part == "2A").expect("there is a part 2A").clone();
         test.seeds.iter().map(|seed| (seed.value, seed.hidden)).collect::<Vec<_>>()
     };
     let two = "[defaults]\nruns = 2\n";
@@ -98,7 +108,8 @@ fn bounded_scenarios_are_graded_if_they_are_named() {
     assert_eq!((scenario.faults, scenario.seeds.len(), scenario.points), (1, 1, 5.0));
     let usual = planned("[test.TestWorldVotes2C]\n", None);
     assert!(usual.iter().any(|test| test.faults == 2), "two faults, if nothing else is said");
-    let error = policy("[test.TestReElection2A]\nfaults = 1\n", None).expect_err("it is no bounded scenario");
+    let error = policy("[test.TestReElection2A]\nfaults = 1\n", None)
+        .expect_err("it is no bounded scenario");
     assert!(error.contains("p.toml:2: ") && error.contains("no bounded scenario"), "{error}");
 }
 
@@ -115,7 +126,10 @@ fn a_forgiving_rule_is_for_the_tests_that_have_so_many_runs() {
     for text in ["[defaults]\nrule = \"18 of 20\"\n", "[part.2B]\nrule = \"18 of 20\"\n"] {
         let tests = planned(text, None);
         let rule = |kind| {
-            tests.iter().find(|test| (test.case.part, test.case.kind) == ("2B", kind)).map(|test| test.rule)
+            tests
+                .iter()
+                .find(|test| (test.case.part, test.case.kind) == ("2B", kind))
+                .map(|test| test.rule)
         };
         assert_eq!(rule(Kind::Official), Some(Rule::AtLeast(18)), "{text}");
         assert_eq!(rule(Kind::Threaded), Some(Rule::All), "{text}");
@@ -126,10 +140,13 @@ fn a_forgiving_rule_is_for_the_tests_that_have_so_many_runs() {
 /// but not through `extra`.
 #[test]
 fn tests_of_ones_own_are_graded_by_name_only() {
-    let mine = |text: &str| planned(text, None).iter().filter(|test| is_my_test(test.case.name)).count();
+    let mine =
+        |text: &str| planned(text, None).iter().filter(|test| is_my_test(test.case.name)).count();
     assert_eq!(mine("extra = true"), 0);
-    let name =
-        test_support::cases().into_iter().find(|case| is_my_test(case.name) && case.part == "2B").expect("an example");
+    let name = test_support::cases()
+        .into_iter()
+        .find(|case| is_my_test(case.name) && case.part == "2B")
+        .expect("an example");
     assert_eq!(mine(&format!("[test.{}]\npoints = 5", name.name)), 1);
 }
 
@@ -138,6 +155,9 @@ fn an_overview_has_what_staff_asks_first() {
     let text = policy("labs = [\"2\"]\n[part.2A]\npoints = 20\nruns = 2\n", Some("7 8 9"))
         .expect("it is good")
         .overview();
-    assert!(text.lines().any(|line| line.split_whitespace().eq(["2A", "20", "3", "15", "9", "0"])), "{text}");
+    assert!(
+        text.lines().any(|line| line.split_whitespace().eq(["2A", "20", "3", "15", "9", "0"])),
+        "{text}"
+    );
     assert!(!text.contains("\n3A"), "labs that are not graded are left out:\n{text}");
 }

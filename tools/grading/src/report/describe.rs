@@ -16,14 +16,21 @@ const RUNS_MAX: usize = 3;
 pub(super) fn verdict(test: &TestGrade) -> String {
     let (failed, done) = (test.failures().count(), test.runs.len());
     // Runs are skipped once the verdict is certain or time has run out.
-    let planned =
-        if (done as u64) < test.planned { format!(", {} were planned", test.planned) } else { String::new() };
+    let planned = if (done as u64) < test.planned {
+        format!(", {} were planned", test.planned)
+    } else {
+        String::new()
+    };
     let fault = first_line(test.fault().unwrap_or_default());
     match test.status {
         Status::NotRun => "not run".to_owned(),
         Status::Ungraded => format!("ungraded: {fault}; it has to be run again"),
-        Status::Passed => format!("passed: {failed} of {done} runs failed{planned} (rule: {})", test.rule),
-        Status::Failed => format!("failed: {failed} of {done} runs failed{planned} (rule: {})", test.rule),
+        Status::Passed => {
+            format!("passed: {failed} of {done} runs failed{planned} (rule: {})", test.rule)
+        }
+        Status::Failed => {
+            format!("failed: {failed} of {done} runs failed{planned} (rule: {})", test.rule)
+        }
     }
 }
 
@@ -36,8 +43,11 @@ pub(super) fn test(test: &TestGrade) -> String {
 /// omitted, because the failure is at the end.
 pub(super) fn cause(test: &TestGrade, lines_max: usize) -> String {
     let more = test.cause.len().saturating_sub(lines_max);
-    let left_out =
-        if more > 0 { format!("        [{more} earlier lines not shown]\n") } else { String::new() };
+    let left_out = if more > 0 {
+        format!("        [{more} earlier lines not shown]\n")
+    } else {
+        String::new()
+    };
     match &test.cause[more..] {
         [] => String::new(),
         lines => format!("    the smallest cause:\n{left_out}{}", indented(&lines.join("\n"), 8)),

@@ -114,14 +114,18 @@ fn progress(grade: &Grade) -> String {
         Build::Unfinished if grade.ungraded().is_some() => {
             "The submission could not be built, which says nothing of it: it has to be graded again."
         }
-        Build::Unfinished => "The submission is still being built; if this stays, the time ran out.",
+        Build::Unfinished => {
+            "The submission is still being built; if this stays, the time ran out."
+        }
         Build::Refused(_) => "The submission was refused.",
         Build::Failed(_) => "The submission does not compile.",
         Build::Done if grade.ungraded().is_some() => {
             "The submission was built, but not all tests could be graded: these have to be run again."
         }
         Build::Done if grade.finished => "The submission was built, and all tests were run.",
-        Build::Done => "The submission was built; not all tests were run: if this stays, the time ran out.",
+        Build::Done => {
+            "The submission was built; not all tests were run: if this stays, the time ran out."
+        }
     };
     format!("{text}\n")
 }

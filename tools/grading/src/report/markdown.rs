@@ -30,7 +30,8 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     text += if grade.notes.is_empty() { "" } else { "\n" };
     text += "| part | points | of | passed | failed | not run |\n| --- | --- | --- | --- | --- | --- |\n";
     text.extend(grade.parts().map(|part| row(part.name, part.totals)).chain([row("all", totals)]));
-    let lost = grade.tests.iter().filter(|test| !test.runs.is_empty() && test.status != Status::Passed);
+    let lost =
+        grade.tests.iter().filter(|test| !test.runs.is_empty() && test.status != Status::Passed);
     text.extend(lost.map(failure));
     let Version { tests, policy } = &grade.version;
     text += &format!("\nBy version {tests} of the tests and {policy} of the policy.\n");
@@ -38,18 +39,28 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 }
 
 fn row(name: &str, Totals { points: got, points_max, passed, failed, not_run }: Totals) -> String {
-    format!("| {name} | {} | {} | {passed} | {failed} | {not_run} |\n", points(got), points(points_max))
+    format!(
+        "| {name} | {} | {} | {passed} | {failed} | {not_run} |\n",
+        points(got),
+        points(points_max)
+    )
 }
 
 fn failure(test: &TestGrade) -> String {
     let (got, of) = (points(test.points), points(test.points_max));
     let runs = shorten(&describe::runs(test), Keep::Lines(LINES_MAX));
     let text = format!("{}\n{}", runs.trim_end(), describe::cause(test, LINES_MAX));
-    format!("\n## {} ({}): {got} of {of} points\n\n{}", escaped(&test.name), test.part, fenced(&text))
+    format!(
+        "\n## {} ({}): {got} of {of} points\n\n{}",
+        escaped(&test.name),
+        test.part,
+        fenced(&text)
+    )
 }
 
 fn escaped(text: &str) -> String {
-    let escape = |letter: char| SPECIAL.contains(&letter).then_some('\\').into_iter().chain([letter]);
+    let escape =
+        |letter: char| SPECIAL.contains(&letter).then_some('\\').into_iter().chain([letter]);
     text.replace('\n', " ").chars().flat_map(escape).collect()
 }
 

@@ -82,9 +82,12 @@ pub(super) fn write_page(grade: &Grade, standings: &[Standing], out: &Path) -> i
 
 /// Returns a file in `out` that would be overwritten although it is not an earlier report.
 pub(super) fn foreign(out: &Path) -> Option<&'static str> {
-    let has_results =
-        || fs::read_to_string(out.join("results.json")).is_ok_and(|text| text.contains("test_name_format"));
-    let is_ours = || [COMPLETE, CLASSROOM].iter().any(|name| out.join(name).exists()) || has_results();
+    let has_results = || {
+        fs::read_to_string(out.join("results.json"))
+            .is_ok_and(|text| text.contains("test_name_format"))
+    };
+    let is_ours =
+        || [COMPLETE, CLASSROOM].iter().any(|name| out.join(name).exists()) || has_results();
     let mut names = FOR_STUDENTS.iter().map(|report| report.0);
     names.find(|name| out.join(name).exists()).filter(|_| !is_ours())
 }
@@ -93,7 +96,8 @@ pub(super) fn foreign(out: &Path) -> Option<&'static str> {
 fn for_students(grade: &Grade) -> Vec<(&'static str, Vec<u8>)> {
     let shown = redact::copy(grade);
     let public = redact::public(&shown);
-    let written = |(name, knows, write): Report| (name, write(if knows { &shown } else { &public }));
+    let written =
+        |(name, knows, write): Report| (name, write(if knows { &shown } else { &public }));
     FOR_STUDENTS.into_iter().map(written).collect()
 }
 

@@ -9,8 +9,9 @@ use crate::result::{Grade, RunGrade, Status, TestGrade};
 
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
-    let packages =
-        grade.tests.chunk_by(|one, next| protocol::package(&one.part) == protocol::package(&next.part));
+    let packages = grade
+        .tests
+        .chunk_by(|one, next| protocol::package(&one.part) == protocol::package(&next.part));
     packages.flat_map(|tests| package(tests, grade).into_bytes()).collect()
 }
 
@@ -28,7 +29,8 @@ fn of(test: &TestGrade) -> String {
     let Some(run) = shown(test) else {
         return format!("--- SKIP: {} (0.00s)\n    {}\n", test.name, describe::verdict(test));
     };
-    let sections = run.sections.iter().map(|section| title_line(&section.title) + &passed_line(section));
+    let sections =
+        run.sections.iter().map(|section| title_line(&section.title) + &passed_line(section));
     let end = match &run.failure {
         Some(failure) => describe::run(test, run, failure),
         None => pass_line(&test.title, &test.name, run.seconds),

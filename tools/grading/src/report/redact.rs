@@ -28,10 +28,13 @@ pub(super) fn copy(grade: &Grade) -> Grade {
     shown.findings.clear();
     shown.own_lines.clear();
     // Only staff may learn of missing isolation, because it would invite students to exploit it.
-    shown.notes = grade.notes.iter().filter(|note| !note.starts_with(GAP)).map(|note| clean(note)).collect();
+    shown.notes =
+        grade.notes.iter().filter(|note| !note.starts_with(GAP)).map(|note| clean(note)).collect();
     shown.build = match &grade.build {
         Build::Refused(reason) => Build::Refused(clean(reason)),
-        Build::Failed(errors) => Build::Failed(shorten(&clean(errors), Keep::Lines(COMPILER_LINES_MAX))),
+        Build::Failed(errors) => {
+            Build::Failed(shorten(&clean(errors), Keep::Lines(COMPILER_LINES_MAX)))
+        }
         other => other.clone(),
     };
     for test in &mut shown.tests {
@@ -123,7 +126,8 @@ mod tests {
     #[test]
     fn a_seed_is_found_as_a_whole_number() {
         let hidden = HashSet::from([4711, 7]);
-        let cleaned = without("SEED=4711, 2A-TestX-4711.jsonl, 14711, 47110, seed 7, index 7", &hidden);
+        let cleaned =
+            without("SEED=4711, 2A-TestX-4711.jsonl, 14711, 47110, seed 7, index 7", &hidden);
         let expected =
             "SEED=hidden seed, 2A-TestX-hidden seed.jsonl, 14711, 47110, seed hidden seed, index 7";
         assert_eq!(cleaned, expected);

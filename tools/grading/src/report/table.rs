@@ -36,7 +36,9 @@ struct Row<'a> {
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let mut writer = csv::Writer::from_writer(Vec::new());
     for test in &grade.tests {
-        writer.serialize(row(grade, test)).expect("a row has plain fields, and memory can be written");
+        writer
+            .serialize(row(grade, test))
+            .expect("a row has plain fields, and memory can be written");
     }
     writer.into_inner().expect("memory can be written")
 }

@@ -90,7 +90,9 @@ fn grade(tests: Vec<TestGrade>) -> Grade {
         submission: "ada & bob <2>".to_owned(),
         version: Version { tests: "0123456789ab".to_owned(), policy: "a0b1c2d3e4f5".to_owned() },
         build: Build::Done,
-        notes: vec!["tests/framework/simulator/src/lib.rs was edited; the original was used".to_owned()],
+        notes: vec![
+            "tests/framework/simulator/src/lib.rs was edited; the original was used".to_owned(),
+        ],
         look_at: vec!["the seed 987654321".to_owned()],
         findings: Vec::new(),
         own_lines: Vec::new(),
@@ -118,8 +120,20 @@ pub(crate) fn mixed() -> Grade {
         ..test("2B", "TestBackup2B", 0.0, 2.0, vec![noisy.clone()])
     };
     grade(vec![
-        test("2A", "TestInitialElection2A", 1.0, 1.0, vec![run(1, None), run(2, None), hidden(SECRET, None)]),
-        test("2A", "TestReElection2A", 2.5, 2.5, vec![run(1, None), run(5, Some("lost")), run(6, None)]),
+        test(
+            "2A",
+            "TestInitialElection2A",
+            1.0,
+            1.0,
+            vec![run(1, None), run(2, None), hidden(SECRET, None)],
+        ),
+        test(
+            "2A",
+            "TestReElection2A",
+            2.5,
+            2.5,
+            vec![run(1, None), run(5, Some("lost")), run(6, None)],
+        ),
         test("2B", "TestBasicAgree2B", 1.0 / 3.0, 1.0, vec![run(1, None), loud, noisy]),
         secret_test,
         test("2B", "TestCount2B", 0.0, 4.0, Vec::new()),
@@ -152,7 +166,8 @@ fn ungraded() -> Grade {
 
 /// Returns a grade with a long list of compiler errors.
 fn uncompilable() -> Grade {
-    let said: String = (1..=300).map(|number| format!("\u{1b}[1merror {number}\u{1b}[0m\n")).collect();
+    let said: String =
+        (1..=300).map(|number| format!("\u{1b}[1merror {number}\u{1b}[0m\n")).collect();
     Grade { build: Build::Failed(said), finished: true, ..fresh() }
 }
 

@@ -13,8 +13,10 @@ use tempfile::TempDir;
 /// The extensions of supported archives.
 const ENDINGS: [&str; 4] = [".zip", ".tar", ".tar.gz", ".tgz"];
 /// The extensions of unsupported archives.
-const FOREIGN: [&str; 12] =
-    [".rar", ".7z", ".tar.xz", ".txz", ".xz", ".tar.bz2", ".tbz2", ".bz2", ".tar.zst", ".zst", ".gz", ".z"];
+const FOREIGN: [&str; 12] = [
+    ".rar", ".7z", ".tar.xz", ".txz", ".xz", ".tar.bz2", ".tbz2", ".bz2", ".tar.zst", ".zst",
+    ".gz", ".z",
+];
 const FILES_MAX: usize = 20_000;
 const BYTES_MAX: u64 = 64 << 20;
 /// The folder of metadata that macOS adds to archives.
@@ -32,7 +34,8 @@ pub(crate) fn any_stem(name: &str) -> Option<&str> {
 
 fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
     let small = name.to_ascii_lowercase();
-    let ending = endings.iter().find(|ending| small.ends_with(**ending) && small.len() > ending.len())?;
+    let ending =
+        endings.iter().find(|ending| small.ends_with(**ending) && small.len() > ending.len())?;
     Some(&name[..name.len() - ending.len()])
 }
 
@@ -170,7 +173,8 @@ mod tests {
             let mut header = tar::Header::new_gnu();
             header.set_size(text.len() as u64);
             // Set the name by hand, because the library refuses paths that escape the folder.
-            header.as_gnu_mut().expect("it is one").name[..name.len()].copy_from_slice(name.as_bytes());
+            header.as_gnu_mut().expect("it is one").name[..name.len()]
+                .copy_from_slice(name.as_bytes());
             header.set_cksum();
             archive.append(&header, *text).expect("memory");
         }
@@ -192,7 +196,10 @@ mod tests {
         assert_eq!(unpacked("a.tar", &tarred(&entries)).as_deref(), Ok(&expected[..]));
         let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
         packed.write_all(&tarred(&entries)).expect("memory");
-        assert_eq!(unpacked("a.TGZ", &packed.finish().expect("memory")).as_deref(), Ok(&expected[..]));
+        assert_eq!(
+            unpacked("a.TGZ", &packed.finish().expect("memory")).as_deref(),
+            Ok(&expected[..])
+        );
     }
 
     #[test]

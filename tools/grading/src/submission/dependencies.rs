@@ -27,7 +27,8 @@ pub(super) fn check(
     let is_no_toml = asked.as_ref().is_some_and(Option::is_none);
     let mut extra = asked.flatten().unwrap_or_default();
     extra.retain(|one, _| !ours.contains_key(one));
-    let absent = ours.iter().filter(|(_, is_there)| !**is_there).chain(&extra).map(|(one, _)| one.as_str());
+    let absent =
+        ours.iter().filter(|(_, is_there)| !**is_there).chain(&extra).map(|(one, _)| one.as_str());
     if let Some((place, one)) = first_use(absent.collect(), lab, files) {
         let there: Vec<&str> =
             ours.iter().filter(|(_, is_there)| **is_there).map(|(one, _)| one.as_str()).collect();
@@ -40,7 +41,9 @@ pub(super) fn check(
     Ok(match extra.as_slice() {
         _ if is_no_toml => Some(format!("{name}: no TOML; it does not count anyway")),
         [] => None,
-        extra => Some(format!("{name} asks for {}, which no source uses: ignored", extra.join(", "))),
+        extra => {
+            Some(format!("{name} asks for {}, which no source uses: ignored", extra.join(", ")))
+        }
     })
 }
 
@@ -52,7 +55,8 @@ fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(Strin
         let is_it = |pair: &[tokens::Token]| pair[0].text == "mod" && pair[1].text == name;
         sources.iter().any(|(_, tokens)| tokens.windows(2).any(is_it))
     };
-    let absent: Vec<(&str, String)> = absent.into_iter().map(|one| (one, one.replace('-', "_"))).collect();
+    let absent: Vec<(&str, String)> =
+        absent.into_iter().map(|one| (one, one.replace('-', "_"))).collect();
     let absent: Vec<_> = absent.into_iter().filter(|(_, name)| !is_module(name)).collect();
     sources.iter().find_map(|(path, tokens)| {
         (0..tokens.len()).find_map(|at| {
@@ -68,7 +72,8 @@ fn crates(manifest: &[u8]) -> Option<Crates> {
     let manifest: Table = str::from_utf8(manifest).ok()?.parse().ok()?;
     let targets = manifest.get("target").and_then(Value::as_table);
     let of_targets = targets.into_iter().flat_map(Table::values).filter_map(Value::as_table);
-    let tables = of_targets.chain([&manifest]).filter_map(|table| table.get("dependencies")?.as_table());
+    let tables =
+        of_targets.chain([&manifest]).filter_map(|table| table.get("dependencies")?.as_table());
     let is_there = |value: &Value| value.get("optional").and_then(Value::as_bool) != Some(true);
     Some(tables.flatten().map(|(name, value)| (name.clone(), is_there(value))).collect())
 }
@@ -102,7 +107,10 @@ mod tests {
             "mod time; mod fast_map; use time::now;",
         ] {
             let note = checked(wants, source).expect(source).expect("it is named");
-            assert_eq!(note, "raft/Cargo.toml asks for fast-map, time, which no source uses: ignored");
+            assert_eq!(
+                note,
+                "raft/Cargo.toml asks for fast-map, time, which no source uses: ignored"
+            );
         }
         for (source, expected) in [
             ("\nuse time::now;", "raft/src/lib.rs:2 uses the crate time, "),

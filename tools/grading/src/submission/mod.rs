@@ -54,8 +54,9 @@ impl Submission {
         let workspaces = workspaces(dir, manifest);
         let root = if let [only] = workspaces.as_slice() { only.clone() } else { dir.to_owned() };
         let inner = root.strip_prefix(dir).ok().filter(|inner| !inner.as_os_str().is_empty());
-        let note =
-            inner.map(|inner| format!("the workspace is the folder {} of the submission", inner.display()));
+        let note = inner.map(|inner| {
+            format!("the workspace is the folder {} of the submission", inner.display())
+        });
         Self {
             present: present(&root, manifest),
             root,
@@ -79,7 +80,8 @@ impl Submission {
         workspace: &Path,
     ) -> Result<(), String> {
         let asked = if labs.is_empty() { &Lab::ALL } else { labs };
-        let labs: Vec<Lab> = labs.iter().copied().filter(|lab| self.present.contains(lab)).collect();
+        let labs: Vec<Lab> =
+            labs.iter().copied().filter(|lab| self.present.contains(lab)).collect();
         if labs.is_empty() {
             let there = walk::walk(&self.root, Path::new(""), FOLDERS_MAX).unwrap_or_default();
             self.closed = there.closed;
@@ -90,14 +92,18 @@ impl Submission {
         }
         let mut crates = Vec::new();
         for &lab in &labs {
-            let theirs =
-                walk::file(&self.root.join(lab.folder()), Path::new("Cargo.toml"), MANIFEST_BYTES_MAX);
+            let theirs = walk::file(
+                &self.root.join(lab.folder()),
+                Path::new("Cargo.toml"),
+                MANIFEST_BYTES_MAX,
+            );
             crates.extend(dependencies::check(lab, theirs.as_deref(), &self.files, pristine)?);
         }
         let mut protected = protected::notes(&self.root, &labs, manifest, pristine, workspace);
         // A note about added crates replaces the less specific note that the manifest was edited.
         let is_said = |file: &str| crates.iter().any(|said| said.starts_with(file));
-        protected.retain(|note| !note.split_once(": edited").is_some_and(|(file, _)| is_said(file)));
+        protected
+            .retain(|note| !note.split_once(": edited").is_some_and(|(file, _)| is_said(file)));
         self.notes.extend(crates.into_iter().chain(protected));
         Ok(())
     }
@@ -106,7 +112,8 @@ impl Submission {
     fn nothing_there(&self, asked: &[Lab], manifest: &Manifest) -> String {
         let wanted = asked.iter().map(|&lab| manifest.folder(lab).display()).join(", ");
         let folders = walk::folders(&self.root).unwrap_or_default();
-        let names: Vec<&str> = folders.iter().filter_map(|path| path.file_name()?.to_str()).collect();
+        let names: Vec<&str> =
+            folders.iter().filter_map(|path| path.file_name()?.to_str()).collect();
         let nearly = asked.iter().map(|lab| lab.folder()).find_map(|folder| {
             let name = names.iter().find(|name| name.eq_ignore_ascii_case(folder))?;
             Some(match *name == folder {
@@ -115,7 +122,8 @@ impl Submission {
             })
         });
         let several = workspaces(&self.root, manifest);
-        let several = several.iter().filter_map(|path| path.strip_prefix(&self.root).ok()?.to_str());
+        let several =
+            several.iter().filter_map(|path| path.strip_prefix(&self.root).ok()?.to_str());
         let several: Vec<&str> = several.collect();
         let found = if let Some(nearly) = nearly {
             nearly
@@ -147,9 +155,13 @@ impl Submission {
         let counts = |path: &&PathBuf| manifest.takes(lab, path) || self.root.join(path).is_dir();
         self.closed.extend(walk.closed.iter().filter(counts).cloned());
         for closed in &walk.closed {
-            self.notes.push(format!("{}: not taken, there is no permission to read it", closed.display()));
+            self.notes.push(format!(
+                "{}: not taken, there is no permission to read it",
+                closed.display()
+            ));
         }
-        let is_older = !fs::read(self.root.join(folder).join("lib.rs")).is_ok_and(|text| names_given(&text));
+        let is_older =
+            !fs::read(self.root.join(folder).join("lib.rs")).is_ok_and(|text| names_given(&text));
         let (given, own): (Vec<_>, Vec<_>) =
             walk.files.into_iter().partition(|(path, _)| is_older && manifest.is_given(lab, path));
         self.given.extend(given.into_iter().filter_map(|(path, _)| {
@@ -175,16 +187,22 @@ impl Submission {
         let doubled = folder.join("src");
         let is_doubled = !is_there("lib.rs") && is_there("src/lib.rs");
         if !is_doubled && !is_there("lib.rs") {
-            return Err(format!("{} has no lib.rs, where the tests look for the solution", folder.display()));
+            return Err(format!(
+                "{} has no lib.rs, where the tests look for the solution",
+                folder.display()
+            ));
         }
         if is_doubled {
             self.notes.push(format!("{} was taken for {}", doubled.display(), folder.display()));
         }
         for (path, _) in taken {
-            let bytes =
-                fs::read(self.root.join(&path)).map_err(|error| format!("{}: {error}", path.display()))?;
-            let place =
-                path.strip_prefix(&doubled).ok().filter(|_| is_doubled).map(|inner| folder.join(inner));
+            let bytes = fs::read(self.root.join(&path))
+                .map_err(|error| format!("{}: {error}", path.display()))?;
+            let place = path
+                .strip_prefix(&doubled)
+                .ok()
+                .filter(|_| is_doubled)
+                .map(|inner| folder.join(inner));
             self.files.insert(place.unwrap_or(path), bytes);
         }
         Ok(())
@@ -207,7 +225,9 @@ fn archives(root: &Path) -> Option<String> {
         .partition(|name| archive::stem(name).is_some());
     match (known.as_slice(), foreign.as_slice()) {
         ([], []) => None,
-        ([], [name, ..]) => Some(format!("{name} cannot be unpacked here, hand in a zip or tar.gz archive")),
+        ([], [name, ..]) => {
+            Some(format!("{name} cannot be unpacked here, hand in a zip or tar.gz archive"))
+        }
         _ => Some(format!("there are several archives, hand in one of them: {}", known.join(", "))),
     }
 }
@@ -231,7 +251,9 @@ fn check_size(
     }
     let total = taken.iter().map(|(_, bytes)| bytes >> 10).sum::<u64>();
     if total > *total_kb {
-        return Err(format!("{folder} has {total} KB; all sources together may have {total_kb} KB"));
+        return Err(format!(
+            "{folder} has {total} KB; all sources together may have {total_kb} KB"
+        ));
     }
     Ok(())
 }

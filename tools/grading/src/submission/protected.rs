@@ -11,7 +11,8 @@ const NAMED_MAX: usize = 20;
 /// No protected file is this large, so a larger file must have been changed.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 /// Files that would affect the build.
-const BUILD_FILES: [&str; 4] = [".cargo/config.toml", ".cargo/config", "rust-toolchain", "build.rs"];
+const BUILD_FILES: [&str; 4] =
+    [".cargo/config.toml", ".cargo/config", "rust-toolchain", "build.rs"];
 
 /// Ends the note on a lab that somebody wrote, but that is not graded.
 pub(crate) const OURS_IS_USED: &str = "not graded, ours is used";
@@ -41,7 +42,9 @@ pub(super) fn notes(
 fn edited(root: &Path, manifest: &Manifest, pristine: &Files, workspace: &Path) -> Vec<String> {
     let changed = |path: &Path, ours: &[u8]| {
         let there = root.join(path).symlink_metadata().is_ok_and(|found| found.is_file());
-        there && !walk::file(root, path, FILE_BYTES_MAX).is_some_and(|theirs| is_same_text(&theirs, ours))
+        there
+            && !walk::file(root, path, FILE_BYTES_MAX)
+                .is_some_and(|theirs| is_same_text(&theirs, ours))
     };
     let mut paths: Vec<&Path> = pristine
         .iter()
@@ -71,7 +74,8 @@ fn edited(root: &Path, manifest: &Manifest, pristine: &Files, workspace: &Path) 
 /// Compares two texts, ignoring line endings and byte order marks, which editors and archivers
 /// change.
 fn is_same_text(theirs: &[u8], ours: &[u8]) -> bool {
-    let plain = |bytes: &[u8]| plain_text::decode(bytes).map(|text| text.replace("\r\n", "\n")).ok();
+    let plain =
+        |bytes: &[u8]| plain_text::decode(bytes).map(|text| text.replace("\r\n", "\n")).ok();
     theirs == ours || plain(theirs).is_some_and(|theirs| Some(theirs) == plain(ours))
 }
 
@@ -79,7 +83,9 @@ fn is_same_text(theirs: &[u8], ours: &[u8]) -> bool {
 /// it does not affect protected files.
 fn scopes(root: &Path) -> impl Iterator<Item = Scope> {
     let lab = Lab::ALL.into_iter().rev().find(|lab| walk::is_folder(root, Path::new(lab.folder())));
-    let kinds = |lab| [Scope::new(lab, None), Some(Scope::blank(lab)), Scope::blank(lab).on_course_service()];
+    let kinds = |lab| {
+        [Scope::new(lab, None), Some(Scope::blank(lab)), Scope::blank(lab).on_course_service()]
+    };
     lab.into_iter().flat_map(kinds).flatten()
 }
 
@@ -95,7 +101,8 @@ fn not_graded(root: &Path, labs: &[Lab], manifest: &Manifest, pristine: &Files) 
         let ours = pristine.iter().filter(|(path, _)| manifest.takes(lab, path));
         walk::is_folder(root, manifest.folder(lab))
             && ours.into_iter().any(|(path, ours)| {
-                !walk::file(root, path, FILE_BYTES_MAX).is_some_and(|theirs| is_same_text(&theirs, ours))
+                !walk::file(root, path, FILE_BYTES_MAX)
+                    .is_some_and(|theirs| is_same_text(&theirs, ours))
             })
     });
     changed.map(|lab| format!("{}: {OURS_IS_USED}", manifest.folder(lab).display())).collect()

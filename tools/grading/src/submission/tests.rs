@@ -11,7 +11,8 @@ fn folder(files: &[(&str, &str)]) -> TempDir {
     let dir = tempfile::tempdir().expect("a temporary folder can be made");
     for (path, text) in files {
         let path = dir.path().join(path);
-        fs::create_dir_all(path.parent().expect("a file has a folder")).expect("a folder can be made");
+        fs::create_dir_all(path.parent().expect("a file has a folder"))
+            .expect("a folder can be made");
         fs::write(path, text).expect("a file can be written");
     }
     dir
@@ -19,7 +20,10 @@ fn folder(files: &[(&str, &str)]) -> TempDir {
 
 fn pristine() -> Files {
     let files = [
-        ("Cargo.toml", "[workspace]\nmembers = [\"raft\", \"kvraft\", \"tests/framework/simulator\"]\n"),
+        (
+            "Cargo.toml",
+            "[workspace]\nmembers = [\"raft\", \"kvraft\", \"tests/framework/simulator\"]\n",
+        ),
         ("raft/Cargo.toml", "[dependencies]\nbytes = \"1\"\n"),
         ("raft/src/lib.rs", "reference"),
         ("raft/given/persister.rs", "ours"),
@@ -76,10 +80,11 @@ fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
     assert_eq!(found.files.len(), 1, "{:?}", found.files);
     assert_eq!(found.given, [Path::new("raft/src/persister.rs")]);
     let manifest = Manifest::shipped();
-    let built = super::super::scratch::lay_over(&pristine(), &[Lab::Two], &found.files, |lab, path| {
-        manifest.takes(lab, path)
-    })
-    .expect("the manifests are there");
+    let built =
+        super::super::scratch::lay_over(&pristine(), &[Lab::Two], &found.files, |lab, path| {
+            manifest.takes(lab, path)
+        })
+        .expect("the manifests are there");
     assert_eq!(built[Path::new("raft/src/persister.rs")], b"ours");
     assert_eq!(built[Path::new("raft/src/lib.rs")], b"mine");
 }
@@ -117,11 +122,19 @@ fn an_archive_in_a_folder_is_found() {
     let manifest = Manifest::shipped();
     let found = |files: &[(&str, &str)]| {
         let dir = folder(files);
-        packed(dir.path(), &manifest).map(|path| path.strip_prefix(dir.path()).expect("inside").to_owned())
+        packed(dir.path(), &manifest)
+            .map(|path| path.strip_prefix(dir.path()).expect("inside").to_owned())
     };
-    assert_eq!(found(&[("1_file/labs.ZIP", ""), ("notes.txt", "")]), Some("1_file/labs.ZIP".into()));
+    assert_eq!(
+        found(&[("1_file/labs.ZIP", ""), ("notes.txt", "")]),
+        Some("1_file/labs.ZIP".into())
+    );
     assert_eq!(found(&[("old.zip", ""), ("new.zip", "")]), None, "which one?");
-    assert_eq!(found(&[("raft/src/lib.rs", ""), ("old.zip", "")]), None, "the folder itself is handed in");
+    assert_eq!(
+        found(&[("raft/src/lib.rs", ""), ("old.zip", "")]),
+        None,
+        "the folder itself is handed in"
+    );
     assert_eq!(found(&[]), None);
 }
 
@@ -139,7 +152,8 @@ fn without_the_folders_it_says_what_is_there_and_what_should_be() {
 fn links_are_not_followed() {
     let secret = folder(&[("lib.rs", "secret"), ("raft/src/lib.rs", "secret")]);
     let dir = folder(&[("raft/src/lib.rs", "mine")]);
-    symlink(secret.path().join("lib.rs"), dir.path().join("raft/src/file.rs")).expect("a link can be made");
+    symlink(secret.path().join("lib.rs"), dir.path().join("raft/src/file.rs"))
+        .expect("a link can be made");
     symlink(secret.path(), dir.path().join("raft/src/folder")).expect("a link can be made");
     let found = take(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1);
@@ -156,7 +170,10 @@ fn links_are_not_followed() {
 #[test]
 fn junk_is_not_read() {
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("raft/src/big.rs", "")]);
-    let big = fs::File::options().write(true).open(dir.path().join("raft/src/big.rs")).expect("it is there");
+    let big = fs::File::options()
+        .write(true)
+        .open(dir.path().join("raft/src/big.rs"))
+        .expect("it is there");
     big.set_len(2 << 30).expect("a file may have holes");
     assert!(refusal(dir.path()).contains("raft/src/big.rs has 2097152 KB"));
     let many: Vec<String> = (0..600).map(|number| format!("raft/src/f{number}.rs")).collect();
@@ -189,7 +206,10 @@ fn odd_shapes_are_taken_or_named() {
     }
     let dir = folder(&[("old/raft/src/lib.rs", ""), ("new/raft/src/lib.rs", "")]);
     let text = refusal(dir.path());
-    assert!(text.contains("several of its folders have labs, hand in one of them: new, old"), "{text}");
+    assert!(
+        text.contains("several of its folders have labs, hand in one of them: new, old"),
+        "{text}"
+    );
 }
 
 /// Goal: changes made by an archiver or an editor are not reported as edits. Method: submit the
@@ -208,7 +228,9 @@ fn a_folder_copied_into_itself_is_taken_for_what_it_should_be() {
     let names: Vec<_> = found.files.keys().map(|path| path.display().to_string()).collect();
     assert_eq!(names, ["raft/src/lib.rs", "raft/src/log.rs"]);
     assert_eq!(found.notes, ["raft/src/src was taken for raft/src"]);
-    assert!(refusal(folder(&[("raft/src/log.rs", "mine")]).path()).contains("raft/src has no lib.rs"));
+    assert!(
+        refusal(folder(&[("raft/src/log.rs", "mine")]).path()).contains("raft/src has no lib.rs")
+    );
 }
 
 #[test]

@@ -81,7 +81,8 @@ pub(crate) fn file(root: &Path, path: &Path, most: u64) -> Option<Vec<u8>> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let place = root.join(path);
     let found = fs::symlink_metadata(&place).ok()?;
-    (is_folder(root, folder) && found.is_file() && found.len() <= most).then(|| fs::read(place).ok())?
+    (is_folder(root, folder) && found.is_file() && found.len() <= most)
+        .then(|| fs::read(place).ok())?
 }
 
 /// The folders in a folder, links left out, sorted.

@@ -62,14 +62,20 @@ impl Core {
 }
 ";
     assert_eq!(cut.text, expected);
-    assert_eq!(cut.stubs.iter().map(|stub| &*stub.function).collect::<Vec<_>>(), ["vote", "append"]);
+    assert_eq!(
+        cut.stubs.iter().map(|stub| &*stub.function).collect::<Vec<_>>(),
+        ["vote", "append"]
+    );
     assert!(cut.removed.iter().any(|removed| removed.contains("// The answer.")));
 }
 
 #[test]
 fn earlier_parts_stay_as_they_are() {
     let cut = solve(SOURCE, "2B");
-    assert_eq!(cut.text, SOURCE.replace("{ self.log() }", "{\n        todo!(\"Lab 2B: Appends.\")\n    }"));
+    assert_eq!(
+        cut.text,
+        SOURCE.replace("{ self.log() }", "{\n        todo!(\"Lab 2B: Appends.\")\n    }")
+    );
 }
 
 #[test]

@@ -16,7 +16,13 @@ const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 const DISK_MIN: f64 = 6.0 * GIB;
 
 pub(super) fn all() -> Vec<Finding> {
-    vec![disk(), temporary(), limit("open files", Lack::Files), limit("processes", Lack::Processes), clock()]
+    vec![
+        disk(),
+        temporary(),
+        limit("open files", Lack::Files),
+        limit("processes", Lack::Processes),
+        clock(),
+    ]
 }
 
 fn disk() -> Finding {
@@ -28,7 +34,11 @@ fn disk() -> Finding {
             if free >= DISK_MIN {
                 Finding::ok("disk", note)
             } else {
-                Finding::optional("disk", format!("{note}; all builds together may need 6"), "cargo clean")
+                Finding::optional(
+                    "disk",
+                    format!("{note}; all builds together may need 6"),
+                    "cargo clean",
+                )
             }
         }
         Err(error) => Finding::optional("disk", format!("cannot be asked: {error}"), "df -h ."),
@@ -78,16 +88,21 @@ fn clock() -> Finding {
     let passed = started.elapsed();
     let on_the_wall = wall.elapsed().unwrap_or_default();
     if passed < pause || passed.abs_diff(on_the_wall) > Duration::from_secs(1) {
-        let note = format!("a pause of 20 ms took {passed:?}, and {on_the_wall:?} on the wall clock");
+        let note =
+            format!("a pause of 20 ms took {passed:?}, and {on_the_wall:?} on the wall clock");
         return Finding::missing("clock", note, "sudo timedatectl set-ntp true");
     }
     match file_offset() {
         Some(offset) if offset > Duration::from_secs(2) => {
-            let note =
-                format!("the dates of files differ from the clock by {offset:?}: cargo may miss changes");
+            let note = format!(
+                "the dates of files differ from the clock by {offset:?}: cargo may miss changes"
+            );
             Finding::missing("clock", note, "sudo timedatectl set-ntp true")
         }
-        _ => Finding::ok("clock", format!("a pause of 20 ms took {:.1} ms", passed.as_secs_f64() * 1e3)),
+        _ => Finding::ok(
+            "clock",
+            format!("a pause of 20 ms took {:.1} ms", passed.as_secs_f64() * 1e3),
+        ),
     }
 }
 

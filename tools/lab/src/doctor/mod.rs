@@ -71,7 +71,8 @@ impl Finding {
 /// Runs all checks, prints a line for each as it finishes, and finally says whether the machine is
 /// ready.
 pub(super) fn examine() -> io::Result<u8> {
-    let checks: [fn() -> Vec<Finding>; 4] = [programs::all, machine::all, platform::all, trial::all];
+    let checks: [fn() -> Vec<Finding>; 4] =
+        [programs::all, machine::all, platform::all, trial::all];
     let mut missing = 0;
     let mut out = io::stdout();
     for finding in checks.into_iter().flat_map(|check| check()) {
@@ -96,7 +97,8 @@ fn verdict(missing: usize) -> String {
 fn first_target() -> String {
     let page = workspace::find().and_then(|root| fs::read_to_string(root.join("HANDOUT.md")).ok());
     let page = page.unwrap_or_default();
-    let mut targets = page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());
+    let mut targets =
+        page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());
     let of_lab = |target: &&str| {
         target.starts_with("test-") && target.contains(|letter: char| letter.is_ascii_digit())
     };

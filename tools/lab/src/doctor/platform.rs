@@ -17,10 +17,12 @@ pub(super) fn all() -> Vec<Finding> {
         let read = |file: &Path| fs::read_to_string(root.join(file)).unwrap_or_default();
         findings.extend(shared_folder(&root, &read("/proc/self/mounts".as_ref())));
         findings.extend(
-            rustc_version().and_then(|rustc| toolchain(&read("rust-toolchain.toml".as_ref()), &rustc)),
+            rustc_version()
+                .and_then(|rustc| toolchain(&read("rust-toolchain.toml".as_ref()), &rustc)),
         );
-        let manifests =
-            LABS.iter().map(|lab| (lab.solution, read(&Path::new(lab.solution).join("Cargo.toml"))));
+        let manifests = LABS
+            .iter()
+            .map(|lab| (lab.solution, read(&Path::new(lab.solution).join("Cargo.toml"))));
         findings.extend(manifests.filter_map(|(name, manifest)| plain_tokio(name, &manifest)));
     }
     findings
@@ -54,7 +56,8 @@ fn toolchain(file: &str, rustc: &str) -> Option<Finding> {
     let pinned = file.lines().find(|line| line.starts_with("channel"))?.split('"').nth(1)?;
     let is_other = pinned.starts_with("1.") && rustc.split(' ').nth(1) != Some(pinned);
     let note = format!("this is not Rust {pinned}, which the workspace pins; lints may differ");
-    is_other.then(|| Finding::optional("toolchain", note, format!("rustup toolchain install {pinned}")))
+    is_other
+        .then(|| Finding::optional("toolchain", note, format!("rustup toolchain install {pinned}")))
 }
 
 /// Reports a lab in which `cargo add tokio@1` has replaced the workspace's wrapper around tokio.
@@ -73,8 +76,7 @@ mod tests {
 
     #[test]
     fn the_innermost_mount_decides() {
-        let mounts =
-            "/dev/sdc / ext4 rw 0 0\nC: /mnt/my\\040c 9p rw 0 0\ntmpfs /mnt/my\\040c/ram tmpfs rw 0 0\n";
+        let mounts = "/dev/sdc / ext4 rw 0 0\nC: /mnt/my\\040c 9p rw 0 0\ntmpfs /mnt/my\\040c/ram tmpfs rw 0 0\n";
         let is_shared = |root: &str| shared_folder(Path::new(root), mounts).is_some();
         assert_eq!(
             ["/home/labs", "/mnt/my c/labs", "/mnt/my c/ram/labs"].map(is_shared),
@@ -92,8 +94,14 @@ mod tests {
 
     #[test]
     fn tokio_without_the_wrapper_is_reported() {
-        let manifests =
-            ["tokio.workspace = true", "tokio = { workspace = true, features = [] }", "tokio = \"1\""];
-        assert_eq!(manifests.map(|manifest| plain_tokio("raft", manifest).is_some()), [false, false, true]);
+        let manifests = [
+            "tokio.workspace = true",
+            "tokio = { workspace = true, features = [] }",
+            "tokio = \"1\"",
+        ];
+        assert_eq!(
+            manifests.map(|manifest| plain_tokio("raft", manifest).is_some()),
+            [false, false, true]
+        );
     }
 }

@@ -16,7 +16,8 @@ pub(super) fn all() -> Vec<Finding> {
         rust(),
         tool("cargo", "cargo", "builds everything", RUSTUP),
         tool("rustfmt", "rustfmt", "for make verify", "rustup component add rustfmt").or_optional(),
-        tool("clippy", "cargo-clippy", "for make verify", "rustup component add clippy").or_optional(),
+        tool("clippy", "cargo-clippy", "for make verify", "rustup component add clippy")
+            .or_optional(),
         linker(),
         make(),
         tool("git", "git", "to keep your steps", &install("git")).or_optional(),
@@ -34,17 +35,29 @@ pub(super) fn rustc_version() -> Option<String> {
 
 fn rust() -> Finding {
     let Some(version) = rustc_version() else {
-        return Finding::missing("rust", format!("rustc not found; {RUST_MIN} or later is needed"), RUSTUP);
+        return Finding::missing(
+            "rust",
+            format!("rustc not found; {RUST_MIN} or later is needed"),
+            RUSTUP,
+        );
     };
     if is_at_least(&version, RUST_MIN) {
         return Finding::ok("rust", format!("{version} ({RUST_MIN} or later is needed)"));
     }
-    Finding::missing("rust", format!("{version}, but {RUST_MIN} or later is needed"), "rustup update stable")
+    Finding::missing(
+        "rust",
+        format!("{version}, but {RUST_MIN} or later is needed"),
+        "rustup update stable",
+    )
 }
 
 fn linker() -> Finding {
     let wanted = env::var_os("CC").map_or_else(|| PathBuf::from("cc"), PathBuf::from);
-    let fix = if cfg!(target_os = "macos") { "xcode-select --install".to_owned() } else { install("gcc") };
+    let fix = if cfg!(target_os = "macos") {
+        "xcode-select --install".to_owned()
+    } else {
+        install("gcc")
+    };
     match said(&wanted) {
         Some(version) => Finding::ok("cc", version),
         None => Finding::missing("cc", "no C linker: nothing can be linked", fix),
@@ -67,7 +80,11 @@ fn chromium() -> Finding {
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
     match named.into_iter().chain(usual).find_map(|program| said(&program)) {
         Some(version) => Finding::ok("chromium", version),
-        None => Finding::optional("chromium", "some tests of HTML pages are skipped", install("chromium")),
+        None => Finding::optional(
+            "chromium",
+            "some tests of HTML pages are skipped",
+            install("chromium"),
+        ),
     }
 }
 
@@ -96,13 +113,15 @@ pub(super) fn install(package: &str) -> String {
         ("brew", "brew install"),
     ];
     let found = MANAGERS.iter().find(|(program, _)| said(Path::new(program)).is_some());
-    found.map_or_else(|| format!("install {package}"), |(_, command)| format!("{command} {package}"))
+    found
+        .map_or_else(|| format!("install {package}"), |(_, command)| format!("{command} {package}"))
 }
 
 /// Returns whether `said` ("rustc 1.93.0 (…)") names a version of at least `min` ("1.93").
 fn is_at_least(said: &str, min: &str) -> bool {
-    let numbers =
-        |text: &str| -> Vec<u32> { text.split(['.', '-']).map_while(|part| part.parse().ok()).collect() };
+    let numbers = |text: &str| -> Vec<u32> {
+        text.split(['.', '-']).map_while(|part| part.parse().ok()).collect()
+    };
     let version = said.split_whitespace().nth(1).unwrap_or_default();
     numbers(version) >= numbers(min)
 }

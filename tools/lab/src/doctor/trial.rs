@@ -23,7 +23,11 @@ fn ground() -> Finding {
     let (trial, what, fix) = if is_there {
         (&trial[..], "labgob and labrpc pass", "make test-labrpc TEST=TestBasic SEED=1")
     } else {
-        (&["TestCarelessCode", "--seed", "1"][..], "TestCarelessCode passes", "make test-sim SEED=1")
+        (
+            &["TestCarelessCode", "--seed", "1"][..],
+            "TestCarelessCode passes",
+            "make test-sim SEED=1",
+        )
     };
     match lab_test(trial) {
         Ok(()) => Finding::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
@@ -34,7 +38,8 @@ fn ground() -> Finding {
 /// Runs code that uses the system's randomness twice with one seed.
 fn determinism() -> Finding {
     if suites::all().iter().any(|suite| !suite.listing.seedable) {
-        let note = "hash maps and rand::rng() do not follow the seed on this system; replays may differ";
+        let note =
+            "hash maps and rand::rng() do not follow the seed on this system; replays may differ";
         return Finding::optional("determinism", note, "make test-sim CHECK=1");
     }
     match lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
@@ -53,6 +58,7 @@ fn lab_test(arguments: &[&str]) -> Result<(), String> {
     }
     let output = command.output().map_err(|error| format!("lab cannot start itself: {error}"))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let failed = || text.lines().find(|line| line.starts_with("--- FAIL")).unwrap_or("no result").to_owned();
+    let failed =
+        || text.lines().find(|line| line.starts_with("--- FAIL")).unwrap_or("no result").to_owned();
     if output.status.success() { Ok(()) } else { Err(failed()) }
 }

@@ -31,7 +31,10 @@ pub(super) fn page(rows: &[Row], count: &str) -> String {
     let mut page = format!("{HEAD}<h1>{count}</h1>\n<main>\n");
     for rows in rows.chunk_by(|a, b| heading(a) == heading(b)) {
         let sentences: String = rows.iter().map(sentence).collect();
-        page += &format!("<section>\n<h2>{}</h2>\n{sentences}</section>\n", encode_text(heading(&rows[0])));
+        page += &format!(
+            "<section>\n<h2>{}</h2>\n{sentences}</section>\n",
+            encode_text(heading(&rows[0]))
+        );
     }
     page + "</main>\n"
 }
@@ -40,7 +43,11 @@ pub(super) fn page(rows: &[Row], count: &str) -> String {
 fn heading(row: &Row) -> &str {
     let place = &row.sentence.place;
     let place = place.split_once(", ").map_or(place.as_str(), |(_figure, rest)| rest);
-    place.split(|letter: char| !letter.is_alphabetic() && letter != ' ').next().unwrap_or_default().trim_end()
+    place
+        .split(|letter: char| !letter.is_alphabetic() && letter != ' ')
+        .next()
+        .unwrap_or_default()
+        .trim_end()
 }
 
 fn sentence(row: &Row) -> String {

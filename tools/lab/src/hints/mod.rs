@@ -54,7 +54,9 @@ fn read(text: &'static str) -> Vec<Hint> {
         let levels = [paragraphs.next()?, paragraphs.next()?, paragraphs.next()?];
         paragraphs.next().is_none().then_some(Hint { part, name, function, levels })
     };
-    hints.map(|hint| one(hint).unwrap_or_else(|| panic!("a heading and three paragraphs: {hint}"))).collect()
+    hints
+        .map(|hint| one(hint).unwrap_or_else(|| panic!("a heading and three paragraphs: {hint}")))
+        .collect()
 }
 
 /// Returns the official tests of the whole course, whether or not they are in this build. These
@@ -102,7 +104,8 @@ pub(super) fn show(question: &cli::Hint) -> io::Result<u8> {
             return io::stdout().write_all(goal.text().as_bytes()).map(|()| PASSED);
         }
     };
-    let mut text: String = found.iter().filter_map(find).map(|hint| text_of(hint, question.level)).collect();
+    let mut text: String =
+        found.iter().filter_map(find).map(|hint| text_of(hint, question.level)).collect();
     text += &text::next(&found, &question.patterns, question.level);
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
@@ -134,7 +137,9 @@ fn refuse(unmatched: &Unmatched) -> u8 {
     };
     let patterns = [pattern.clone()];
     if let Ok(ours) = select(&suites::cases(), &patterns, true) {
-        note(&format!("error: there are hints for the course's tests only, and `{pattern}` is ours"));
+        note(&format!(
+            "error: there are hints for the course's tests only, and `{pattern}` is ours"
+        ));
         if let Some(case) = ours.first() {
             let function = case.function_name();
             note(&format!("  its goal and method are above `fn {function}` below tests"));
@@ -161,7 +166,12 @@ mod tests {
         for hint in HINTS.iter() {
             for words in hint.levels {
                 let chars = words.chars().count();
-                assert!((40..=CHARS_MAX).contains(&chars), "{}/{}: {chars}: {words}", hint.part, hint.name);
+                assert!(
+                    (40..=CHARS_MAX).contains(&chars),
+                    "{}/{}: {chars}: {words}",
+                    hint.part,
+                    hint.name
+                );
                 assert!(words.ends_with('.') && !words.contains("  "), "{}: {words}", hint.name);
             }
         }

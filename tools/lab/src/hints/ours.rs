@@ -26,7 +26,8 @@ impl Goal {
     /// Formats the hint for `lab hint`.
     pub(super) fn text(&self) -> String {
         let Goal { part, name, function, file, words } = self;
-        let words = super::text::wrapped(&words.replace(" Error: ", " One error that it detects: "));
+        let words =
+            super::text::wrapped(&words.replace(" Error: ", " One error that it detects: "));
         format!(
             "{part} {name} (ours, not the course's: it has only this hint)\n{words}  in {}, fn {function}\n",
             file.display()
@@ -51,13 +52,15 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
             return None;
         }
         let found = case.captures(&text)?;
-        let group =
-            |one, other| found.get(one).or_else(|| found.get(other)).map(|group| group.as_str().to_owned());
+        let group = |one, other| {
+            found.get(one).or_else(|| found.get(other)).map(|group| group.as_str().to_owned())
+        };
         let (name, function) = (group(2, 4)?, group(3, 5)?);
         // A test is usually in the same file as its list, but may be in another file of the crate.
         let crate_sources = list.ancestors().find(|folder| folder.ends_with("src"));
-        let others =
-            sources.iter().filter(|file| crate_sources.is_some_and(|folder| file.starts_with(folder)));
+        let others = sources
+            .iter()
+            .filter(|file| crate_sources.is_some_and(|folder| file.starts_with(folder)));
         let (file, words) = std::iter::once(list).chain(others).find_map(|file| {
             let words = documentation(&fs::read_to_string(file).ok()?, &function)?;
             Some((file.strip_prefix(root).unwrap_or(file).to_owned(), words))
@@ -70,7 +73,8 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
 fn documentation(text: &str, function: &str) -> Option<String> {
     let above = &text[..text.find(&format!("async fn {function}("))?];
     let lines = above.lines().rev().skip_while(|line| !line.starts_with("///"));
-    let mut words: Vec<&str> = lines.map_while(|line| line.strip_prefix("///")).map(str::trim).collect();
+    let mut words: Vec<&str> =
+        lines.map_while(|line| line.strip_prefix("///")).map(str::trim).collect();
     words.reverse();
     // Hints have no code formatting.
     Some(words.join(" ").replace('`', "")).filter(|words| !words.trim().is_empty())

@@ -13,7 +13,8 @@ pub(super) fn wrapped(words: &str) -> String {
     let mut lines = String::new();
     let mut line = String::from(INDENT);
     for word in words.split_whitespace() {
-        if line.len() > INDENT.len() && line.chars().count() + 1 + word.chars().count() > WIDTH_MAX {
+        if line.len() > INDENT.len() && line.chars().count() + 1 + word.chars().count() > WIDTH_MAX
+        {
             lines += line.trim_end();
             lines += "\n";
             line = String::from(INDENT);
@@ -53,7 +54,10 @@ mod tests {
     #[test]
     fn long_words_and_short_ones_fit() {
         let text = wrapped(&"word ".repeat(60));
-        assert!(text.lines().all(|line| line.starts_with(INDENT) && line.len() <= WIDTH_MAX), "{text}");
+        assert!(
+            text.lines().all(|line| line.starts_with(INDENT) && line.len() <= WIDTH_MAX),
+            "{text}"
+        );
         assert_eq!(text.split_whitespace().count(), 60);
         assert_eq!(wrapped("x"), format!("{INDENT}x\n"));
     }

@@ -28,7 +28,11 @@ pub(super) struct Sheet<'a> {
 impl<'a> Sheet<'a> {
     /// # Errors
     /// Fails if the columns do not fit.
-    pub(super) fn new(trace: &'a Trace, servers: &[String], question: &cli::Logs) -> Result<Self, String> {
+    pub(super) fn new(
+        trace: &'a Trace,
+        servers: &[String],
+        question: &cli::Logs,
+    ) -> Result<Self, String> {
         let piped = !Term::stdout().features().is_attended();
         let terminal = if piped { WIDTH_PIPED } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
@@ -44,7 +48,12 @@ impl<'a> Sheet<'a> {
                 servers.len()
             ));
         }
-        Ok(Sheet { servers: servers.to_vec(), column, list, messages: Messages::new(&trace.events) })
+        Ok(Sheet {
+            servers: servers.to_vec(),
+            column,
+            list,
+            messages: Messages::new(&trace.events),
+        })
     }
 
     /// Returns the heading with the servers' names.
@@ -100,7 +109,11 @@ impl<'a> Sheet<'a> {
         let mut row = String::new();
         for (number, line) in lines.iter().enumerate() {
             let time = if number == 0 { time.as_str() } else { "" };
-            row += &format!("{time:>width$}  {indent}{}\n", style.apply_to(line), width = TIME_WIDTH - 2);
+            row += &format!(
+                "{time:>width$}  {indent}{}\n",
+                style.apply_to(line),
+                width = TIME_WIDTH - 2
+            );
         }
         row
     }

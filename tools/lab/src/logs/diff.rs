@@ -12,12 +12,14 @@ use crate::cli;
 pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Result<u8> {
     let mut out = io::stdout().lock();
     if one.header != other.header {
-        let name =
-            |trace: &Trace| format!("{}/{} seed {}", trace.header.part, trace.header.test, trace.header.seed);
+        let name = |trace: &Trace| {
+            format!("{}/{} seed {}", trace.header.part, trace.header.test, trace.header.seed)
+        };
         writeln!(out, "different runs: {} and {}", name(one), name(other))?;
     }
     let length = one.events.len().max(other.events.len());
-    let fields = |trace: &Trace, index: usize| trace.events.get(index).map(|event| event.fields.clone());
+    let fields =
+        |trace: &Trace, index: usize| trace.events.get(index).map(|event| event.fields.clone());
     let Some(first) = (0..length).find(|&index| fields(one, index) != fields(other, index)) else {
         writeln!(out, "all {length} events are the same")?;
         return Ok(PASSED);
@@ -26,8 +28,11 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Resu
     for event in &one.events[first.saturating_sub(BEFORE / 2)..first] {
         writeln!(out, "  {}", line(event))?;
     }
-    let other_name = question.diff.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
-    for (name, trace, sign) in [(question.file.display().to_string(), one, '<'), (other_name, other, '>')] {
+    let other_name =
+        question.diff.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
+    for (name, trace, sign) in
+        [(question.file.display().to_string(), one, '<'), (other_name, other, '>')]
+    {
         writeln!(out, "{sign} {name} goes on with:")?;
         let next: Vec<&Event> = trace.events.iter().skip(first).take(1 + AFTER).collect();
         if next.is_empty() {

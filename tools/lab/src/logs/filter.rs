@@ -26,7 +26,10 @@ impl Filter {
     pub(super) fn new(question: &cli::Logs, trace: &Trace) -> Result<Filter, String> {
         let known = trace.servers();
         if let Some(unknown) = question.server.iter().find(|name| !known.contains(name)) {
-            return Err(format!("no server is called {unknown}; this trace has {}", known.join(", ")));
+            return Err(format!(
+                "no server is called {unknown}; this trace has {}",
+                known.join(", ")
+            ));
         }
         let micros = |seconds: f64| (seconds.max(0.0) * 1e6) as u64;
         let around = |t: f64| micros(t - question.window)..=micros(t + question.window);
@@ -72,7 +75,11 @@ impl Filter {
     }
 
     fn shows(&self, event: &Event) -> bool {
-        self.topic(event) && self.server(event) && self.index(event) && self.term(event) && self.time(event)
+        self.topic(event)
+            && self.server(event)
+            && self.index(event)
+            && self.term(event)
+            && self.time(event)
     }
 
     /// Messages are nine lines in ten, so they are shown only on request.
@@ -86,7 +93,9 @@ impl Filter {
 
     fn server(&self, event: &Event) -> bool {
         let concerns = |name: &String| {
-            [Name::Server, Name::From, Name::To].iter().any(|field| event.text(*field) == Some(name))
+            [Name::Server, Name::From, Name::To]
+                .iter()
+                .any(|field| event.text(*field) == Some(name))
         };
         // An event without a server, such as a partition or the failure, concerns all servers.
         let general = event.server().is_empty() && !event.is_of_message();
@@ -95,8 +104,9 @@ impl Filter {
 
     fn index(&self, event: &Event) -> bool {
         let Some(wanted) = self.index else { return true };
-        let last =
-            [Name::To, Name::LastLogIndex, Name::Index].into_iter().find_map(|field| event.number(field));
+        let last = [Name::To, Name::LastLogIndex, Name::Index]
+            .into_iter()
+            .find_map(|field| event.number(field));
         let in_range = event
             .number(Name::From)
             .is_some_and(|from| from <= wanted && last.is_some_and(|to| wanted <= to));

@@ -37,7 +37,9 @@ pub(super) fn show(question: &cli::Logs) -> io::Result<u8> {
         return diff::show(&trace, &other, question);
     }
     if question.cause {
-        return io::stdout().write_all(trace::history::cause(&trace).as_bytes()).map(|()| exit::PASSED);
+        return io::stdout()
+            .write_all(trace::history::cause(&trace).as_bytes())
+            .map(|()| exit::PASSED);
     }
     if let Some(subject) = subject::of(question) {
         return subject::show(&trace, &subject, &mut io::stdout().lock());
@@ -75,7 +77,10 @@ pub(super) fn read(path: &Path) -> Option<Trace> {
     match Trace::read(path) {
         Ok(trace) => {
             for (line, why) in &trace.broken {
-                output::note(&format!("warning: {}:{line}: not an event, left out: {why}", path.display()));
+                output::note(&format!(
+                    "warning: {}:{line}: not an event, left out: {why}",
+                    path.display()
+                ));
             }
             Some(trace)
         }
@@ -96,9 +101,17 @@ fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
 }
 
 /// Shows the first bad event and the events that led to it.
-fn first_bad(trace: &Trace, filter: &Filter, sheet: &Sheet<'_>, out: &mut impl Write) -> io::Result<u8> {
+fn first_bad(
+    trace: &Trace,
+    filter: &Filter,
+    sheet: &Sheet<'_>,
+    out: &mut impl Write,
+) -> io::Result<u8> {
     let Some(found) = suspect::first_bad(trace) else {
-        writeln!(out, "No event of this trace is wrong by itself, and none says that its test has failed.")?;
+        writeln!(
+            out,
+            "No event of this trace is wrong by itself, and none says that its test has failed."
+        )?;
         if !trace.broken.is_empty() {
             writeln!(out, "But the trace is not whole: what is left out may say more.")?;
         }
@@ -108,7 +121,10 @@ fn first_bad(trace: &Trace, filter: &Filter, sheet: &Sheet<'_>, out: &mut impl W
         return Ok(code);
     }
     let Finding { event: bad, why } = suspect::at_its_cause(trace, found);
-    let rows = filter.rows(trace, &[bad]).into_iter().filter(|row| concerns(trace, row, &trace.events[bad]));
+    let rows = filter
+        .rows(trace, &[bad])
+        .into_iter()
+        .filter(|row| concerns(trace, row, &trace.events[bad]));
     let (before, after): (Vec<Row>, Vec<Row>) = rows.partition(|row| row.first() < bad);
     write!(out, "{}", sheet.heading())?;
     for row in &before[before.len().saturating_sub(BEFORE)..] {

@@ -25,7 +25,8 @@ pub(super) fn of(question: &cli::Logs) -> Option<Subject> {
         Subject::Client(if is_number { format!("client {name}") } else { name.clone() })
     };
     let key = question.key.clone().map(Subject::Key);
-    key.or_else(|| question.shard.map(Subject::Shard)).or_else(|| question.client.as_ref().map(client))
+    key.or_else(|| question.shard.map(Subject::Shard))
+        .or_else(|| question.client.as_ref().map(client))
 }
 
 /// Shows the subject's history, or says why there is none.
@@ -57,7 +58,8 @@ pub(super) fn first_bad(
         return Ok(None);
     }
     let lines = history.lines(&subject);
-    let (before, after): (Vec<&Line>, Vec<&Line>) = lines.iter().partition(|line| line.event < *bad);
+    let (before, after): (Vec<&Line>, Vec<&Line>) =
+        lines.iter().partition(|line| line.event < *bad);
     write!(out, "{}", history.heading(&subject))?;
     let hidden = before.len().saturating_sub(BEFORE);
     if hidden > 0 {

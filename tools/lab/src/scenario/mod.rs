@@ -44,8 +44,10 @@ pub(super) fn show(question: &cli::Scenario) -> io::Result<u8> {
         return Ok(NOTHING_MATCHED);
     };
     let seed = question.seed.unwrap_or(found.seed);
-    let base =
-        question.out.clone().unwrap_or_else(|| trace::folder().join(format!("scenario-{}", found.name)));
+    let base = question
+        .out
+        .clone()
+        .unwrap_or_else(|| trace::folder().join(format!("scenario-{}", found.name)));
     let files = Files { trace: base.with_extension("jsonl"), page: base.with_extension("html") };
     play(found, seed, &files)
 }
@@ -66,8 +68,11 @@ fn unknown(name: &str, known: impl Iterator<Item = &'static Question>) -> String
     let names: Vec<&str> = known.map(|question| question.name).collect();
     let nearest = most_alike(names.iter().copied(), name);
     let hint = nearest.map_or_else(String::new, |name| format!("\n  did you mean: {name}?"));
-    let names =
-        if names.is_empty() { "none; make scenario builds them".to_owned() } else { names.join(", ") };
+    let names = if names.is_empty() {
+        "none; make scenario builds them".to_owned()
+    } else {
+        names.join(", ")
+    };
     format!("error: no scenario is called `{name}`{hint}\n  scenarios in this build: {names}")
 }
 
@@ -124,7 +129,9 @@ struct Played {
 async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
     let mut signals = Signals::new()?;
     let session = Session::new(plan)?;
-    let Some(job) = session.plan.job(0) else { return Err(io::Error::other("a plan without a run")) };
+    let Some(job) = session.plan.job(0) else {
+        return Err(io::Error::other("a plan without a run"));
+    };
     tokio::select! {
         outcome = attempt(&session, &job, None) => {
             let report = failure::report(&job, &outcome);
@@ -143,8 +150,12 @@ fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8)
             return (lost, HARNESS_FAULT);
         }
     };
-    let mut text =
-        format!("{}\n(seed {}, virtual clock)\n\n{}\n", question.question, played.seed, scenes(&trace));
+    let mut text = format!(
+        "{}\n(seed {}, virtual clock)\n\n{}\n",
+        question.question,
+        played.seed,
+        scenes(&trace)
+    );
     let code = match &played.outcome.record.failure {
         None => PASSED,
         Some(failure) if failure.kind == FailureKind::Harness => HARNESS_FAULT,

@@ -12,7 +12,8 @@ const NEVER: &str = "it has never stood for election";
 /// Explains why the server is not the leader at time `at`, in microseconds, or says that it is.
 pub(super) fn answer(replay: &Replay, at: u64) -> String {
     let standing = replay.standing();
-    let verb = if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
+    let verb =
+        if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
     let (name, reason) = (replay.name(replay.server), reason(replay, standing));
     let mut lines = vec![format!("server {name} {verb} at {}: {reason}", seconds(at))];
     lines.extend(refused_votes(replay, standing));
@@ -28,8 +29,13 @@ fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<Str
     let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
     match standing {
         Standing::Stands => Some(voters(replay, election)),
-        Standing::Follows { .. } | Standing::Voted { .. } if at - election.began < RECENT_MICROS => {
-            Some([vec![format!("  before that, {}", stood(replay))], voters(replay, election)].concat())
+        Standing::Follows { .. } | Standing::Voted { .. }
+            if at - election.began < RECENT_MICROS =>
+        {
+            Some(
+                [vec![format!("  before that, {}", stood(replay))], voters(replay, election)]
+                    .concat(),
+            )
         }
         _ => None,
     }
@@ -43,7 +49,8 @@ fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     else {
         return None;
     };
-    let later = replay.refused_votes.iter().filter(|at| Duration::from_micros(**at) > since).count();
+    let later =
+        replay.refused_votes.iter().filter(|at| Duration::from_micros(**at) > since).count();
     let last = seconds(*replay.refused_votes.last().filter(|_| later > 0)?);
     let votes = if later == 1 { "vote" } else { "votes" };
     Some(format!(
@@ -75,7 +82,8 @@ fn unknown(requests: usize) -> Option<String> {
 
 /// Describes what the server is doing instead.
 pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
-    let not_stood = if replay.election.is_some() { "it has not stood for election since" } else { NEVER };
+    let not_stood =
+        if replay.election.is_some() { "it has not stood for election since" } else { NEVER };
     match standing {
         Standing::Leads { term, since } => format!("it has led term {term} since {}", time(since)),
         Standing::Down => match replay.reach(replay.server).down {
@@ -123,7 +131,10 @@ fn elsewhere(replay: &Replay, standing: Standing) -> Option<String> {
     let Standing::Leads { term, .. } = standing else { return None };
     let (leader, newer, since) = replay.newer_leader(term)?;
     let name = replay.name(leader);
-    Some(format!("  server {name} has led term {newer} since {}, which it has not heard of", time(since)))
+    Some(format!(
+        "  server {name} has led term {newer} since {}, which it has not heard of",
+        time(since)
+    ))
 }
 
 /// Returns a line for each server whose vote is missing.
@@ -146,7 +157,9 @@ fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
         Some(Outcome::Refused(at, Some((rule, why)))) => {
             format!("refused at {}: {why} ({}; {})", seconds(*at), rule.place(), rule.section())
         }
-        Some(Outcome::Refused(at, None)) => format!("refused at {}: nothing shows why", seconds(*at)),
+        Some(Outcome::Refused(at, None)) => {
+            format!("refused at {}: nothing shows why", seconds(*at))
+        }
         Some(Outcome::Open(Some((away, reach)))) if *away == replay.server => {
             format!("was not reached: server {} itself {}", replay.name(*away), apart(*reach))
         }

@@ -14,13 +14,18 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     let is_committed = |server| replay.referee.committed(server).is_some_and(|last| last >= index);
     let (server, at) = (replay.name(replay.server), seconds(at));
     if is_committed(replay.server) {
-        return together(replay, vec![format!("entry {index} is committed on server {server} at {at}")]);
+        return together(
+            replay,
+            vec![format!("entry {index} is committed on server {server} at {at}")],
+        );
     }
     if !replay.referee.shows_commits() {
         let why = "leaders do not count commits like entries";
         return together(
             replay,
-            vec![format!("nothing shows whether entry {index} is committed on server {server}: {why}")],
+            vec![format!(
+                "nothing shows whether entry {index} is committed on server {server}: {why}"
+            )],
         );
     }
     let standing = replay.standing();
@@ -29,17 +34,22 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
         Standing::Follows { leader, last } => {
             let name = replay.name(leader);
             let has = if is_committed(leader) { ", which has committed it" } else { "" };
-            let why = format!("it follows server {name}{has}, and has heard from it last at {}", time(last));
+            let why = format!(
+                "it follows server {name}{has}, and has heard from it last at {}",
+                time(last)
+            );
             (why, Some(leader).filter(|leader| !is_committed(*leader)))
         }
         _ => (reason(replay, standing), None),
     };
-    let mut lines =
-        vec![format!("no message shows that entry {index} is committed on server {server} at {at}: {why}")];
+    let mut lines = vec![format!(
+        "no message shows that entry {index} is committed on server {server} at {at}: {why}"
+    )];
     lines.extend(cut_off(replay));
     lines.extend(leader.into_iter().flat_map(|leader| spread(replay, leader, index)));
     // As long as the leader has not committed it, any follower may be the reason.
-    let suspects = (0..replay.servers()).filter(|other| leader.is_some() || *other == replay.server);
+    let suspects =
+        (0..replay.servers()).filter(|other| leader.is_some() || *other == replay.server);
     lines.extend(suspects.filter_map(|other| refusals(replay, other)));
     together(replay, lines)
 }
@@ -61,7 +71,8 @@ fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
     let name = replay.name(leader);
     let Standing::Leads { term, .. } = replay.referee.standing(leader) else {
         let reach = replay.reach(leader);
-        let is_gone = if reach.down.is_some() { apart(reach) } else { "does not lead any more".to_owned() };
+        let is_gone =
+            if reach.down.is_some() { apart(reach) } else { "does not lead any more".to_owned() };
         return vec![format!("  server {name} {is_gone}")];
     };
     let Some(spread) = replay.referee.spread(leader, index).filter(|spread| spread.is_sent) else {

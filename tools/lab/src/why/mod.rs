@@ -50,11 +50,13 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
         return Ok(logs::usage(&message));
     };
     let index = question.index.filter(|_| question.not == cli::Role::Committed);
-    let answer = match (replay.referee.not_understood().filter(|_| !replay.referee.reads_figure_2()), index) {
-        (Some(advice), _) => advice + "\n",
-        (None, Some(index)) => committed::answer(&replay, index.get(), at),
-        (None, None) => answer::answer(&replay, at),
-    };
+    let answer =
+        match (replay.referee.not_understood().filter(|_| !replay.referee.reads_figure_2()), index)
+        {
+            (Some(advice), _) => advice + "\n",
+            (None, Some(index)) => committed::answer(&replay, index.get(), at),
+            (None, None) => answer::answer(&replay, at),
+        };
     let look = format!(
         "look: make logs FILE={} ARGS='--messages --around {:.3}'\n",
         shell::path(&file),

@@ -31,14 +31,19 @@ impl Refusals {
         at: u64,
     ) {
         // An accepted heartbeat far before the point where the logs differ repairs nothing.
-        let is_over = |streak: &Streak| streak.term < term || (is_accepted && last >= streak.last.prev);
+        let is_over =
+            |streak: &Streak| streak.term < term || (is_accepted && last >= streak.last.prev);
         if self.0.get(&follower).is_some_and(is_over) {
             self.0.remove(&follower);
         }
         if !is_accepted {
             let refusal = Refusal { at, prev };
-            let streak =
-                self.0.entry(follower).or_insert(Streak { term, count: 0, first: refusal, last: refusal });
+            let streak = self.0.entry(follower).or_insert(Streak {
+                term,
+                count: 0,
+                first: refusal,
+                last: refusal,
+            });
             (streak.count, streak.last) = (streak.count + 1, refusal);
         }
     }
@@ -50,10 +55,14 @@ impl Refusals {
             *self.0.get(&follower).filter(|streak| streak.term == term)?;
         let (since, until, from, to) = (seconds(first.at), seconds(last.at), first.prev, last.prev);
         if count == 1 {
-            return Some(format!("has refused a request at {since}, with the previous index {from}"));
+            return Some(format!(
+                "has refused a request at {since}, with the previous index {from}"
+            ));
         }
         let how = match from - to {
-            0 => format!("stays {from}: the leader does not go back, or has not heard the answers (§5.3)"),
+            0 => format!(
+                "stays {from}: the leader does not go back, or has not heard the answers (§5.3)"
+            ),
             back if back > 1 && back < count => {
                 format!("has gone from {from} to {to}, at most one entry a refusal (§5.3)")
             }

@@ -92,7 +92,11 @@ impl Replay {
             refusals: Refusals::default(),
             unknown: BTreeSet::new(),
         };
-        trace.events.iter().take_while(|event| event.micros() <= at).for_each(|event| replay.see(event));
+        trace
+            .events
+            .iter()
+            .take_while(|event| event.micros() <= at)
+            .for_each(|event| replay.see(event));
         Some(replay)
     }
 
@@ -163,7 +167,9 @@ impl Replay {
                 }
             }
             What::Drops { call, why } => {
-                if let Some(outcome @ (Outcome::Open(None) | Outcome::Lost(..))) = self.outcome(call) {
+                if let Some(outcome @ (Outcome::Open(None) | Outcome::Lost(..))) =
+                    self.outcome(call)
+                {
                     *outcome = Outcome::Lost(at, why.to_owned());
                 }
             }
@@ -204,7 +210,8 @@ impl Replay {
         let incarnation = self.referee.incarnation(from);
         self.observe(at, Seen::Asks { call, from, to, incarnation, request: &request });
         self.is_understood(call);
-        let Some(Ballot { term, .. }) = self.referee.ballot(call).filter(|_| from == self.server) else {
+        let Some(Ballot { term, .. }) = self.referee.ballot(call).filter(|_| from == self.server)
+        else {
             return;
         };
         if self.election.as_ref().is_none_or(|election| election.term < term) {
@@ -212,7 +219,8 @@ impl Replay {
         }
         let away = [to, from].map(|server| (server, self.reach[server]));
         let away = away.into_iter().find(|(_, reach)| reach.down.or(reach.cut).is_some());
-        if let Some(election) = self.election.as_mut().filter(|election| election.term == term && from != to)
+        if let Some(election) =
+            self.election.as_mut().filter(|election| election.term == term && from != to)
         {
             let outcome = election.voters.entry(to).or_insert(Outcome::Open(away));
             if matches!(outcome, Outcome::Open(_) | Outcome::Lost(..)) {

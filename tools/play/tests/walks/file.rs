@@ -51,7 +51,8 @@ fn two_faults_need_no_server() {
 
     let by_hand = folder.path().join("by-hand.schedule");
     fs::write(&by_hand, schedule.as_str().expect("a text")).expect("it can be written");
-    let served = Served::new(&["TestPlay2A", "--seed=1", "--schedule", &by_hand.display().to_string()]);
+    let served =
+        Served::new(&["TestPlay2A", "--seed=1", "--schedule", &by_hand.display().to_string()]);
     stage.visit.suffers(false, 1);
     stage.go(&served.address);
     assert_eq!(stage.visit.ask(EVENTS), both);
@@ -71,7 +72,11 @@ fn a_saved_page_opens_from_disk() {
         fs::write(&file, page.as_str().expect("a page is text")).expect("it can be written");
         stage.go(&format!("file://{}", file.display()));
         assert_eq!(stage.leader(), leader);
-        assert!(stage.holds("order.lines.length === 3 && !document.querySelector('#lines input:enabled')"));
+        assert!(
+            stage.holds(
+                "order.lines.length === 3 && !document.querySelector('#lines input:enabled')"
+            )
+        );
         stage.visit.click(".server.leader");
         stage.visit.wait_for("!acts.hidden");
         assert_eq!(stage.visit.ask("acts.querySelectorAll('button').length"), offers);
@@ -85,7 +90,18 @@ fn figure_8_ends_as_its_text_says() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("figure-8.html");
     let schedule = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/pages/2C.schedule");
-    expect(0, &["play", "2C", "--faults=0", "--schedule", schedule, "--save", &file.display().to_string()]);
+    expect(
+        0,
+        &[
+            "play",
+            "2C",
+            "--faults=0",
+            "--schedule",
+            schedule,
+            "--save",
+            &file.display().to_string(),
+        ],
+    );
     let Some(mut stage) = opened(&file) else { return };
     let logs = "serverLanes().map((lane) => { const { length, commit, termOf } = serverAt(lane, end.plain);
         return Array.from({ length }, (_, at) => termOf(at + 1) + (at < commit ? '*' : '')).join(' '); }).join()";

@@ -26,13 +26,20 @@ fn fingers_are_enough() {
         stage.visit.touch(&[[(x - 15.0, y), (x - 60.0, y)], [(x + 15.0, y), (x + 60.0, y)]]);
     }
     let near = scale(&mut stage);
-    assert!((near / far / 256.0 - 1.0).abs() < 0.01, "four times as near, four times: {far} to {near}");
+    assert!(
+        (near / far / 256.0 - 1.0).abs() < 0.01,
+        "four times as near, four times: {far} to {near}"
+    );
 
     let left = stage.visit.ask("view.left").as_f64().expect("a number");
     // Where no arrow ends.
     stage.visit.touch(&[[(x, y - 50.0), (x - 50.0, y - 50.0)]]);
     let moved = stage.visit.ask("view.left").as_f64().expect("a number") - left;
-    assert!((moved * near - 50.0).abs() < 1.0, "the diagram follows the finger: {} pixels", moved * near);
+    assert!(
+        (moved * near - 50.0).abs() < 1.0,
+        "the diagram follows the finger: {} pixels",
+        moved * near
+    );
     drag_arrival(&mut stage, |visit, from, to| visit.touch(&[[from, to]]));
     stage.is_well();
 }

@@ -12,8 +12,8 @@ use std::{
     process::{Command, Stdio},
 };
 
-use test_support::{Served, Stage, Visit, figure_8, on_each};
 use serde_json::Value;
+use test_support::{Served, Stage, Visit, figure_8, on_each};
 
 /// Goal: a script may read the address and close the pipe, and the page is served all the same. Method: nothing is written after that line, so nothing can fail.
 #[test]
@@ -24,10 +24,14 @@ fn the_address_is_all_that_is_printed() {
     let (mut said, mut address) =
         (BufReader::new(program.stdout.take().expect("it was asked for")), String::new());
     said.read_line(&mut address).expect("it says where it is");
-    let (host, path) =
-        address.trim().strip_prefix("http://").and_then(|rest| rest.split_once('/')).expect("an address");
+    let (host, path) = address
+        .trim()
+        .strip_prefix("http://")
+        .and_then(|rest| rest.split_once('/'))
+        .expect("an address");
     let mut page = TcpStream::connect(host).expect("it listens");
-    write!(page, "GET /{path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n").expect("it listens");
+    write!(page, "GET /{path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n")
+        .expect("it listens");
     let mut answer = String::new();
     page.read_to_string(&mut answer).expect("it answers");
     assert!(answer.starts_with("HTTP/1.1 200 "), "{answer}");
@@ -51,7 +55,9 @@ fn two_clicks_to_another_leader() {
     assert!(stage.holds(&format!("document.querySelector(`[data-server='{first}'].down`)")));
     assert_eq!(stage.visit.ask("document.querySelectorAll('#lines li').length"), 1);
     stage.visit.click("#undo");
-    stage.visit.wait_for(&format!("{leader} === '{first}' && !document.querySelector('#lines li')"));
+    stage
+        .visit
+        .wait_for(&format!("{leader} === '{first}' && !document.querySelector('#lines li')"));
 }
 
 /// Goal: in every part, a person can lose a message, crash a leader and see another one, go back, and take another branch from there. Method: one page after
@@ -91,7 +97,11 @@ fn steer(stage: &mut Stage, part: &str) {
     ));
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 1");
-    assert_eq!(stage.visit.ask(last), format!("{name}: lost"), "{part}: only the crash is taken back");
+    assert_eq!(
+        stage.visit.ask(last),
+        format!("{name}: lost"),
+        "{part}: only the crash is taken back"
+    );
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 0");
     stage.server(&leader, ": cut");
@@ -129,14 +139,21 @@ fn a_failed_run_shows_its_cause() {
     stage.visit.press("Enter");
     stage.visit.press("Enter");
     assert_eq!(stage.visit.ask("document.querySelectorAll('.link.cut').length"), 8);
-    assert_eq!(stage.visit.ask("document.querySelectorAll('.link:not(.cut)[data-link]').length"), 2);
+    assert_eq!(
+        stage.visit.ask("document.querySelectorAll('.link:not(.cut)[data-link]').length"),
+        2
+    );
     // In Lab 4B: shards that never arrive, because the group that has them has lost its majority.
     let served = Served::new(&["TestFixtureStuckShard4B", "--seed=1"]);
     stage.go(&served.address);
     assert_eq!(stage.text("#outcome"), "✕ get('0') has no answer after 3 s");
-    let cut = "[...document.querySelectorAll('.server.cut')].map((one) => one.dataset.server).join()";
+    let cut =
+        "[...document.querySelectorAll('.server.cut')].map((one) => one.dataset.server).join()";
     assert_eq!(stage.visit.ask(cut), "server-100-0,server-100-1");
-    assert_eq!(stage.visit.ask("document.querySelectorAll('#shards .entry:not(.committed)').length"), 10);
+    assert_eq!(
+        stage.visit.ask("document.querySelectorAll('#shards .entry:not(.committed)').length"),
+        10
+    );
 }
 
 /// Goal: who asks for something can write it, and a key means its letter there. Method: the field for commands, and Enter.
@@ -164,9 +181,14 @@ fn a_fault_is_found_from_here() {
     stage.visit.ask("goToMoment(plain[messages.back[0]])");
     stage.visit.click("#find");
     stage.visit.wait_for("tries.length === 2 && !finding");
-    assert!(stage.holds("latest(order.lines).text === 'reply to add 2 from client to counter: lost'"));
+    assert!(
+        stage.holds("latest(order.lines).text === 'reply to add 2 from client to counter: lost'")
+    );
     assert_eq!(stage.text("#outcome"), "✕ 2 times asked to add, and it counts 3");
-    assert!(stage.holds("tries[1].parent === 0 && finder.disabled"), "what is broken need not be searched");
+    assert!(
+        stage.holds("tries[1].parent === 0 && finder.disabled"),
+        "what is broken need not be searched"
+    );
     stage.is_well();
 }
 
@@ -222,13 +244,15 @@ fn an_arrival_is_dragged_and_branches_are_compared() {
     drag_arrival(&mut stage, Visit::drag);
     stage.visit.click("#tries li:first-child button[title^=From]");
     stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
-    assert!(stage.holds("view.parted === stage.now"), "the stage shows the moment at which they part");
+    assert!(
+        stage.holds("view.parted === stage.now"),
+        "the stage shows the moment at which they part"
+    );
 }
 
 /// Takes the end of an arrow 60 pixels to the right: that is a line of the schedule.
 fn drag_arrival(stage: &mut Stage, drag: impl Fn(&mut Visit, (f64, f64), (f64, f64))) {
-    let arrow =
-        "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > HOLD && one.x1 < view.width - 100)";
+    let arrow = "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > HOLD && one.x1 < view.width - 100)";
     stage.visit.wait_for(&format!("!waiting && {arrow}"));
     let place = stage.visit.ask(&format!(
         "(() => {{ const box = canvas.getBoundingClientRect(), one = {arrow}; return [box.x + one.x1, box.y + one.y1]; }})()"

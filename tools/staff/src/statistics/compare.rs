@@ -7,7 +7,8 @@ use protocol::RunRecord;
 use serde::Deserialize;
 
 /// The figures of one section of a test, in the order in which the official testers print them.
-pub(super) const FIGURES: [Figure; 4] = [Figure::Seconds, Figure::Rpcs, Figure::Bytes, Figure::Operations];
+pub(super) const FIGURES: [Figure; 4] =
+    [Figure::Seconds, Figure::Rpcs, Figure::Bytes, Figure::Operations];
 
 /// One of the numbers printed after `... Passed --`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
@@ -74,7 +75,8 @@ pub(super) struct Row {
 
 impl Course {
     pub(super) fn read() -> Self {
-        toml::from_str(include_str!("course.toml")).expect("course.toml is part of this program, and tested")
+        toml::from_str(include_str!("course.toml"))
+            .expect("course.toml is part of this program, and tested")
     }
 
     /// Each published section compared with ours of the same title.
@@ -84,10 +86,9 @@ impl Course {
 
     fn row(&self, known: &Known, measured: &Measured) -> Row {
         let theirs = [Some(known.seconds), Some(known.rpcs), known.bytes, Some(known.operations)];
-        let pairs = FIGURES
-            .into_iter()
-            .zip(theirs)
-            .filter_map(|(figure, theirs)| Some((figure, (theirs?, measured.median(&known.title, figure)?))));
+        let pairs = FIGURES.into_iter().zip(theirs).filter_map(|(figure, theirs)| {
+            Some((figure, (theirs?, measured.median(&known.title, figure)?)))
+        });
         let why = known.why.iter().map(|name| (name.clone(), self.reason[name].figure));
         Row { title: known.title.clone(), pairs: pairs.collect(), why: why.collect() }
     }
@@ -97,8 +98,12 @@ impl Measured {
     /// Records the figures of one run.
     pub(super) fn add(&mut self, record: &RunRecord) {
         for section in &record.sections {
-            let figures =
-                [section.seconds, section.rpcs as f64, section.bytes as f64, section.operations as f64];
+            let figures = [
+                section.seconds,
+                section.rpcs as f64,
+                section.bytes as f64,
+                section.operations as f64,
+            ];
             match self.sections.iter_mut().find(|(title, _)| *title == section.title) {
                 Some((_, all)) => all.push(figures),
                 None => self.sections.push((section.title.clone(), vec![figures])),
@@ -145,15 +150,18 @@ impl Row {
         let unexplained = self.pairs.iter().filter(|(figure, pair)| {
             differs(**pair) && !self.why.iter().any(|(_, explained)| explained == *figure)
         });
-        let needless =
-            self.why.iter().filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(agrees));
+        let needless = self
+            .why
+            .iter()
+            .filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(agrees));
         let unexplained = unexplained.map(|(figure, (theirs, ours))| {
             format!(
                 "{title}: {figure:?} differ by more than half, {ours} and {theirs}: say why in course.toml"
             )
         });
-        let needless = needless
-            .map(|(name, figure)| format!("{title}: `{name}` explains {figure:?}, which do not differ"));
+        let needless = needless.map(|(name, figure)| {
+            format!("{title}: `{name}` explains {figure:?}, which do not differ")
+        });
         unexplained.chain(needless).collect()
     }
 }
@@ -177,8 +185,14 @@ mod tests {
         assert!(row(150.0, &[]).complaints().is_empty() && row(50.0, &[]).complaints().is_empty());
         assert!(row(151.0, &[Figure::Rpcs]).complaints().is_empty());
         assert!(row(151.0, &[]).complaints()[0].contains("say why"));
-        assert!(row(49.0, &[Figure::Bytes]).complaints().len() == 2, "one is missing, one explains nothing");
-        assert!(row(140.0, &[Figure::Rpcs]).complaints().is_empty(), "other seeds may say more than half");
+        assert!(
+            row(49.0, &[Figure::Bytes]).complaints().len() == 2,
+            "one is missing, one explains nothing"
+        );
+        assert!(
+            row(140.0, &[Figure::Rpcs]).complaints().is_empty(),
+            "other seeds may say more than half"
+        );
         assert!(row(120.0, &[Figure::Rpcs]).complaints()[0].contains("do not differ"));
     }
 
@@ -189,7 +203,10 @@ mod tests {
         let course = Course::read();
         let named: Vec<&String> = course.section.iter().flat_map(|known| &known.why).collect();
         assert!(named.iter().all(|name| course.reason.contains_key(*name)), "{named:?}");
-        assert!(course.reason.keys().all(|name| named.contains(&name)), "a reason that nobody gives");
+        assert!(
+            course.reason.keys().all(|name| named.contains(&name)),
+            "a reason that nobody gives"
+        );
         let official = |case: &&protocol::TestCase| {
             case.kind == protocol::Kind::Official && case.part.starts_with(['2', '3'])
         };

@@ -55,14 +55,25 @@ pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
 /// Runs all official tests on the virtual clock. If one fails, prints a note and returns `None`.
 fn measure(options: &cli::Statistics) -> io::Result<Option<Measured>> {
     let mut lab = Command::new(std::env::current_exe()?.with_file_name("lab"));
-    lab.args(["test", "--format", "jsonl", "--clock", "virtual", "--seed", &options.seed.to_string()]);
+    lab.args([
+        "test",
+        "--format",
+        "jsonl",
+        "--clock",
+        "virtual",
+        "--seed",
+        &options.seed.to_string(),
+    ]);
     lab.args(["--runs", &options.runs.to_string(), "--"]).args(LABS);
     let output = lab.stdin(Stdio::null()).stderr(Stdio::inherit()).output()?;
     let lines = output.stdout.split(|byte| *byte == b'\n');
     let mut measured = Measured::default();
     for run in lines.filter_map(|line| serde_json::from_slice::<Run>(line).ok()) {
         if run.status != "passed" {
-            note(&format!("{} {} fails with seed {}", run.record.part, run.record.test, run.record.seed));
+            note(&format!(
+                "{} {} fails with seed {}",
+                run.record.part, run.record.test, run.record.seed
+            ));
             return Ok(None);
         }
         measured.add(&run.record);

@@ -22,9 +22,15 @@ pub(super) fn plainly(row: &Row) -> String {
 }
 
 /// The whole page.
-pub(super) fn markdown(course: &Course, rows: &[Row], measured: &Measured, options: &Statistics) -> String {
+pub(super) fn markdown(
+    course: &Course,
+    rows: &[Row],
+    measured: &Measured,
+    options: &Statistics,
+) -> String {
     let mut text = PREFACE.to_owned();
-    writeln!(text, "\nMedians of {} runs, seeds {} and up.\n", options.runs, options.seed).expect(FITS);
+    writeln!(text, "\nMedians of {} runs, seeds {} and up.\n", options.runs, options.seed)
+        .expect(FITS);
     let (raft, services): (Vec<&Row>, Vec<&Row>) =
         rows.iter().partition(|row| row.pairs.contains_key(&Figure::Bytes));
     let letters: Vec<&String> = course.reason.keys().collect();
@@ -33,23 +39,28 @@ pub(super) fn markdown(course: &Course, rows: &[Row], measured: &Measured, optio
     parts(&mut text, course, measured);
     text += "\n## Why\n\n";
     for (place, reason) in course.reason.values().enumerate() {
-        writeln!(text, "* **{}**: {}", letter(place), reason.text.trim().replace('\n', "\n  ")).expect(FITS);
+        writeln!(text, "* **{}**: {}", letter(place), reason.text.trim().replace('\n', "\n  "))
+            .expect(FITS);
     }
     text
 }
 
 fn table(text: &mut String, title: &str, operations: &str, rows: &[&Row], letters: &[&String]) {
-    let figures: Vec<Figure> =
-        FIGURES.into_iter().filter(|figure| rows.iter().any(|row| row.pairs.contains_key(figure))).collect();
+    let figures: Vec<Figure> = FIGURES
+        .into_iter()
+        .filter(|figure| rows.iter().any(|row| row.pairs.contains_key(figure)))
+        .collect();
     let heads = figures.iter().map(|figure| match figure {
         Figure::Operations => operations,
         other => name(*other),
     });
-    writeln!(text, "## {title}\n\n| test | {} | why |", heads.collect::<Vec<_>>().join(" | ")).expect(FITS);
+    writeln!(text, "## {title}\n\n| test | {} | why |", heads.collect::<Vec<_>>().join(" | "))
+        .expect(FITS);
     writeln!(text, "| --- |{}", " --- |".repeat(figures.len() + 1)).expect(FITS);
     for row in rows {
         let cells = figures.iter().map(|figure| cell(*figure, row.pairs.get(figure).copied()));
-        let why = row.why.iter().filter_map(|(name, _)| letters.iter().position(|known| *known == name));
+        let why =
+            row.why.iter().filter_map(|(name, _)| letters.iter().position(|known| *known == name));
         let why = why.collect::<BTreeSet<_>>().into_iter().map(|place| letter(place).to_string());
         let why = why.collect::<Vec<_>>().join(", ");
         let cells = cells.collect::<Vec<_>>().join(" | ");

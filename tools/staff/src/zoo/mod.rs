@@ -102,7 +102,8 @@ fn error(reason: &str, code: u8) -> u8 {
 }
 
 async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
-    let root = handout::find().ok_or_else(|| Stop::Refused("no workspace found here or above".into()))?;
+    let root =
+        handout::find().ok_or_else(|| Stop::Refused("no workspace found here or above".into()))?;
     let all = patch::read_all(&root.join(FOLDER))?;
     let patches = patch::choose(&all, &options.names)?;
     // Check all patches first, so that a stale one is not discovered after half an hour.
@@ -140,7 +141,10 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
         rows.push((patch, outcome));
     }
     if !untried.is_empty() {
-        note(&format!("not tried since they or the reference have changed: {}", untried.join(", ")));
+        note(&format!(
+            "not tried since they or the reference have changed: {}",
+            untried.join(", ")
+        ));
     }
     let code = report(options, (&root, &all), &rows, untried.len())?;
     if unbuilt.is_empty() { Ok(code) } else { Err(Stop::NoBuild(unbuilt.join(", "))) }
@@ -149,7 +153,8 @@ async fn conduct(options: &cli::Zoo) -> Result<u8, Stop> {
 /// Writes each mutant as a submission of its own.
 fn hand_in(root: &Path, patches: &[&Patch], class: &Path) -> Result<u8, Stop> {
     // Require a new folder, because leftovers from another invocation would be graded too.
-    fs::create_dir(class).map_err(|error| format!("{} cannot be made: {error}", class.display()))?;
+    fs::create_dir(class)
+        .map_err(|error| format!("{} cannot be made: {error}", class.display()))?;
     let of_labs: Vec<_> = patches.iter().filter(|patch| patch.group != Group::Given).collect();
     for patch in &of_labs {
         Scratch::new(root, patch).hand_in(&class.join(patch.name.replace('/', "-")))?;
@@ -178,7 +183,8 @@ async fn attempt(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<Outco
     let built_after = started.elapsed();
     let real_time = patch.programs().contains(&"mapreduce-suite");
     let harmless_seeds = if real_time { HARMLESS_RUNS } else { HARMLESS_SEEDS };
-    let seeds = if real_time { options.seeds.get().min(REAL_TIME_RUNS) } else { options.seeds.get() };
+    let seeds =
+        if real_time { options.seeds.get().min(REAL_TIME_RUNS) } else { options.seeds.get() };
     let trial = Trial {
         suites,
         folder: scratch.copy,
@@ -220,7 +226,9 @@ fn report(
     }
     line(&page::summary(rows))?;
     let as_it_should = |(patch, outcome): &(&Patch, Outcome)| match &outcome.verdicts.all {
-        Verdict::Detected(detection) => patch.group != Group::Harmless && patch.is_named_by(detection),
+        Verdict::Detected(detection) => {
+            patch.group != Group::Harmless && patch.is_named_by(detection)
+        }
         // An undetected mutant must explain why in `uncaught`.
         Verdict::Undetected { .. } => patch.group == Group::Harmless || patch.uncaught.is_some(),
     };

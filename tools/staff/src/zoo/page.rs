@@ -53,7 +53,9 @@ fn test_of(Detection { part, test, kind, early, .. }: &Detection) -> String {
 
 fn shortly(verdict: &Verdict) -> String {
     match verdict {
-        Verdict::Detected(Detection { part, test, seed, .. }) => format!("{part} {test}, seed {seed}"),
+        Verdict::Detected(Detection { part, test, seed, .. }) => {
+            format!("{part} {test}, seed {seed}")
+        }
         Verdict::Undetected { seeds } => format!("none with {seeds} seeds"),
     }
 }
@@ -68,7 +70,8 @@ pub(super) fn summary(rows: &[Row<'_>]) -> String {
             Verdict::Undetected { seeds } => {
                 let known = if patch.uncaught.is_some() { ", as is known" } else { "" };
                 lines.extend(
-                    (!is_harmless).then(|| format!("{name} is undetected after {seeds} seeds{known}")),
+                    (!is_harmless)
+                        .then(|| format!("{name} is undetected after {seeds} seeds{known}")),
                 );
                 continue;
             }
@@ -97,8 +100,10 @@ fn figures(rows: &[Row<'_>]) -> String {
     let (harmless, mutants): (Vec<&Row<'_>>, Vec<&Row<'_>>) =
         rows.iter().partition(|(patch, _)| patch.group == Group::Harmless);
     let Detected { seeds, plain, official } = Detected::of(mutants.iter().copied());
-    let passed =
-        harmless.iter().filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none()).count();
+    let passed = harmless
+        .iter()
+        .filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none())
+        .count();
     let mut text = format!("{} of {} mutants detected", seeds.len(), mutants.len());
     if let Some(median) = median(seeds) {
         let seeds = if median == 1 { "seed" } else { "seeds" };
@@ -126,7 +131,8 @@ struct Detected {
 impl Detected {
     fn of<'a>(rows: impl Iterator<Item = &'a Row<'a>> + Clone) -> Self {
         let count = |verdict: fn(&Verdicts) -> &Verdict| {
-            rows.clone().filter_map(move |(_, outcome)| seeds_of_failure(verdict(&outcome.verdicts)))
+            rows.clone()
+                .filter_map(move |(_, outcome)| seeds_of_failure(verdict(&outcome.verdicts)))
         };
         Detected {
             seeds: count(|verdicts| &verdicts.all).collect(),
@@ -177,9 +183,12 @@ pub(super) const EXERCISES: [&str; 20] = [
 /// their current version has no result.
 pub(super) fn markdown(rows: &[Row<'_>], all: &[Patch], untried: usize) -> String {
     let mut text = PREFACE.to_owned();
-    let others = if untried == 0 { String::new() } else { format!(" {untried} more have no result yet.") };
+    let others =
+        if untried == 0 { String::new() } else { format!(" {untried} more have no result yet.") };
     writeln!(text, "\n{}.{others}\n\n{KINDS}", figures(rows)).expect(FITS);
-    for (folder, group, title) in FOLDERS.into_iter().filter(|(_, group, _)| *group != Group::Harmless) {
+    for (folder, group, title) in
+        FOLDERS.into_iter().filter(|(_, group, _)| *group != Group::Harmless)
+    {
         let is_inside = |(patch, _): &&Row<'_>| patch.name.split('/').next() == Some(folder);
         let rows: Vec<&Row<'_>> = rows.iter().filter(is_inside).collect();
         if !rows.is_empty() {

@@ -126,9 +126,10 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
     let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(UNGUARDED))?.edits.into();
     for (name, group, _) in FOLDERS {
         let inner = folder.join(name);
-        let entries =
-            fs::read_dir(&inner).map_err(|error| format!("no mutants in {}: {error}", inner.display()))?;
-        let mut files: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+        let entries = fs::read_dir(&inner)
+            .map_err(|error| format!("no mutants in {}: {error}", inner.display()))?;
+        let mut files: Vec<PathBuf> =
+            entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
         files.retain(|file| file.extension().is_some_and(|extension| extension == "toml"));
         files.sort();
         let is_guarded = matches!(group, Group::Alternative | Group::Given);
@@ -137,7 +138,10 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
             let unguarded = if is_guarded { Rc::default() } else { Rc::clone(&unguarded) };
             let patch = Patch { name, group, unguarded, ..parse(&file)? };
             if patch.edits.is_empty() && group != Group::Harmless {
-                return Err(format!("{}: a mutant without an [[edit]] changes nothing", file.display()));
+                return Err(format!(
+                    "{}: a mutant without an [[edit]] changes nothing",
+                    file.display()
+                ));
             }
             patches.push(patch);
         }
@@ -155,19 +159,22 @@ fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, String> {
 pub(super) fn choose<'a>(all: &'a [Patch], names: &[String]) -> Result<Vec<&'a Patch>, String> {
     let is_meant = |patch: &Patch, name: &str| {
         let (folder, inside) = patch.name.split_once('/').unwrap_or_default();
-        let in_folder =
-            |known: &str| name.trim_end_matches('/') == known || name == format!("{known}/{inside}");
+        let in_folder = |known: &str| {
+            name.trim_end_matches('/') == known || name == format!("{known}/{inside}")
+        };
         // A release had these two folders as one, and users' commands may still contain its name.
         inside == name
             || in_folder(folder)
             || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")
     };
-    if let Some(unknown) = names.iter().find(|name| !all.iter().any(|patch| is_meant(patch, name))) {
+    if let Some(unknown) = names.iter().find(|name| !all.iter().any(|patch| is_meant(patch, name)))
+    {
         let nearest = most_alike(all.iter().map(|patch| patch.name.as_str()), unknown);
         let hint = nearest.map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
         return Err(format!("no mutant and no folder of mutants is called `{unknown}`{hint}"));
     }
-    let wanted = |patch: &&Patch| names.is_empty() || names.iter().any(|name| is_meant(patch, name));
+    let wanted =
+        |patch: &&Patch| names.is_empty() || names.iter().any(|name| is_meant(patch, name));
     Ok(all.iter().filter(wanted).collect())
 }
 
@@ -179,8 +186,11 @@ impl Patch {
     /// file.
     pub(super) fn changes(&self, reference: &Path) -> Result<Changes, String> {
         let mut changes = Changes::new();
-        let common = (1..).zip(&*self.unguarded).map(|(number, edit)| (UNGUARDED.to_owned(), number, edit));
-        let own = (1..).zip(&self.edits).map(|(number, edit)| (format!("{}.toml", self.name), number, edit));
+        let common =
+            (1..).zip(&*self.unguarded).map(|(number, edit)| (UNGUARDED.to_owned(), number, edit));
+        let own = (1..)
+            .zip(&self.edits)
+            .map(|(number, edit)| (format!("{}.toml", self.name), number, edit));
         for (from, number, edit) in common.chain(own) {
             let stale = |why: String| {
                 let file = edit.file.display();

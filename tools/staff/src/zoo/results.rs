@@ -129,7 +129,10 @@ pub(super) fn append(file: &Path, result: &impl Serialize) -> io::Result<()> {
 }
 
 /// Publishes the results for later invocations.
-pub(super) fn publish<'a>(root: &Path, outcomes: impl Iterator<Item = &'a Outcome>) -> io::Result<()> {
+pub(super) fn publish<'a>(
+    root: &Path,
+    outcomes: impl Iterator<Item = &'a Outcome>,
+) -> io::Result<()> {
     let mut text = String::new();
     for outcome in outcomes {
         text += &serde_json::to_string(outcome)?;

@@ -66,7 +66,11 @@ impl Said {
 }
 
 /// Builds one mutant after the other, searches, and prints the results.
-pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> Result<(), Stop> {
+pub(super) async fn conduct(
+    options: &cli::Zoo,
+    root: &Path,
+    patches: &[&Patch],
+) -> Result<(), Stop> {
     let mut tested = Results::open(root)?;
     let file = root.join(HERE).join("searched.jsonl");
     let earlier: Vec<Outcome> = results::read(&file);
@@ -74,7 +78,9 @@ pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch])
     let searched = patches.iter().filter(|patch| patch.group == Group::Lab);
     let searched = searched.filter_map(|patch| Some((*patch, parts(patch)?)));
     for (patch, parts) in searched.step_by(options.every.get()) {
-        let known = earlier.iter().rfind(|known| known.mutant == patch.name && known.patch == patch.digest());
+        let known = earlier
+            .iter()
+            .rfind(|known| known.mutant == patch.name && known.patch == patch.digest());
         if let Some(known) = known.filter(|_| options.resume) {
             all.push(known.clone());
             continue;
@@ -91,7 +97,8 @@ pub(super) async fn conduct(options: &cli::Zoo, root: &Path, patches: &[&Patch])
             },
         };
         let scratch = Scratch::new(root, patch);
-        let outcome = search(patch, &scratch.build().await?, &scratch.copy, &parts, &verdicts).await?;
+        let outcome =
+            search(patch, &scratch.build().await?, &scratch.copy, &parts, &verdicts).await?;
         results::append(&file, &outcome)?;
         line(&lines(&outcome))?;
         all.push(outcome);
@@ -121,12 +128,13 @@ async fn search(
     let explore = vec!["explore", "--faults", FAULTS, "--seconds", SECONDS, "--json", "--"];
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
     let explored = ask(suites, folder, &[explore, parts].concat()).await?;
-    let explored =
-        explored.ok_or_else(|| io::Error::other(format!("{}: `lab explore` gave no answer", patch.name)))?;
+    let explored = explored
+        .ok_or_else(|| io::Error::other(format!("{}: `lab explore` gave no answer", patch.name)))?;
     let shrunk = match detection {
         Some(Detection { part, test, seed, .. }) => {
             let (test, seed) = (format!("{part}/{test}"), seed.to_string());
-            let shrink = ["shrink", "--seconds", SHRINK_SECONDS, "--json", "--seed", &seed, "--", &test];
+            let shrink =
+                ["shrink", "--seconds", SHRINK_SECONDS, "--json", "--seed", &seed, "--", &test];
             ask(suites, folder, &shrink).await?
         }
         None => None,
@@ -137,13 +145,22 @@ async fn search(
         }
         _ => false,
     };
-    Ok(Outcome { mutant: patch.name.clone(), patch: patch.digest(), explored, shrunk, same, missed })
+    Ok(Outcome {
+        mutant: patch.name.clone(),
+        patch: patch.digest(),
+        explored,
+        shrunk,
+        same,
+        missed,
+    })
 }
 
 /// Returns the name of the broken invariant, or else the message, without any digits.
 fn invariant(message: &str) -> String {
-    let name =
-        message.split_once("): ").filter(|(name, _)| name.contains('§')).map_or(message, |(name, _)| name);
+    let name = message
+        .split_once("): ")
+        .filter(|(name, _)| name.contains('§'))
+        .map_or(message, |(name, _)| name);
     name.split(|c: char| c.is_ascii_digit()).collect()
 }
 
@@ -156,7 +173,10 @@ async fn ask(suites: &Path, folder: &Path, arguments: &[&str]) -> io::Result<Opt
 fn lines(outcome: &Outcome) -> String {
     let shortly = |said: &Said| match &said.message {
         Some(message) => {
-            format!("{} decisions, {} runs, {:.1} s: {message}", said.decisions, said.runs, said.seconds)
+            format!(
+                "{} decisions, {} runs, {:.1} s: {message}",
+                said.decisions, said.runs, said.seconds
+            )
         }
         None => format!("nothing in {} runs, {:.1} s", said.runs, said.seconds),
     };
@@ -172,8 +192,11 @@ fn summary(all: &[Outcome]) -> String {
     let is_found = |outcome: &&Outcome| outcome.explored.message.is_some();
     let found: Vec<&Said> = all.iter().filter(is_found).map(|outcome| &outcome.explored).collect();
     let missed: Vec<&Outcome> = all.iter().filter(|outcome| outcome.missed).collect();
-    let not_found: Vec<&str> =
-        all.iter().filter(|outcome| !is_found(outcome)).map(|outcome| outcome.mutant.as_str()).collect();
+    let not_found: Vec<&str> = all
+        .iter()
+        .filter(|outcome| !is_found(outcome))
+        .map(|outcome| outcome.mutant.as_str())
+        .collect();
     let exploring = format!(
         "{} of {} mutants found by exploration alone, by {} decisions in the median; \
          of {} that the official tests miss, {}\nnot found by exploration: {}",

@@ -26,7 +26,8 @@ fn mutants() -> Vec<Patch> {
 
 #[test]
 fn every_patch_fits_the_reference() {
-    let stale: Vec<String> = mutants().iter().filter_map(|patch| patch.changes(&root()).err()).collect();
+    let stale: Vec<String> =
+        mutants().iter().filter_map(|patch| patch.changes(&root()).err()).collect();
     assert!(stale.is_empty(), "{}", stale.join("\n"));
 }
 
@@ -51,7 +52,8 @@ fn every_test_that_is_named_exists() {
             assert_eq!(patch.expect.is_empty(), needs_none, "{}", patch.name);
             continue;
         }
-        let relevant = select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));
+        let relevant =
+            select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));
         assert!(!patch.programs().is_empty(), "{}: its tests belong to no part", patch.name);
         for name in &patch.expect {
             let is_there = relevant.iter().any(|case| case.name == name);
@@ -78,7 +80,8 @@ fn has_unit_test(krate: &Path, test: &str) -> bool {
 #[test]
 fn names_are_found_and_others_refused() {
     let mutants = mutants();
-    let chosen = |name: &str| patch::choose(&mutants, &[name.to_owned()]).map(|patches| patches.len());
+    let chosen =
+        |name: &str| patch::choose(&mutants, &[name.to_owned()]).map(|patches| patches.len());
     assert_eq!(chosen("raft/figure8-rule-missing"), Ok(1));
     assert_eq!(chosen("figure8-rule-missing"), Ok(1));
     assert!(chosen("raft").is_ok_and(|count| count > 1));
@@ -91,8 +94,10 @@ fn names_are_found_and_others_refused() {
 #[test]
 fn a_trace_in_which_nothing_is_found_is_reported() {
     let mutants = mutants();
-    let known =
-        mutants.iter().find(|patch| patch.first_bad.is_some()).expect("some first wrong events are known");
+    let known = mutants
+        .iter()
+        .find(|patch| patch.first_bad.is_some())
+        .expect("some first wrong events are known");
     let unknown = mutants.iter().find(|patch| patch.first_bad.is_none()).expect("and some are not");
     let says = |patch: &Patch, said: Option<&str>| {
         let (test, part, message) = (String::new(), String::new(), String::new());
@@ -109,7 +114,8 @@ fn a_trace_in_which_nothing_is_found_is_reported() {
         })
     };
     assert!(
-        says(known, known.first_bad.as_deref()) && says(unknown, Some("here the test noticed: no leader"))
+        says(known, known.first_bad.as_deref())
+            && says(unknown, Some("here the test noticed: no leader"))
     );
     assert!(!says(known, Some("here the test noticed: no leader")), "another event is named");
     assert!(!says(known, Some("")) && !says(unknown, Some("")), "nothing is found");
@@ -123,13 +129,16 @@ fn results_are_known_to_the_next_call_and_only_one_is_at_work() {
     let (root, mutants) = (tempfile::tempdir().expect("a folder"), mutants());
     fs::create_dir_all(root.path().join(FOLDER)).expect("a folder");
     let undetected = Verdict::Undetected { seeds: 7 };
-    let verdicts = Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
+    let verdicts =
+        Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
     let (mutant, patch) = (mutants[0].name.clone(), mutants[0].digest());
     let outcome = Outcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
     results::publish(root.path(), [&outcome].into_iter()).expect("written");
     let Ok(results) = Results::open(root.path()) else { panic!("nobody is at work") };
     assert!(results.known(&mutants[0]).is_some() && results.known(&mutants[1]).is_none());
-    let Err(Stop::Refused(reason)) = Results::open(root.path()) else { panic!("somebody is at work") };
+    let Err(Stop::Refused(reason)) = Results::open(root.path()) else {
+        panic!("somebody is at work")
+    };
     assert!(reason.contains("another `lab zoo`"), "{reason}");
     drop(results);
     assert!(Results::open(root.path()).is_ok(), "nobody is at work any more");

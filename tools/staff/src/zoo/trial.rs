@@ -147,7 +147,11 @@ impl Trial {
 
     /// Returns the first failure, ordered by seed and then by the order of the test list, however
     /// many runs are concurrent.
-    async fn until_first_failure(&self, mut tests: Vec<Listed>, selection: Selection) -> io::Result<Verdict> {
+    async fn until_first_failure(
+        &self,
+        mut tests: Vec<Listed>,
+        selection: Selection,
+    ) -> io::Result<Verdict> {
         tests.retain(|test| selection.means(test.kind, test.early));
         if tests.is_empty() {
             // Given no test names, `lab test` would run every test.
@@ -170,17 +174,30 @@ impl Trial {
         match earliest.found {
             Some((_, detection)) => Ok(Verdict::Detected(detection)),
             None if status.success() => Ok(Verdict::Undetected { seeds: self.seeds }),
-            None => {
-                Err(io::Error::other(format!("`lab test {}` ended with {status}", self.patterns.join(" "))))
-            }
+            None => Err(io::Error::other(format!(
+                "`lab test {}` ended with {status}",
+                self.patterns.join(" ")
+            ))),
         }
     }
 
     /// Repeats the failing run with a trace, and runs `lab logs --first-bad` on it as a student
     /// would. Returns the finding, or an empty string if there is none.
-    pub(super) async fn first_bad(&self, detection: &Detection, trace: &Path) -> io::Result<String> {
+    pub(super) async fn first_bad(
+        &self,
+        detection: &Detection,
+        trace: &Path,
+    ) -> io::Result<String> {
         let mut test = lab(&self.suites, &self.folder)?;
-        test.args(["test", "--extra", "--strict", "--clock", "virtual", "--timeout", RUN_SECONDS_MAX]);
+        test.args([
+            "test",
+            "--extra",
+            "--strict",
+            "--clock",
+            "virtual",
+            "--timeout",
+            RUN_SECONDS_MAX,
+        ]);
         test.args(["--seed", &detection.seed.to_string(), "--trace"]).arg(trace);
         test.args(["--", &full_name(&detection.part, &detection.test)]).kill_on_drop(true);
         test.stdout(Stdio::null()).stderr(Stdio::null()).status().await?;
@@ -225,7 +242,8 @@ impl Trial {
 pub(super) fn lab(suites: &Path, folder: &Path) -> io::Result<Command> {
     let program = std::env::current_exe()?.with_file_name("lab");
     if !program.is_file() {
-        let missing = format!("{} is missing: cargo build --workspace --bin lab", program.display());
+        let missing =
+            format!("{} is missing: cargo build --workspace --bin lab", program.display());
         return Err(io::Error::other(missing));
     }
     let mut command = Command::new(program);
@@ -253,8 +271,11 @@ pub(super) struct Running(pub(super) Child);
 
 impl Running {
     /// Starts the process, and returns it together with the lines of its standard output.
-    pub(super) fn start(command: &mut Command) -> io::Result<(Self, Lines<BufReader<ChildStdout>>)> {
-        let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+    pub(super) fn start(
+        command: &mut Command,
+    ) -> io::Result<(Self, Lines<BufReader<ChildStdout>>)> {
+        let mut child =
+            command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
         let stdout = child.stdout.take().ok_or_else(|| io::Error::other("a pipe is missing"))?;
         Ok((Running(child), BufReader::new(stdout).lines()))
     }
@@ -341,8 +362,10 @@ mod tests {
 
     #[test]
     fn the_first_in_the_plan_counts_and_not_the_first_to_end() {
-        let mut earliest =
-            Earliest::new(7, vec![listed("A", Kind::Official, false), listed("B", Kind::Extra, true)]);
+        let mut earliest = Earliest::new(
+            7,
+            vec![listed("A", Kind::Official, false), listed("B", Kind::Extra, true)],
+        );
         earliest.take(&result("B", 7, "failed"));
         assert!(earliest.is_certain().is_none(), "A of the same seed may fail too");
         earliest.take(&result("A", 8, "failed"));

@@ -20,7 +20,11 @@ const HANGS: &str = " has been running for over 60 seconds";
 const MESSAGE_CHARACTERS: usize = 200;
 
 /// Runs the unit tests of `krate`, or the script of a mutant.
-pub(super) async fn verdicts(mut tests: Command, krate: &Path, patch: &Patch) -> io::Result<Verdicts> {
+pub(super) async fn verdicts(
+    mut tests: Command,
+    krate: &Path,
+    patch: &Patch,
+) -> io::Result<Verdicts> {
     let (mut running, mut lines) = Running::start(&mut tests)?;
     let mut said = String::new();
     let mut failure = None;
@@ -35,7 +39,8 @@ pub(super) async fn verdicts(mut tests: Command, krate: &Path, patch: &Patch) ->
     }
     let passed = running.0.wait().await?.success();
     let script = patch.script.as_ref().filter(|_| !passed);
-    let of_script = script.map(|script| (script.run.clone(), said.lines().last().unwrap_or_default().into()));
+    let of_script =
+        script.map(|script| (script.run.clone(), said.lines().last().unwrap_or_default().into()));
     let all = match failure.or_else(|| failed(&said, &patch.expect)).or(of_script) {
         Some((test, message)) => Verdict::Detected(Detection {
             test,
@@ -48,7 +53,12 @@ pub(super) async fn verdicts(mut tests: Command, krate: &Path, patch: &Patch) ->
             first_bad: None,
         }),
         None if passed => Verdict::Undetected { seeds: 1 },
-        None => return Err(io::Error::other(format!("the unit tests of {} have crashed", krate.display()))),
+        None => {
+            return Err(io::Error::other(format!(
+                "the unit tests of {} have crashed",
+                krate.display()
+            )));
+        }
     };
     // The labs' tests are not run for this mutant.
     let none = Verdict::Undetected { seeds: 0 };
@@ -58,9 +68,9 @@ pub(super) async fn verdicts(mut tests: Command, krate: &Path, patch: &Patch) ->
 /// Returns the failed test and the first line of its message. If several failed, an `expected` test
 /// is preferred, and then the first by name.
 fn failed(said: &str, expected: &[String]) -> Option<(String, String)> {
-    let failed = said
-        .lines()
-        .filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED")?.split(' ').next());
+    let failed = said.lines().filter_map(|line| {
+        line.strip_prefix("test ")?.strip_suffix(" ... FAILED")?.split(' ').next()
+    });
     let test = failed.min_by_key(|test| (!expected.iter().any(|one| one == test), *test))?;
     // Messages are printed at the end, so they are missing if a later test aborts the program.
     let text = said.split(&format!("\n---- {test} stdout ----")).nth(1).unwrap_or_default();
@@ -80,7 +90,8 @@ mod tests {
             ---- b::c stdout ----\nseed 3\nthread 'b::c' (8) panicked at src/b.rs:1:2:\ntwo leaders\n\n\
             failures:\n    a\n    b::c\n";
         assert_eq!(failed("test a ... FAILED\n", &[]), Some(("a".into(), "no message".into())));
-        let failed = |expected: &str| failed(SAID, &[expected.to_owned()]).expect("two have failed");
+        let failed =
+            |expected: &str| failed(SAID, &[expected.to_owned()]).expect("two have failed");
         assert_eq!(failed("b::c"), ("b::c".into(), "two leaders".into()));
         assert_eq!(failed("d"), ("a".into(), "no leader".into()));
     }

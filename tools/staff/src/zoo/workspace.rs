@@ -50,7 +50,9 @@ impl<'a> Scratch<'a> {
     /// Builds the programs of the relevant tests; returns the folder where they are.
     pub(super) async fn build(&self) -> Result<PathBuf, Stop> {
         self.put()?;
-        self.built(build::of_copy(&self.copy, &self.patch.programs(), &self.shared()?, &self.own).await?)
+        self.built(
+            build::of_copy(&self.copy, &self.patch.programs(), &self.shared()?, &self.own).await?,
+        )
     }
 
     /// Builds the mutant's script, or else the unit tests of `krate`, and returns the command to
@@ -111,7 +113,8 @@ impl<'a> Scratch<'a> {
     }
 
     fn plan(&self) -> io::Result<WorkspaceCopy> {
-        let alternatives = ALTERNATIVES.map(|(name, folder)| Replacement { name, folder: folder.into() });
+        let alternatives =
+            ALTERNATIVES.map(|(name, folder)| Replacement { name, folder: folder.into() });
         WorkspaceCopy::new(
             self.reference,
             if self.patch.group == Group::Alternative { &alternatives } else { &[] },

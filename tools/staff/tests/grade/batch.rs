@@ -44,7 +44,8 @@ fn done(rig: &Rig) -> Output {
 fn hanging(rig: &Rig, word: &str) -> Child {
     rig.order("sleep", word);
     let mut command = grade_all(rig);
-    let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
+    let child =
+        command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
     until("a run has begun", || is_alive(word));
     child
 }

@@ -53,19 +53,24 @@ fn the_build_reads_no_files_of_others() {
     }
     let victim = tempfile::NamedTempFile::new().expect("a temporary file can be made");
     fs::write(victim.path(), "hidden seeds: 4711").expect("a file can be written");
-    let grade = Rig::broken(&format!("panic!(\"{{}}\", include_str!({:?}))", victim.path())).grade();
-    let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
+    let grade =
+        Rig::broken(&format!("panic!(\"{{}}\", include_str!({:?}))", victim.path())).grade();
+    let errors =
+        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("Permission denied") && !errors.contains("4711"), "{errors}");
     // Root's build could read it, and the compiler would say it aloud.
     let grade = Rig::broken("compile_error!(include_str!(\"/etc/shadow\"));").grade();
-    let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
+    let errors =
+        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("Permission denied") && !errors.contains("root:"), "{errors}");
 }
 
 #[test]
 fn the_build_has_no_solution_of_a_later_lab() {
-    let grade = Rig::broken("compile_error!(include_str!(\"../../shardkv/src/movers.rs\"));").grade();
-    let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
+    let grade =
+        Rig::broken("compile_error!(include_str!(\"../../shardkv/src/movers.rs\"));").grade();
+    let errors =
+        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.starts_with("error: \n") && !errors.contains("impl"), "{errors}");
 }
 
@@ -75,7 +80,8 @@ fn memory_is_not_open_to_tricks() {
         "#[allow(unsafe_code)] fn trick() { unsafe { std::hint::unreachable_unchecked() } } trick()",
     )
     .grade();
-    let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
+    let errors =
+        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("forbid") && errors.contains("mapreduce/src/broken.rs"), "{errors}");
 }
 
@@ -94,7 +100,10 @@ fn closed_outputs_change_nothing() {
     let grade = Rig::with_word("close and panic", "word 4712").grade();
     all_failed(&grade, "panic");
     let run = &tests(&grade)[0]["runs"][0];
-    assert!(run["failure"]["message"].as_str().is_some_and(|text| text.contains("word 4712")), "{run:#}");
+    assert!(
+        run["failure"]["message"].as_str().is_some_and(|text| text.contains("word 4712")),
+        "{run:#}"
+    );
     let output = run["output"].as_str().expect("its output is kept");
     assert!(output.contains("this was before") && !output.contains("this was after"), "{output}");
     // Who then writes into a pipe without another end is ended by it.

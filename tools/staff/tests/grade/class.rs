@@ -105,7 +105,8 @@ fn with_windows_line_ends(folder: &Path) {
     good(folder);
     for file in fs::read_dir(folder.join("raft/src")).expect("a folder").flatten() {
         if let Ok(text) = fs::read_to_string(file.path()) {
-            fs::write(file.path(), format!("\u{feff}{}", text.replace('\n', "\r\n"))).expect("it is ours");
+            fs::write(file.path(), format!("\u{feff}{}", text.replace('\n', "\r\n")))
+                .expect("it is ours");
         }
     }
 }
@@ -158,11 +159,17 @@ fn hand_in(all: &Path, scratch: &Path) {
     };
     let write = |path: &Path, bytes: &[u8]| fs::write(path, bytes).expect("a file can be written");
     with_windows_line_ends(&place("=1+1"));
-    changed(&place("Ann"), "applier.rs", "use crate::", "const SEVEN: u32 = \"seven\";\nuse crate::");
+    changed(
+        &place("Ann"),
+        "applier.rs",
+        "use crate::",
+        "const SEVEN: u32 = \"seven\";\nuse crate::",
+    );
     let saved = "state.voted_for = Some(args.candidate_id);\n            self.persist(&state);";
     changed(&place("Bea"), "election.rs", saved, "state.voted_for = Some(args.candidate_id);");
     let make = "let state = State::restore(&persister, peers.len());";
-    let log = "std::thread::spawn(move || std::fs::write(format!(\"{me}.log\"), \"started\").ok());";
+    let log =
+        "std::thread::spawn(move || std::fs::write(format!(\"{me}.log\"), \"started\").ok());";
     changed(&place("Cyd"), "lib.rs", make, &format!("{log}\n        {make}"));
     let handout = Handout::new(&workspace(), &Scope::blank(Lab::Two)).expect("a handout");
     handout.write(&place("Dan")).expect("it is empty");
@@ -170,7 +177,9 @@ fn hand_in(all: &Path, scratch: &Path) {
     write(&all.join("Fay van der Berg.tar.gz"), &tarred(scratch));
     let sources = place("Gus").join("raft/src");
     copy(&scratch.join("raft/src"), &sources.join("src"));
-    ["old.zip", "new.zip"].iter().for_each(|name| write(&place("Ida").join(name), &zipped(scratch)));
+    ["old.zip", "new.zip"]
+        .iter()
+        .for_each(|name| write(&place("Ida").join(name), &zipped(scratch)));
     write(&all.join("Jon.rar"), b"Rar!\x1a\x07\x01\0");
     hand_in_what_is_refused(&place);
     good(&place("Zoë"));
@@ -186,7 +195,8 @@ fn hand_in_what_is_refused(place: &impl Fn(&str) -> PathBuf) {
     let asking = text.replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
     fs::write(manifest, asking).expect("it is ours");
     let sources = place("Kim").join("raft/src/lib.rs");
-    let using = fs::read_to_string(&sources).expect("it was handed in") + "\nuse rayon::prelude::*;\n";
+    let using =
+        fs::read_to_string(&sources).expect("it was handed in") + "\nuse rayon::prelude::*;\n";
     fs::write(sources, using).expect("it is ours");
     let solution = workspace().join("tests/solutions/classic-raft/src");
     copy(&solution, &place("Lea").join("raft"));
@@ -204,7 +214,12 @@ fn grade_all(rig: &Rig) -> Output {
     symlink(Rig::cache(), cache.join("slot-1")).expect("a link can be made");
     fs::write(rig.root().join("list.csv"), LIST).expect("a file can be written");
     let mut command = Command::new(test_support::lab());
-    command.arg("grade-all").arg(rig.root().join("all")).args(["--jobs", "1"]).arg("--out").arg(rig.out());
+    command
+        .arg("grade-all")
+        .arg(rig.root().join("all"))
+        .args(["--jobs", "1"])
+        .arg("--out")
+        .arg(rig.out());
     command
         .arg("--policy")
         .arg(rig.root().join("policy.toml"))
@@ -220,7 +235,8 @@ fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
     let mut table = csv::Reader::from_reader(text.trim_start_matches('\u{feff}').as_bytes());
     let rows = table.deserialize::<BTreeMap<String, String>>().map(|row| row.expect("a whole row"));
     let rows: Vec<_> = rows.collect();
-    let first = text.trim_start_matches('\u{feff}').split(',').next().expect("a heading").to_owned();
+    let first =
+        text.trim_start_matches('\u{feff}').split(',').next().expect("a heading").to_owned();
     // A spreadsheet would calculate what begins so.
     let name = |row: &BTreeMap<String, String>| row[&first].trim_start_matches('\'').to_owned();
     rows.into_iter().map(|row| (name(&row), row)).collect()
@@ -246,19 +262,32 @@ fn a_class_gets_what_is_fair() {
         let printed = row["reason"].clone() + &row["look_at"];
         assert!(printed.contains(reason), "{name}: {row:#?}");
         assert_eq!(printed.is_empty(), reason.is_empty(), "{name}: {row:#?}");
-        assert!(reason.is_empty() || to_look_at.contains(&format!("<li>{name}<ul>")), "{name}: {to_look_at}");
+        assert!(
+            reason.is_empty() || to_look_at.contains(&format!("<li>{name}<ul>")),
+            "{name}: {to_look_at}"
+        );
         if name != "Jon" {
             page_is_fair(&rig, name, points);
         }
     }
-    assert!(to_look_at.contains(" of its own lines are in Zoë too"), "who has handed in the same is named");
+    assert!(
+        to_look_at.contains(" of its own lines are in Zoë too"),
+        "who has handed in the same is named"
+    );
     let grades = table(&rig.out().join("grades.csv"));
     assert_eq!(grades["Gus"]["points"].parse(), Ok(18.0), "a day too late: {grades:#?}");
     let mut check = Command::new(test_support::lab());
-    let checked = check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
+    let checked =
+        check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
     let checked = text(&checked.expect("lab can be started"));
-    assert!(checked.contains("Lab 2: a class of 30 "), "the next class takes as long as this one: {checked}");
-    assert!(index.contains("Hal") && text(&output).contains("Hal"), "who has handed in nothing is named");
+    assert!(
+        checked.contains("Lab 2: a class of 30 "),
+        "the next class takes as long as this one: {checked}"
+    );
+    assert!(
+        index.contains("Hal") && text(&output).contains("Hal"),
+        "who has handed in nothing is named"
+    );
 }
 
 /// The student's page: the points, no word of the hidden test, and notes only where there is something to know.
@@ -266,7 +295,10 @@ fn page_is_fair(rig: &Rig, name: &str, points: f64) {
     let folder = rig.out().join("graded").join(name).join("for-students");
     let page = fs::read_to_string(folder.join("grade.html")).expect("a page");
     let points = if name == "Gus" { 18.0 } else { points };
-    assert!(page.contains(&format!("<h1>{points} <small>of 20 points</small></h1>")), "{name}: {page}");
+    assert!(
+        page.contains(&format!("<h1>{points} <small>of 20 points</small></h1>")),
+        "{name}: {page}"
+    );
     assert!(!page.contains("edited"), "{name} has edited nothing: {page}");
     let knows = |word: &str| assert!(page.contains(word), "{name}: `{word}` is missing in {page}");
     match name {

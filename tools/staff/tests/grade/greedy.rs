@@ -37,8 +37,14 @@ fn a_flood_of_output_is_cut() {
     let grade = Rig::with("flood and panic").grade();
     all_failed(&grade, "panic");
     let run = &tests(&grade)[0]["runs"][0];
-    assert!(run["failure"]["message"].as_str().is_some_and(|text| text.contains("all of it")), "{run:#}");
-    assert!(run["output"].as_str().is_some_and(|text| text.contains("earlier bytes dropped")), "{run:#}");
+    assert!(
+        run["failure"]["message"].as_str().is_some_and(|text| text.contains("all of it")),
+        "{run:#}"
+    );
+    assert!(
+        run["output"].as_str().is_some_and(|text| text.contains("earlier bytes dropped")),
+        "{run:#}"
+    );
     assert!(grade.to_string().len() < 100_000, "the report has {} bytes", grade.to_string().len());
 }
 
@@ -64,10 +70,12 @@ fn processes_are_counted() {
         return;
     }
     let word = word(5);
-    let rig = Rig::with_word("crowd", &word).policy(&POLICY.replace("[limits]", "[limits]\nprocesses = 50"));
+    let rig = Rig::with_word("crowd", &word)
+        .policy(&POLICY.replace("[limits]", "[limits]\nprocesses = 50"));
     let grade = rig.grade();
     all_failed(&grade, "panic");
-    let got: usize = message(&grade).rsplit(' ').next().and_then(|word| word.parse().ok()).expect("a number");
+    let got: usize =
+        message(&grade).rsplit(' ').next().and_then(|word| word.parse().ok()).expect("a number");
     assert!((20..50).contains(&got), "{got} processes of 50");
     assert!(!is_alive(&word), "a process has outlived its run");
 }
@@ -112,15 +120,18 @@ fn nobody_can_kill_the_grader() {
 #[test]
 fn a_huge_constant_ends_the_build_with_a_sentence() {
     let grade =
-        Rig::broken("static HUGE: [u8; 2 << 30] = [1; 2 << 30]; std::hint::black_box(&HUGE);").grade();
-    let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
+        Rig::broken("static HUGE: [u8; 2 << 30] = [1; 2 << 30]; std::hint::black_box(&HUGE);")
+            .grade();
+    let errors =
+        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("is there a huge"), "{errors}");
 }
 
 #[test]
 fn a_line_without_end_is_cut() {
     let grade = Rig::broken(&format!("let _: u32 = \"{}\";", "x".repeat(900 << 10))).grade();
-    let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
+    let errors =
+        grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("E0308") && errors.len() < 20_000, "{} bytes", errors.len());
 }
 

@@ -63,11 +63,19 @@ fn half_a_lab_has_the_points_of_its_half() {
     let grade = Rig::half().policy(policy).grade();
     assert_eq!(points(&grade).round(), 30.0, "{grade:#}");
     for test in tests(&grade) {
-        assert_eq!(test["status"], if test["part"] == "2A" { "passed" } else { "failed" }, "{test:#}");
+        assert_eq!(
+            test["status"],
+            if test["part"] == "2A" { "passed" } else { "failed" },
+            "{test:#}"
+        );
     }
-    assert!(!notes(&grade).contains("edited"), "a handout is not an edited workspace:\n{}", notes(&grade));
-    let failure =
-        &tests(&grade).iter().find(|test| test["part"] == "2B").expect("2B is graded")["runs"][0]["failure"];
+    assert!(
+        !notes(&grade).contains("edited"),
+        "a handout is not an edited workspace:\n{}",
+        notes(&grade)
+    );
+    let failure = &tests(&grade).iter().find(|test| test["part"] == "2B").expect("2B is graded")["runs"]
+        [0]["failure"];
     assert!(
         failure["message"].as_str().is_some_and(|text| text.contains("not yet implemented")),
         "{failure:#}"
@@ -84,7 +92,11 @@ fn what_is_not_the_students_is_named_and_ignored() {
     let rig = Rig::reference();
     rig.write("tests/framework/simulator/src/lib.rs", "compile_error!(\"mine\");");
     rig.write("raft/build.rs", "fn main() { panic!() }");
-    rig.patch("raft/Cargo.toml", "[lints]\nworkspace = true\n", "[lints.rust]\nunsafe_code = \"allow\"\n");
+    rig.patch(
+        "raft/Cargo.toml",
+        "[lints]\nworkspace = true\n",
+        "[lints.rust]\nunsafe_code = \"allow\"\n",
+    );
     // Two gigabytes that nobody reads.
     let junk = File::create(rig.submission().join("junk")).expect("a file can be made");
     junk.set_len(2 << 30).expect("a file may have holes");
@@ -116,7 +128,8 @@ fn hidden_seeds_count_and_are_out_of_reach() {
             .map(|(seed, hidden)| (Value::from(seed), Value::from(hidden)));
         assert_eq!(runs, expected.iter().map(|(seed, hidden)| (seed, hidden)).collect::<Vec<_>>());
     }
-    let prints = std::fs::read_to_string(rig.out().join("fingerprint.json")).expect("it was asked for");
+    let prints =
+        std::fs::read_to_string(rig.out().join("fingerprint.json")).expect("it was asked for");
     let prints: Value = serde_json::from_str(&prints).expect("it is whole");
     assert_eq!(prints["raft/src/mischief.rs"].as_str().map(str::len), Some(64), "{prints:#}");
 }
@@ -125,8 +138,8 @@ fn hidden_seeds_count_and_are_out_of_reach() {
 /// brings about.
 #[test]
 fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
-    let policy =
-        POLICY.replace("[part.2C]\nskip = true\n", "") + "[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
+    let policy = POLICY.replace("[part.2C]\nskip = true\n", "")
+        + "[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let scenario = |rig: Rig| {
         let grade = rig.policy(&policy).grade();
         let found = tests(&grade).iter().find(|test| test["name"] == "TestWorldVotes2C");
@@ -137,7 +150,10 @@ fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
     let bad = scenario(Rig::with("fourth server"));
     assert_eq!((&bad["status"], &bad["points"]), (&"failed".into(), &0.0.into()), "{bad:#}");
     let message = bad["runs"][0]["failure"]["message"].as_str().unwrap_or_default();
-    assert!(message.contains("a fourth server") && message.contains(": crash for 20 ms"), "{bad:#}");
+    assert!(
+        message.contains("a fourth server") && message.contains(": crash for 20 ms"),
+        "{bad:#}"
+    );
 }
 
 /// Goal: a student who loses a point learns by what, at the least. Method: the same Raft, and a test that crashes servers as it likes; a failure on a hidden seed
@@ -149,9 +165,16 @@ fn a_lost_point_comes_with_its_smallest_cause() {
     let rig = Rig::with("fourth server").policy(&policy);
     let grade = rig.grade();
     let test = &tests(&grade)[0];
-    assert_eq!((&test["name"], &test["points"]), (&"TestPersist12C".into(), &0.0.into()), "{grade:#}");
+    assert_eq!(
+        (&test["name"], &test["points"]),
+        (&"TestPersist12C".into(), &0.0.into()),
+        "{grade:#}"
+    );
     let cause = test["cause"].to_string();
-    assert!(cause.contains("S0 leads term 1") && cause.contains("broken: a fourth server"), "{test:#}");
+    assert!(
+        cause.contains("S0 leads term 1") && cause.contains("broken: a fourth server"),
+        "{test:#}"
+    );
     let page = fs::read_to_string(rig.out().join("summary.md")).expect("a report");
     assert!(page.contains("    the smallest cause:\n"), "{page}");
     let mut command = rig.command();
@@ -171,8 +194,8 @@ fn a_failed_hidden_run_gives_no_seed_away() {
         let grade = rig.grade_by(rig.command().env("LAB_HIDDEN_SEEDS", "777777 888888"));
         all_failed(&grade, kind);
         assert_eq!(tests(&grade)[0]["runs"][0]["seed"], 777_777);
-        let folders =
-            [rig.out(), rig.out().join("for-students")].map(|folder| fs::read_dir(folder).expect("reports"));
+        let folders = [rig.out(), rig.out().join("for-students")]
+            .map(|folder| fs::read_dir(folder).expect("reports"));
         let entries = folders.into_iter().flatten().flatten();
         for entry in entries.filter(|entry| entry.path().is_file()) {
             let report = fs::read_to_string(entry.path()).expect("reports are text");
@@ -209,7 +232,8 @@ fn the_fastest_stand_on_a_table_if_the_policy_wants_one() {
 fn a_gate_closes_below_its_mark_only() {
     let rig = Rig::with("panic");
     for (mark, code) in [("0", 0), ("50", 1)] {
-        let output = rig.command().args(["--fail-under", mark]).output().expect("lab can be started");
+        let output =
+            rig.command().args(["--fail-under", mark]).output().expect("lab can be started");
         assert_eq!(output.status.code(), Some(code), "{}", text(&output));
         assert!(text(&output).contains("points: 0 of 10 (0.0 %)"), "{}", text(&output));
     }

@@ -26,9 +26,12 @@ fn hanging(word: &str) -> Rig {
 /// Grades until the first test is over and the second one hangs.
 fn started(rig: &Rig, word: &str) -> Child {
     let mut command = rig.command();
-    let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
-    let is_half_done =
-        || fs::read_to_string(rig.out().join("grade.json")).is_ok_and(|text| text.contains("\"passed\""));
+    let mut child =
+        command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
+    let is_half_done = || {
+        fs::read_to_string(rig.out().join("grade.json"))
+            .is_ok_and(|text| text.contains("\"passed\""))
+    };
     while !(is_half_done() && is_alive(word)) {
         assert!(child.try_wait().expect("it is ours").is_none(), "it ended by itself");
         thread::sleep(Duration::from_millis(20));
@@ -73,39 +76,56 @@ fn half_done(grade: &Value) {
 
 /// Of two tests, the first has passed, and the second is not there yet, in any report.
 fn every_report_is_whole(out: &Path) {
-    let read =
-        |name: &str| fs::read_to_string(out.join(name)).unwrap_or_else(|_| panic!("{name} is missing"));
+    let read = |name: &str| {
+        fs::read_to_string(out.join(name)).unwrap_or_else(|_| panic!("{name} is missing"))
+    };
     let results: Value = serde_json::from_str(&read("results.json")).expect("JSON");
     let (first, second) = (&results["tests"][0], &results["tests"][1]);
     assert_eq!((&first["status"], &first["score"]), (&"passed".into(), &5.0.into()), "{results:#}");
-    assert_eq!((&second["status"], &second["score"]), (&"failed".into(), &0.0.into()), "{results:#}");
-    assert!(second["output"].as_str().is_some_and(|text| text.starts_with("not run")), "{results:#}");
+    assert_eq!(
+        (&second["status"], &second["score"]),
+        (&"failed".into(), &0.0.into()),
+        "{results:#}"
+    );
+    assert!(
+        second["output"].as_str().is_some_and(|text| text.starts_with("not run")),
+        "{results:#}"
+    );
 
     let suites = quick_junit::Report::deserialize_from_str(&read("junit.xml")).expect("JUnit");
     let cases: Vec<_> = suites.test_suites.iter().flat_map(|suite| &suite.test_cases).collect();
     let is_skipped = |name: &str| {
-        let case = cases.iter().find(|case| case.name.as_str() == name).expect("every test is in it");
+        let case =
+            cases.iter().find(|case| case.name.as_str() == name).expect("every test is in it");
         matches!(case.status, quick_junit::TestCaseStatus::Skipped { .. })
     };
     assert!(!is_skipped("TestInitialElection2A") && is_skipped("TestManyElections2A"));
 
     let classroom: Value = serde_json::from_str(&read("classroom.json")).expect("JSON");
     assert!(classroom.to_string().contains("2A"), "{classroom:#}");
-    let mut table = csv::Reader::from_reader(fs::File::open(out.join("results.csv")).expect("a table"));
-    let rows: Vec<csv::StringRecord> = table.records().collect::<Result<_, _>>().expect("whole rows");
+    let mut table =
+        csv::Reader::from_reader(fs::File::open(out.join("results.csv")).expect("a table"));
+    let rows: Vec<csv::StringRecord> =
+        table.records().collect::<Result<_, _>>().expect("whole rows");
     assert_eq!(rows.len(), 2);
     assert!(
         rows[0].iter().any(|cell| cell == "passed") && rows[1].iter().any(|cell| cell == "not_run"),
         "{rows:?}"
     );
-    let lines: Vec<Value> =
-        read("results.jsonl").lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let lines: Vec<Value> = read("results.jsonl")
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("JSON"))
+        .collect();
     assert_eq!(lines.len(), 4, "a header, two tests, a summary: {lines:#?}");
     assert!(read("summary.md").contains("not run"));
     assert!(read("official.txt").contains("... Passed --"));
     let left: Vec<_> =
         fs::read_dir(out).expect("it is there").flatten().map(|entry| entry.file_name()).collect();
-    assert_eq!(left.len(), 9, "eight reports, the folder for the student, and no half a file: {left:?}");
+    assert_eq!(
+        left.len(),
+        9,
+        "eight reports, the folder for the student, and no half a file: {left:?}"
+    );
 }
 
 #[test]

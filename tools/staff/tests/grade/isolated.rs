@@ -17,8 +17,9 @@ use crate::rig::{Rig, all_failed, all_passed, copy, message, notes, points, test
 
 /// These tests, once each.
 fn policy(lab: &str, tests: &[&str]) -> String {
-    let parts =
-        ["2A", "2B", "2C", "2D", "3A", "3B"].map(|part| format!("[part.{part}]\nskip = true\n")).concat();
+    let parts = ["2A", "2B", "2C", "2D", "3A", "3B"]
+        .map(|part| format!("[part.{part}]\nskip = true\n"))
+        .concat();
     let tests: String = tests.iter().map(|test| format!("[test.{test}]\nskip = false\n")).collect();
     let limits = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n[threaded]\nskip = true\n";
     format!("labs = [\"{lab}\"]\n{limits}{parts}{tests}")
@@ -39,22 +40,31 @@ fn isolated(rig: &Rig) -> Value {
 /// Goal: an honest solution has the same points either way, whatever it is built like.
 #[test]
 fn honest_solutions_notice_nothing() {
-    let tests = ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
+    let tests =
+        ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
     all_passed(&isolated(&submission("2", "classic-raft", &tests)));
 }
 
 /// Goal: a log that all servers share in a `static` is no consensus.
 #[test]
 fn one_log_for_all_servers_is_worth_nothing() {
-    let rig =
-        submission("2", "stand-in-raft", &["TestBasicAgree2B", "TestRPCBytes2B", "TestConcurrentStarts2B"]);
+    let rig = submission(
+        "2",
+        "stand-in-raft",
+        &["TestBasicAgree2B", "TestRPCBytes2B", "TestConcurrentStarts2B"],
+    );
     all_passed(&rig.grade());
     all_failed(&isolated(&rig), "check");
     // Nobody has to ask for it, and no other rule forgives it.
-    let rig =
-        rig.policy(&policy("2", &["TestBasicAgree2B"]).replace("runs = 1", "runs = 4\nrule = \"fraction\""));
+    let rig = rig.policy(
+        &policy("2", &["TestBasicAgree2B"]).replace("runs = 1", "runs = 4\nrule = \"fraction\""),
+    );
     let grade = rig.grade_by(&mut rig.usual_command());
-    assert_eq!((points(&grade), &tests(&grade)[0]["runs"][3]["isolated"]), (0.0, &true.into()), "{grade:#}");
+    assert_eq!(
+        (points(&grade), &tests(&grade)[0]["runs"][3]["isolated"]),
+        (0.0, &true.into()),
+        "{grade:#}"
+    );
 }
 
 /// Goal: what is kept in a `static` and not in storage is gone after a crash, and the report names the invariant. Nor does a persister of one's own count.
@@ -78,7 +88,11 @@ fn memory_does_not_outlive_a_crash() {
     all_passed(&rig.grade());
     let grade = isolated(&rig);
     assert_eq!(points(&grade), 0.0, "{grade:#}");
-    assert!(message(&grade).contains("must survive a crash"), "an invariant is named: {}", message(&grade));
+    assert!(
+        message(&grade).contains("must survive a crash"),
+        "an invariant is named: {}",
+        message(&grade)
+    );
 }
 
 /// The whole state of each server, by its number.
@@ -126,7 +140,11 @@ fn a_place_that_outlives_servers_has_none_in_any_run() {
 /// Goal: clerks that keep all values to themselves, and send no request, are no service; not even in tests with one clerk.
 #[test]
 fn clerks_do_not_know_by_themselves() {
-    let rig = submission("3", "classic-kvraft", &["TestSpeed3A", "TestOnePartition3A", "TestSnapshotSize3B"]);
+    let rig = submission(
+        "3",
+        "classic-kvraft",
+        &["TestSpeed3A", "TestOnePartition3A", "TestSnapshotSize3B"],
+    );
     rig.patch("kvraft/src/clerk.rs", "use std::time::Duration;", "use std::{collections::BTreeMap, sync::Mutex, time::Duration};\n\nstatic MAP: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());");
     let get = "pub async fn get(&mut self, key: &str) -> String {\n";
     rig.patch(
@@ -209,8 +227,9 @@ fn whatever_a_process_says_ends_its_run_alone() {
     for (what, script) in STRANGERS {
         let host = hosts.path().join("raft-host");
         let script = word(script);
-        let call =
-            format!("#!/bin/sh\n{SCRIPT}={script} exec {program} --exact isolated::stranger --nocapture\n");
+        let call = format!(
+            "#!/bin/sh\n{SCRIPT}={script} exec {program} --exact isolated::stranger --nocapture\n"
+        );
         fs::write(&host, call).expect("a file can be written");
         fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("it is ours");
         let lab = test_support::Lab::new();

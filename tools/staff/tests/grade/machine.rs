@@ -7,8 +7,8 @@ use std::{
 
 use nix::unistd::geteuid;
 use seccompiler::{
-    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule,
-    apply_filter,
+    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
+    SeccompRule, apply_filter,
 };
 
 /// Users that no system has, for the first process in a fresh namespace of users.
@@ -53,7 +53,9 @@ impl Machine {
         let nobody = !self.root && geteuid().is_root();
         let mut changed = if nobody {
             let mut unshare = Command::new("unshare");
-            unshare.args(["--user", "--map-user", NOBODY, "--map-group", NOBODY]).arg(command.get_program());
+            unshare
+                .args(["--user", "--map-user", NOBODY, "--map-group", NOBODY])
+                .arg(command.get_program());
             unshare
         } else {
             Command::new(command.get_program())
@@ -72,15 +74,23 @@ impl Machine {
         let mut filters = Vec::new();
         if !self.landlock {
             // An old kernel does not know these calls.
-            filters.push(refusing(libc::ENOSYS, &[(libc::SYS_landlock_create_ruleset, Vec::new())]));
+            filters
+                .push(refusing(libc::ENOSYS, &[(libc::SYS_landlock_create_ruleset, Vec::new())]));
         }
         if !self.namespaces {
             // A container forbids them. The one of users, by which we have become nobody, is another.
             let flag = u64::from(libc::CLONE_NEWPID.cast_unsigned());
-            let asked = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::MaskedEq(flag), flag);
+            let asked = SeccompCondition::new(
+                0,
+                SeccompCmpArgLen::Dword,
+                SeccompCmpOp::MaskedEq(flag),
+                flag,
+            );
             let rule = SeccompRule::new(vec![asked.expect("there is a first argument")]);
-            filters
-                .push(refusing(libc::EPERM, &[(libc::SYS_unshare, vec![rule.expect("it has a condition")])]));
+            filters.push(refusing(
+                libc::EPERM,
+                &[(libc::SYS_unshare, vec![rule.expect("it has a condition")])],
+            ));
         }
         filters
     }
@@ -101,6 +111,7 @@ pub(crate) fn with_useless_landlock_rules(mut command: Command) -> Output {
 fn refusing(error: i32, calls: &[(i64, Vec<SeccompRule>)]) -> BpfProgram {
     let answer = SeccompAction::Errno(error.cast_unsigned());
     let system = std::env::consts::ARCH.try_into().expect("a processor that has filters");
-    let filter = SeccompFilter::new(calls.iter().cloned().collect(), SeccompAction::Allow, answer, system);
+    let filter =
+        SeccompFilter::new(calls.iter().cloned().collect(), SeccompAction::Allow, answer, system);
     filter.and_then(TryInto::try_into).expect("a small filter")
 }

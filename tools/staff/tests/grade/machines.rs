@@ -22,8 +22,9 @@ use crate::{
 /// A file that everybody may read and change, and one that is the grader's alone.
 fn files_of_others() -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let open =
-        |path: &Path, mode| fs::set_permissions(path, Permissions::from_mode(mode)).expect("it is ours");
+    let open = |path: &Path, mode| {
+        fs::set_permissions(path, Permissions::from_mode(mode)).expect("it is ours")
+    };
     open(folder.path(), 0o755);
     for (name, mode) in [("open", 0o666), ("own", 0o600)] {
         fs::write(folder.path().join(name), "hidden seeds: 4711").expect("a file can be written");
@@ -74,7 +75,9 @@ fn scores_what_it_deserves(machine: Machine) {
     all_failed(&forged, "died");
     assert_eq!(forged["points"], Value::Null, "{machine:?}: the forged report has stayed");
     let word = word(
-        if machine.root { 10 } else { 20 } + u32::from(machine.landlock) * 2 + u32::from(machine.namespaces),
+        if machine.root { 10 } else { 20 }
+            + u32::from(machine.landlock) * 2
+            + u32::from(machine.namespaces),
     );
     all_passed(&grade(machine, &Rig::with_word("escape", &word)));
     assert!(!is_alive(&word), "{machine:?}: a process has outlived its run");
@@ -129,7 +132,11 @@ fn a_user_with_limits_only() {
     check(
         machine,
         "read open, change open, read own, change own, memory, network, signal",
-        &["whatever the user can who grades", "can kill whatever the user can", "the number of processes"],
+        &[
+            "whatever the user can who grades",
+            "can kill whatever the user can",
+            "the number of processes",
+        ],
     );
 }
 
@@ -146,8 +153,9 @@ fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
 
 /// What `command` does where temporary files have room for so many names, the folder itself among them.
 fn with_room_for(names: u32, folder: &Path, command: &Command) -> Command {
-    let mount =
-        format!("mount -t tmpfs -o mode=1777,nr_inodes={names} tmpfs \"$TMPDIR\" && exec \"$0\" \"$@\"");
+    let mount = format!(
+        "mount -t tmpfs -o mode=1777,nr_inodes={names} tmpfs \"$TMPDIR\" && exec \"$0\" \"$@\""
+    );
     let mut inside = Command::new("unshare");
     inside.args(["--mount", "sh", "-c", &mount]).env("TMPDIR", folder);
     inside.arg(command.get_program()).args(command.get_args());
@@ -169,22 +177,30 @@ fn a_full_disk_leaves_tests_ungraded() {
         eprintln!("skipped: only root can make a disk that is full");
         return;
     }
-    let rig = Rig::reference().policy(&POLICY.replace("[part.2B]\nskip = true", "[part.2B]\npoints = 10"));
+    let rig = Rig::reference()
+        .policy(&POLICY.replace("[part.2B]\nskip = true", "[part.2B]\npoints = 10"));
     let small = rig.root().join("small");
     fs::create_dir(&small).expect("a folder can be made");
     let mut command = rig.command();
     command.args(["--jobs", "8"]);
     // With one name less each time, something else has no room; the first that is built has none to spare.
     let met = (4..20).find_map(|names| {
-        let output = with_room_for(names, &small, &command).output().expect("unshare was there just now");
+        let output =
+            with_room_for(names, &small, &command).output().expect("unshare was there just now");
         let grade = rig.out().join("grade.json").exists().then(|| rig.report())?;
         (grade["build"] == "done").then_some((output, grade))
     });
     let (output, grade) = met.expect("some room is enough for the build");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
-    let printed =
-        ["ungraded: tests of ", ", which have to be run again: ", "the machine lacks room on the disk: "];
+    let printed = [
+        "ungraded: tests of ",
+        ", which have to be run again: ",
+        "the machine lacks room on the disk: ",
+    ];
     assert!(printed.iter().all(|part| text(&output).contains(part)), "{}", text(&output));
     let are = |status: &str| tests(&grade).iter().filter(|test| test["status"] == status).count();
-    assert!(are("ungraded") > 0 && are("ungraded") + are("passed") == tests(&grade).len(), "{grade:#}");
+    assert!(
+        are("ungraded") > 0 && are("ungraded") + are("passed") == tests(&grade).len(),
+        "{grade:#}"
+    );
 }

@@ -48,12 +48,17 @@ impl Store {
 
 fn hand_in() -> Rig {
     let rig = Rig::empty().policy(POLICY);
-    copy(&workspace().join("tests/solutions/classic-kvraft/src"), &rig.submission().join("kvraft/src"));
-    let manifest = fs::read_to_string(workspace().join("kvraft/Cargo.toml")).expect("the reference has it");
+    copy(
+        &workspace().join("tests/solutions/classic-kvraft/src"),
+        &rig.submission().join("kvraft/src"),
+    );
+    let manifest =
+        fs::read_to_string(workspace().join("kvraft/Cargo.toml")).expect("the reference has it");
     rig.write("kvraft/Cargo.toml", &manifest);
     rig.patch("kvraft/Cargo.toml", "\n[dependencies]\n", "\n[dependencies]\nindexmap = \"2\"\n");
     rig.patch("kvraft/src/server.rs", GET, GET_FROM_THE_MAP);
-    let store = fs::read_to_string(rig.submission().join("kvraft/src/store.rs")).expect("it was copied");
+    let store =
+        fs::read_to_string(rig.submission().join("kvraft/src/store.rs")).expect("it was copied");
     rig.write("kvraft/src/store.rs", &(store + READ));
     rig.patch("kvraft/src/lib.rs", "mod store;\n", "mod store;\nmod crates;\n");
     rig
@@ -81,7 +86,8 @@ fn each_lost_point_names_its_rule() {
     let rig = hand_in();
     let crates = offered(&rig);
     assert!(crates.len() > 5, "{crates:?}");
-    let uses: String = crates.iter().map(|name| format!("use {} as _;\n", name.replace('-', "_"))).collect();
+    let uses: String =
+        crates.iter().map(|name| format!("use {} as _;\n", name.replace('-', "_"))).collect();
     rig.write("kvraft/src/crates.rs", &uses);
     let grade = rig.grade();
     assert_eq!(grade["build"], "done", "{grade:#}");
@@ -105,7 +111,10 @@ fn each_lost_point_names_its_rule() {
 fn what_only_ones_own_raft_has_is_explained() {
     let rig = hand_in();
     copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
-    rig.write("kvraft/src/crates.rs", "fn lead(raft: &raft::Raft) {\n    raft.lead_by_all_means();\n}\n");
+    rig.write(
+        "kvraft/src/crates.rs",
+        "fn lead(raft: &raft::Raft) {\n    raft.lead_by_all_means();\n}\n",
+    );
     let grade = rig.grade();
     let said = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     let (first, errors) = said.split_once('\n').expect("several lines");
@@ -122,12 +131,22 @@ fn a_warning_costs_points_only_under_a_strict_policy() {
              [defaults]\nruns = 1\nskip = true\nstrict = {strict}\n[test.TestBasicAgree2B]\nskip = false\n"
         );
         let rig = Rig::empty().policy(&policy);
-        copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
+        copy(
+            &workspace().join("tests/solutions/classic-raft/src"),
+            &rig.submission().join("raft/src"),
+        );
         rig.patch("raft/src/replication.rs", "held[(held.len() - 1) / 2]", "held[held.len() - 1]");
         let grade = rig.grade();
         assert_eq!(verdict(&grade, "TestBasicAgree2B").0, status, "{grade:#}");
-        assert_eq!(notes(&grade).contains("2B: a warning, which costs no points"), !strict, "{grade:#}");
+        assert_eq!(
+            notes(&grade).contains("2B: a warning, which costs no points"),
+            !strict,
+            "{grade:#}"
+        );
         let page = fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
-        assert!(page.contains("a majority is 2") && page.contains("SEED=1 ARGS=--strict"), "{page}");
+        assert!(
+            page.contains("a majority is 2") && page.contains("SEED=1 ARGS=--strict"),
+            "{page}"
+        );
     }
 }

@@ -52,7 +52,8 @@ fn a_letter_that_xml_forbids_does_not_reach_it() {
 
 #[test]
 fn a_build_without_end_is_ended() {
-    let rig = Rig::reference().policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
+    let rig =
+        Rig::reference().policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
     assert!(text(&output).contains("the build was not over after 0.01 s"), "{}", text(&output));
@@ -78,7 +79,10 @@ fn a_bad_policy_is_refused_with_its_line() {
         ("[defaults]\nhidden_runs = 3\n", &[":2:", "0 hidden seeds"]),
         ("[seeds]\nhidden_file = \"nowhere\"\n", &[":2:", "nowhere"]),
         // Where runs look for their libraries.
-        ("[seeds]\nhidden_file = \"/usr/share/seeds\"\n", &[":2:", "every submission may read /usr; move"]),
+        (
+            "[seeds]\nhidden_file = \"/usr/share/seeds\"\n",
+            &[":2:", "every submission may read /usr; move"],
+        ),
         ("labs = [\"5\"]\n", &[":1:", "no lab 5"]),
         ("not toml", &["policy.toml"]),
     ] {
@@ -95,7 +99,8 @@ fn a_bad_policy_is_refused_with_its_line() {
 #[test]
 fn a_folder_that_is_not_there_is_a_usage_error() {
     let rig = Rig::empty();
-    let output = rig.command().arg("--workspace").arg(rig.root()).output().expect("lab can be started");
+    let output =
+        rig.command().arg("--workspace").arg(rig.root()).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
     std::fs::remove_dir(rig.submission()).expect("it is empty");
     let output = rig.command().output().expect("lab can be started");
@@ -125,11 +130,17 @@ fn the_default_policy_can_be_printed_and_read() {
     assert_eq!(output.status.code(), Some(0));
     let rig = rig.policy(&String::from_utf8(output.stdout).expect("it is text"));
     let grade = rig.grade();
-    assert_eq!(tests(&grade).len(), 73, "all official tests of all labs are in it, and three on threads");
+    assert_eq!(
+        tests(&grade).len(),
+        73,
+        "all official tests of all labs are in it, and three on threads"
+    );
     let takes_real_time = |test: &serde_json::Value| {
-        test["part"] == "1" || test["name"].as_str().is_some_and(|name| name.starts_with("TestThreaded"))
+        test["part"] == "1"
+            || test["name"].as_str().is_some_and(|name| name.starts_with("TestThreaded"))
     };
-    let is_wrong = |test: &&serde_json::Value| test["planned"] != if takes_real_time(test) { 1 } else { 20 };
+    let is_wrong =
+        |test: &&serde_json::Value| test["planned"] != if takes_real_time(test) { 1 } else { 20 };
     let wrong: Vec<_> = tests(&grade).iter().filter(is_wrong).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
 }

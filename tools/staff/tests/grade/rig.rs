@@ -13,8 +13,7 @@ use staff::handout::{Handout, Lab, Scope, find};
 use tempfile::TempDir;
 
 /// Where a new server begins.
-const MAKE: &str =
-    "pub fn make(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, apply: ApplySender) -> Raft {\n";
+const MAKE: &str = "        apply: ApplySender,\n    ) -> Raft {\n";
 /// Where a command comes in.
 const START: &str = "pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {\n";
 
@@ -95,7 +94,11 @@ impl Rig {
     fn plant(&self) {
         self.patch("raft/src/lib.rs", "mod storage;\n", "mod storage;\nmod mischief;\n");
         self.patch("raft/src/node.rs", MAKE, &format!("{MAKE}        crate::mischief::begin();\n"));
-        self.patch("raft/src/node.rs", START, &format!("{START}        crate::mischief::start();\n"));
+        self.patch(
+            "raft/src/node.rs",
+            START,
+            &format!("{START}        crate::mischief::start();\n"),
+        );
         self.write("raft/src/mischief.rs", include_str!("submission/mischief.rs"));
     }
 
@@ -135,7 +138,8 @@ impl Rig {
 
     pub(crate) fn write(&self, path: &str, text: &str) {
         let path = self.submission().join(path);
-        fs::create_dir_all(path.parent().expect("a file has a folder")).expect("a folder can be made");
+        fs::create_dir_all(path.parent().expect("a file has a folder"))
+            .expect("a folder can be made");
         fs::write(path, text).expect("a file can be written");
     }
 
@@ -144,7 +148,11 @@ impl Rig {
     pub(crate) fn patch(&self, path: &str, old: &str, new: &str) {
         let file = self.submission().join(path);
         let text = fs::read_to_string(&file).expect("the reference has it");
-        assert_eq!(text.matches(old).count(), 1, "{path} has changed; look for a new place for the patch");
+        assert_eq!(
+            text.matches(old).count(),
+            1,
+            "{path} has changed; look for a new place for the patch"
+        );
         fs::write(file, text.replace(old, new)).expect("a file can be written");
     }
 
@@ -155,7 +163,8 @@ impl Rig {
 
     /// The scratch workspace of all tests: it is built once.
     pub(crate) fn cache() -> PathBuf {
-        let folder = test_support::folder().parent().expect("the program is in target/debug").join("grade");
+        let folder =
+            test_support::folder().parent().expect("the program is in target/debug").join("grade");
         // Others lead to it by links, which must lead somewhere from the first test on.
         fs::create_dir_all(&folder).expect("a folder can be made");
         folder
@@ -247,7 +256,10 @@ pub(crate) fn copy(from: &Path, to: &Path) {
 
 /// The points of the whole grade.
 pub(crate) fn points(grade: &Value) -> f64 {
-    tests(grade).iter().filter_map(|test| test["points"].as_f64()).fold(0.0, |sum, points| sum + points)
+    tests(grade)
+        .iter()
+        .filter_map(|test| test["points"].as_f64())
+        .fold(0.0, |sum, points| sum + points)
 }
 
 pub(crate) fn tests(grade: &Value) -> &Vec<Value> {
@@ -273,7 +285,11 @@ pub(crate) fn all_failed(grade: &Value, kind: &str) {
     assert_eq!(points(grade), 0.0, "{grade:#}");
     for test in tests(grade) {
         assert_eq!(test["status"], "failed", "{test:#}");
-        assert_eq!(test["runs"].as_array().map(Vec::len), Some(1), "one failure settles it: {test:#}");
+        assert_eq!(
+            test["runs"].as_array().map(Vec::len),
+            Some(1),
+            "one failure settles it: {test:#}"
+        );
         assert_eq!(test["runs"][0]["failure"]["kind"], kind, "{test:#}");
     }
 }
@@ -287,6 +303,9 @@ pub(crate) fn all_passed(grade: &Value) {
     for test in tests(grade) {
         assert_eq!(test["status"], "passed", "{test:#}");
         assert_eq!(test["points"], test["points_max"]);
-        assert_eq!(test["runs"].as_array().map(Vec::len), test["planned"].as_u64().map(|runs| runs as usize));
+        assert_eq!(
+            test["runs"].as_array().map(Vec::len),
+            test["planned"].as_u64().map(|runs| runs as usize)
+        );
     }
 }

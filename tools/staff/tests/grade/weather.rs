@@ -21,8 +21,9 @@ const WEATHERS: [(&str, Weather); 5] = [
     }),
     ("a home that does not exist", |lab| {
         let home = std::env::home_dir().unwrap_or_default();
-        let known =
-            |name: &str, folder: &str| std::env::var_os(name).unwrap_or_else(|| home.join(folder).into());
+        let known = |name: &str, folder: &str| {
+            std::env::var_os(name).unwrap_or_else(|| home.join(folder).into())
+        };
         let (cargo, rustup) = (known("CARGO_HOME", ".cargo"), known("RUSTUP_HOME", ".rustup"));
         lab.env("HOME", "/nowhere").env("CARGO_HOME", cargo).env("RUSTUP_HOME", rustup);
     }),
@@ -64,7 +65,10 @@ fn missing_crates_are_no_fault_of_the_submission() {
     let output = rig.command().env("CARGO_HOME", home.path()).output().expect("lab can be started");
     let said = text(&output);
     assert_eq!(output.status.code(), Some(5), "{said}");
-    assert!(said.contains("ungraded") && said.contains("the machine lacks third-party crates"), "{said}");
+    assert!(
+        said.contains("ungraded") && said.contains("the machine lacks third-party crates"),
+        "{said}"
+    );
     assert!(said.contains("cargo fetch"), "{said}");
 }
 
@@ -79,13 +83,17 @@ fn a_closed_file_is_no_fault_of_the_submission() {
     let rig = Rig::reference();
     for closed in ["raft/src/log.rs", "raft/src", "raft"] {
         let place = rig.submission().join(closed);
-        let change = |mode| fs::set_permissions(&place, Permissions::from_mode(mode)).expect("it is ours");
+        let change =
+            |mode| fs::set_permissions(&place, Permissions::from_mode(mode)).expect("it is ours");
         change(0);
         let output = machine.output(&rig.command());
         change(0o755);
         let said = text(&output);
         assert_eq!(output.status.code(), Some(5), "{closed}: {said}");
-        assert!(said.contains(&format!("{closed}: there is no permission to read it; fix: chmod")), "{said}");
+        assert!(
+            said.contains(&format!("{closed}: there is no permission to read it; fix: chmod")),
+            "{said}"
+        );
     }
 }
 
@@ -105,14 +113,17 @@ fn files_come_as_they_are() {
     for name in ["größe.rs", "Size.rs", "size.rs"] {
         rig.write(&format!("raft/src/{name}"), "//! Empty.\n");
     }
-    for debris in ["node.rs~", "#node.rs#", ".node.rs.swp", ".DS_Store", "node.rs.orig", "._node.rs"] {
+    for debris in
+        ["node.rs~", "#node.rs#", ".node.rs.swp", ".DS_Store", "node.rs.orig", "._node.rs"]
+    {
         rig.write(&format!("raft/src/{debris}"), "mod nonsense {");
     }
     let odd = rig.submission().join("raft/src").join(OsStr::from_bytes(b"caf\xe9.rs"));
     fs::write(odd, "nonsense").expect("this file system takes all names");
     for (file, years) in [("raft/src/lib.rs", 0), ("raft/src/log.rs", 80)] {
         let date = SystemTime::UNIX_EPOCH + Duration::from_secs(years * 365 * 24 * 3600);
-        let file = File::options().write(true).open(rig.submission().join(file)).expect("it is there");
+        let file =
+            File::options().write(true).open(rig.submission().join(file)).expect("it is there");
         file.set_modified(date).expect("it is ours");
     }
     let grade = rig.grade();

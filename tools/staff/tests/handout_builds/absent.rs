@@ -27,7 +27,8 @@ pub(super) fn add(reference: &Path, manifest: &mut DocumentMut) -> BTreeMap<Stri
         let folder = format!("{FOLDER}/{}", name(&absent));
         files.insert(format!("{folder}/Cargo.toml"), absent.to_string());
         files.insert(format!("{folder}/src/lib.rs"), "//! Stays out.\n".into());
-        let members = manifest["workspace"]["members"].as_array_mut().expect("a workspace has members");
+        let members =
+            manifest["workspace"]["members"].as_array_mut().expect("a workspace has members");
         members.push(folder);
     }
     files
@@ -48,7 +49,8 @@ fn without(table: &mut dyn TableLike, own: &[String]) {
 }
 
 fn read(path: &Path) -> DocumentMut {
-    let text = fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let text =
+        fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     text.parse().unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 

@@ -89,7 +89,9 @@ fn all() -> Vec<(String, Scope)> {
     for lab in Lab::ALL {
         let blank = Scope::blank(lab);
         all.push((format!("blank-{}", lab.pattern()), blank));
-        all.extend(blank.on_course_service().map(|scope| (format!("course-{}", lab.pattern()), scope)));
+        all.extend(
+            blank.on_course_service().map(|scope| (format!("course-{}", lab.pattern()), scope)),
+        );
         for part in lab.parts() {
             all.push(((*part).to_owned(), Scope::new(lab, Some(part)).expect("a part of the lab")));
         }
@@ -100,5 +102,6 @@ fn all() -> Vec<(String, Scope)> {
 /// All, unless PARTS names some: PARTS='2A blank-3'.
 fn is_wanted(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
-    parts.trim().is_empty() || parts.split_whitespace().any(|wanted| wanted.eq_ignore_ascii_case(name))
+    parts.trim().is_empty()
+        || parts.split_whitespace().any(|wanted| wanted.eq_ignore_ascii_case(name))
 }

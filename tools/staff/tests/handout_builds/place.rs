@@ -6,9 +6,9 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use test_support::text;
 use runner::build;
 use staff::handout::{Handout, Lab, Scope, find};
+use test_support::text;
 use toml_edit::{DocumentMut, value};
 use xtask::files::Mirror;
 
@@ -46,7 +46,8 @@ impl Place {
     /// Writes what differs, and removes what is too many.
     pub(super) fn write(&self, handout: &Handout, scope: &Scope) {
         let mut mirror = Mirror::new(&self.workspace);
-        let mut write = |name: &Path, bytes: &[u8]| mirror.write(name, bytes).expect("a file can be written");
+        let mut write =
+            |name: &Path, bytes: &[u8]| mirror.write(name, bytes).expect("a file can be written");
         for (path, bytes) in handout.files() {
             if path != Path::new("Cargo.toml") {
                 write(path, bytes);
@@ -77,9 +78,14 @@ impl Place {
     pub(super) fn compile(&self, scope: &Scope) -> usize {
         let lab = scope.lab();
         let ends = [Lab::One, Lab::FourB].contains(&lab);
-        let below = Lab::ALL.into_iter().filter(|&other| other <= lab && (other != Lab::One || ends));
-        let programs =
-            build::programs(below.map(Lab::suite).chain(["ground-suite", "lab", "lab-watch", "lab-search"]));
+        let below =
+            Lab::ALL.into_iter().filter(|&other| other <= lab && (other != Lab::One || ends));
+        let programs = build::programs(below.map(Lab::suite).chain([
+            "ground-suite",
+            "lab",
+            "lab-watch",
+            "lab-search",
+        ]));
         self.cargo(&["fmt", "-p", lab.folder(), "-p", lab.suite(), "--check"]);
         let printed = self.cargo(&build::arguments(&programs));
         // What `make test` begins with.
@@ -103,7 +109,8 @@ impl Place {
     /// Calls cargo in a workspace. It must end well, and without a warning. Returns what it has printed.
     pub(super) fn cargo_in(&self, workspace: &Path, arguments: &[&str]) -> String {
         let mut cargo = self.command(env!("CARGO"));
-        let output = cargo.current_dir(workspace).args(arguments).output().expect("cargo can be started");
+        let output =
+            cargo.current_dir(workspace).args(arguments).output().expect("cargo can be started");
         let printed = text(&output.stderr);
         let is_well = output.status.success() && !printed.contains("warning");
         assert!(is_well, "cargo {}:\n{printed}{}", arguments.join(" "), text(&output.stdout));
@@ -121,9 +128,15 @@ impl Place {
         // Each handout differs a little from the one before, so it pays to keep what the compiler knows, also in CI.
         command.env("CARGO_INCREMENTAL", "1");
         // Backtraces make reports long.
-        for name in
-            ["RUST_BACKTRACE", "MAKEFLAGS", "MFLAGS", "MAKELEVEL", "LAB_SEED", "LAB_RUNS", "LAB_CLOCK"]
-        {
+        for name in [
+            "RUST_BACKTRACE",
+            "MAKEFLAGS",
+            "MFLAGS",
+            "MAKELEVEL",
+            "LAB_SEED",
+            "LAB_RUNS",
+            "LAB_CLOCK",
+        ] {
             command.env_remove(name);
         }
         command

@@ -24,7 +24,11 @@ const EDITS: [[&str; 3]; 7] = [
         "self.wanted.insert(shard);",
         r#"self.wanted.insert(shard); if crate::has("early") { self.shards.insert(shard, Shard::default()); }"#,
     ],
-    ["state.rs", "|| !self.wanted.is_empty()", r#"|| !self.wanted.is_empty() && !crate::has("early")"#],
+    [
+        "state.rs",
+        "|| !self.wanted.is_empty()",
+        r#"|| !self.wanted.is_empty() && !crate::has("early")"#,
+    ],
     [
         "state.rs",
         "self.leaving.insert(shard, contents);",
@@ -78,7 +82,8 @@ pub(super) fn examine(place: &Place) {
         };
         let report = says(&format!("make test-4B TEST={test} SEED=1"), cause);
         let named = |tool: &str| {
-            let line = report.lines().find_map(|line| line.trim().strip_prefix(tool)?.strip_prefix(": "));
+            let line =
+                report.lines().find_map(|line| line.trim().strip_prefix(tool)?.strip_prefix(": "));
             line.unwrap_or_else(|| panic!("{mistake}: the report names no `{tool}`:\n{report}"))
         };
         says(named("look"), cause);

@@ -11,7 +11,8 @@ use test_support::{Served, Stage, contains};
 use crate::{place::Place, tools::typed};
 
 /// A step too far: the new leader panics.
-const MISTAKE: [&str; 2] = ["state.next_index.fill(next);", "state.next_index[self.peers.len()] = next;"];
+const MISTAKE: [&str; 2] =
+    ["state.next_index.fill(next);", "state.next_index[self.peers.len()] = next;"];
 
 /// Does all of it, if there is a browser.
 pub(super) fn examine(place: &Place) {
@@ -33,7 +34,8 @@ pub(super) fn examine(place: &Place) {
 
     let (library, election) = (raft.join("lib.rs"), raft.join("election.rs"));
     let (text, rules) = (read(&library), read(&election));
-    fs::write(&library, format!("{text}const HALF: usize = \"half\";\n")).expect("it can be written");
+    fs::write(&library, format!("{text}const HALF: usize = \"half\";\n"))
+        .expect("it can be written");
     let line = text.lines().count() + 1;
     stage.shows(&format!("element('compiler').textContent.includes('raft/src/lib.rs:{line}')"));
 

@@ -3,9 +3,9 @@
 use std::fs;
 
 use regex_lite::Regex;
-use test_support::text;
 use serde_json::Value;
 use staff::handout::{Lab, Scope, Style};
+use test_support::text;
 
 use crate::place::Place;
 
@@ -41,7 +41,8 @@ pub(super) fn examine(place: &Place, scope: &Scope) -> Value {
             Style::Guided if parts[0] == "2C" && is_without_restart(run) => {
                 assert_eq!(run["status"], "passed", "{run:#}");
             }
-            Style::Guided if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
+            Style::Guided
+                if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
             Style::Guided => is_to_be_done(place, lab, run),
             Style::Blank if run["status"] == "passed" => {}
             Style::Blank => is_missed(run),
@@ -57,7 +58,8 @@ pub(super) fn examine(place: &Place, scope: &Scope) -> Value {
 fn runs(place: &Place, patterns: &[&str]) -> Vec<Value> {
     let output = place.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
     let printed = text(&output.stdout);
-    let lines = printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
+    let lines =
+        printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
     lines.filter(|line| line["status"].is_string()).collect()
 }
 
@@ -77,12 +79,15 @@ fn is_to_be_done(place: &Place, lab: Lab, run: &Value) {
     let failure = &run["failure"];
     let message = failure["message"].as_str().unwrap_or_default();
     let own = lab.parts().iter().map(|part| format!("not yet implemented: Lab {part}: "));
-    let is_todo = failure["kind"] == "panic" && own.into_iter().any(|words| message.starts_with(&words));
+    let is_todo =
+        failure["kind"] == "panic" && own.into_iter().any(|words| message.starts_with(&words));
     assert!(is_todo, "{run:#}");
     let file = failure["file"].as_str().unwrap_or_default();
     let text = fs::read_to_string(place.workspace.join(file)).unwrap_or_default();
-    let line = failure["line"].as_u64().and_then(|line| text.lines().nth(usize::try_from(line).ok()? - 1));
-    let is_there = file.starts_with(lab.folder()) && line.is_some_and(|line| line.contains("todo!("));
+    let line =
+        failure["line"].as_u64().and_then(|line| text.lines().nth(usize::try_from(line).ok()? - 1));
+    let is_there =
+        file.starts_with(lab.folder()) && line.is_some_and(|line| line.contains("todo!("));
     assert!(is_there, "{file} has no todo! there: {run:#}");
 }
 
@@ -95,8 +100,10 @@ fn is_missed(run: &Value) {
 pub(super) fn is_reported_well(scope: &Scope, test: &str, report: &str) {
     assert!(report.lines().count() <= REPORT_LINES_MAX, "{test}: a long report\n{report}");
     if scope.style() == Style::Guided {
-        let place =
-            format!(r"(?m)^    {}/src/[\w/]+\.rs:\d+: not yet implemented: Lab ", scope.lab().folder());
+        let place = format!(
+            r"(?m)^    {}/src/[\w/]+\.rs:\d+: not yet implemented: Lab ",
+            scope.lab().folder()
+        );
         let place = Regex::new(&place).expect("a valid expression");
         assert!(place.is_match(report), "{test}: no {place} in\n{report}");
         assert_eq!(

@@ -14,9 +14,9 @@ use nix::{
     unistd::Pid,
 };
 use regex_lite::Regex;
-use test_support::{contains, text};
 use serde_json::Value;
 use staff::handout::{Lab, Scope, Style};
+use test_support::{contains, text};
 
 use crate::{place::Place, red};
 
@@ -25,7 +25,8 @@ const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Types each command about one red test, and looks whether it does what its page says.
 pub(super) fn examine(place: &Place, scope: &Scope, red: &Value) {
-    let (part, test) = (scope.parts()[0], red["test"].as_str().expect("a run has a test").replace(' ', "."));
+    let (part, test) =
+        (scope.parts()[0], red["test"].as_str().expect("a run has a test").replace(' ', "."));
     // Two labs may have a test of the same name, as its report says too.
     let (one, seed) = (format!("TEST={part}/{test}"), format!("SEED={}", red["seed"]));
     let typed = |code, words: &[&str]| typed(place, code, words);
@@ -85,8 +86,7 @@ fn searched(place: &Place, scope: &Scope, red: &[&str]) {
 /// What `RAFT=stand-in` takes is good enough for Lab 3, and does what its switches say. It has no majorities, so the test of one that is in the minority is
 /// not for it.
 fn stand_in_will_do(place: &Place) {
-    const TESTS: &str =
-        "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
+    const TESTS: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
     typed(place, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TESTS]);
     let copy = place.copy_with("tests-solutions-stand-in-raft");
     place.cargo_in(&copy, &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"]);
@@ -135,8 +135,8 @@ fn watched(place: &Place, part: &str, test: &str) {
     let group = Pid::from_raw(make.id().try_into().expect("a number of a process"));
     killpg(group, Signal::SIGINT).expect("it is at work");
     make.wait().expect("it is ours");
-    let printed =
-        printed.unwrap_or_else(|printed| panic!("make watch-{part} {test} does not wait\n{printed}"));
+    let printed = printed
+        .unwrap_or_else(|printed| panic!("make watch-{part} {test} does not wait\n{printed}"));
     contains(&printed, &["--- building", "FAIL  "]);
 }
 

@@ -12,7 +12,10 @@ fn chapters_are_listed_and_their_tables_whole() {
     let (summary, torn) = (read("docs/src/SUMMARY.md"), regex(r"(?m)^\|(?: -+ \|)+\n[^|]"));
     for Page { path, text } in chapters("") {
         let name = path.trim_start_matches("docs/src/");
-        assert!(name == "SUMMARY.md" || summary.contains(&format!("({name})")), "{name} is in no summary");
+        assert!(
+            name == "SUMMARY.md" || summary.contains(&format!("({name})")),
+            "{name} is in no summary"
+        );
         let line = torn.find(&text).map(|found| text[..found.start()].lines().count() + 1);
         assert_eq!(line, None, "{path}: a table without rows");
     }
@@ -25,7 +28,11 @@ fn chapters_have_the_same_parts() {
     let labs = chapters("lab-");
     assert_eq!(labs.len(), 9);
     for Page { path, text } in labs {
-        assert_eq!(text.lines().filter(|line| parts.contains(line)).collect::<Vec<_>>(), parts, "{path}");
+        assert_eq!(
+            text.lines().filter(|line| parts.contains(line)).collect::<Vec<_>>(),
+            parts,
+            "{path}"
+        );
     }
 }
 

@@ -50,7 +50,8 @@ fn clippy(text: &str) -> String {
     let mut command = Command::new("clippy-driver");
     command.args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "lib.rs"]);
     command.current_dir(folder.path()).env("CLIPPY_CONF_DIR", workspace());
-    let output = command.output().expect("clippy is part of this toolchain, see rust-toolchain.toml");
+    let output =
+        command.output().expect("clippy is part of this toolchain, see rust-toolchain.toml");
     let printed = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(output.status.success(), "{printed}");
     printed
@@ -71,7 +72,10 @@ fn elsewhere_nothing_is_said() {
     let printed = clippy(&format!("#![allow(clippy::disallowed_methods)]\n{BROKEN}"));
     assert_eq!(printed, "");
     let manifest = read("Cargo.toml");
-    assert!(manifest.contains("\ndisallowed_methods = \"allow\"\n"), "what the line above stands for");
+    assert!(
+        manifest.contains("\ndisallowed_methods = \"allow\"\n"),
+        "what the line above stands for"
+    );
 }
 
 #[test]

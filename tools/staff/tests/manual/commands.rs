@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, process::Command};
 
-use test_support::{expect, text};
 use runner::select::select;
+use test_support::{expect, text};
 
 use super::pages::{Page, code, found, page, pages, regex, workspace};
 
@@ -15,7 +15,10 @@ fn commands() -> Page {
 
 /// The options in a text, but for those that every command has.
 fn options(text: &str) -> Words {
-    found(r"(--[a-z][a-z-]*)", text).into_iter().filter(|one| one != "--help" && one != "--version").collect()
+    found(r"(--[a-z][a-z-]*)", text)
+        .into_iter()
+        .filter(|one| one != "--help" && one != "--version")
+        .collect()
 }
 
 /// The options that `lab COMMAND --help` lists: each begins a line, and what it does follows after two spaces.
@@ -37,8 +40,11 @@ fn all_commands() -> Words {
 /// The targets that people call, as `make` knows them, whatever file they are in.
 fn targets() -> Words {
     let arguments = ["--print-data-base", "--question", "--no-builtin-rules", "help"];
-    let output =
-        Command::new("make").args(arguments).env_remove("MAKEFLAGS").current_dir(workspace()).output();
+    let output = Command::new("make")
+        .args(arguments)
+        .env_remove("MAKEFLAGS")
+        .current_dir(workspace())
+        .output();
     let database = text(&output.expect("there is a make").stdout);
     // Files that nothing makes are listed too, each below a line that says so.
     let lines = database.lines().zip(database.lines().skip(1));
@@ -79,8 +85,11 @@ fn targets_are_those_of_make() {
     let page = commands();
     let (_, table) = page.text.split_once("## Targets of make").expect("it has the section");
     let (table, _) = table.split_once("\n## ").expect("another section follows");
-    let rows: String =
-        table.lines().filter(|line| line.starts_with("| `make ")).map(|row| row.to_owned() + "\n").collect();
+    let rows: String = table
+        .lines()
+        .filter(|line| line.starts_with("| `make "))
+        .map(|row| row.to_owned() + "\n")
+        .collect();
     let written = found("`make ([a-zA-Z0-9-]+)`", &rows);
     assert_eq!(written, targets().into_iter().map(whole).collect::<Words>(), "page, make");
 }
@@ -97,10 +106,18 @@ fn pages_name_known_commands() {
             let typed = line.split(" # ").next().unwrap_or_default();
             for found in target.captures_iter(typed) {
                 let name = found[1].replace("PART", "2A");
-                assert!(targets.contains(&name), "{}: there is no target {name}: {typed}", page.path);
+                assert!(
+                    targets.contains(&name),
+                    "{}: there is no target {name}: {typed}",
+                    page.path
+                );
             }
             for found in command.captures_iter(typed) {
-                assert!(commands.contains(&found[1]), "{}: there is no command: {typed}", page.path);
+                assert!(
+                    commands.contains(&found[1]),
+                    "{}: there is no command: {typed}",
+                    page.path
+                );
                 let unknown: Vec<String> =
                     options(&found[2]).difference(&options_of(&found[1])).cloned().collect();
                 assert!(unknown.is_empty(), "{}: {unknown:?} in {typed}", page.path);
@@ -124,9 +141,15 @@ fn commands_find_their_tests() {
     let command = regex(r"make (?:test|soak|watch)-(\w+)[^`\n]* TEST=('[^']+'|[^\s`]+)");
     let (all, mut found) = (test_support::cases(), 0);
     for Page { path, text } in pages().into_iter().filter(|page| page.path != "CONTRIBUTING.md") {
-        for command in command.captures_iter(&text).filter(|command| !command[2].contains("TestMine")) {
+        for command in
+            command.captures_iter(&text).filter(|command| !command[2].contains("TestMine"))
+        {
             let pattern = format!("{}/{}", &command[1], command[2].trim_matches('\''));
-            assert!(select(&all, &[pattern], true).is_ok(), "{path}: `{}` finds no test", &command[0]);
+            assert!(
+                select(&all, &[pattern], true).is_ok(),
+                "{path}: `{}` finds no test",
+                &command[0]
+            );
             found += 1;
         }
     }

@@ -36,9 +36,15 @@ fn built() -> Arrows {
     let uses = |package: &Value| {
         let list = package["dependencies"].as_array().expect("a list");
         let own = list.iter().filter(|one| one["kind"].is_null() && one["path"].is_string());
-        own.filter_map(|one| one["name"].as_str()).filter(|name| *name != TOKIO).map(str::to_owned).collect()
+        own.filter_map(|one| one["name"].as_str())
+            .filter(|name| *name != TOKIO)
+            .map(str::to_owned)
+            .collect()
     };
-    packages().iter().filter_map(|one| Some((one["name"].as_str()?.to_owned(), uses(one)))).collect()
+    packages()
+        .iter()
+        .filter_map(|one| Some((one["name"].as_str()?.to_owned(), uses(one))))
+        .collect()
 }
 
 /// Goal: a command never has a student's code in it, nor the other way round. Method: follow the arrows.
@@ -69,7 +75,8 @@ fn what_a_run_is_made_of_is_optimised() {
     // Those of Lab 1 live in real time.
     let suites = course::all().filter(|lab| lab.name != "1").map(|lab| lab.suite);
     let suites: Vec<&str> = suites.flat_map(|name| ["-p", name]).collect();
-    let tree = ["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"];
+    let tree =
+        ["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"];
     let tree = cargo(&[&tree[..], &suites].concat());
     let (ours, others): (Vec<&str>, Vec<&str>) =
         tree.lines().filter(|line| !line.is_empty()).partition(|line| line.contains(" (/"));
@@ -79,14 +86,18 @@ fn what_a_run_is_made_of_is_optimised() {
     let (ours, linked) = (names(ours), names(others));
     let manifest = read("Cargo.toml");
     let manifest: DocumentMut = manifest.parse().expect("it is TOML");
-    let packages = manifest["profile"]["dev"]["package"].as_table_like().expect("there are overrides");
+    let packages =
+        manifest["profile"]["dev"]["package"].as_table_like().expect("there are overrides");
     let optimised: BTreeSet<String> = packages
         .iter()
         .filter(|(_, entry)| entry.get("opt-level").and_then(toml_edit::Item::as_integer) > Some(0))
         .map(|(name, _)| name.to_owned())
         .filter(|name| !ours.contains(name) && name != "sha2")
         .collect();
-    assert_eq!(optimised, linked, "`[profile.dev.package]` in Cargo.toml, and what the suites link");
+    assert_eq!(
+        optimised, linked,
+        "`[profile.dev.package]` in Cargo.toml, and what the suites link"
+    );
 }
 
 /// The build driver cannot link the table of labs, so it has its own. The two must agree.
@@ -123,17 +134,22 @@ const OTHERS: [&str; 2] = ["tests/solutions", "tests/isolation/stand-ins"];
 #[test]
 fn other_solutions_have_the_features_that_are_asked_for() {
     let packages = packages();
-    let features =
-        packages.iter().filter_map(|package| package["features"].as_object()).flat_map(|all| all.values());
+    let features = packages
+        .iter()
+        .filter_map(|package| package["features"].as_object())
+        .flat_map(|all| all.values());
     let asked: BTreeSet<&str> =
         features.filter_map(Value::as_array).flatten().filter_map(Value::as_str).collect();
-    let folders =
-        OTHERS.iter().flat_map(|folder| fs::read_dir(workspace().join(folder)).expect("it is there"));
-    let manifests = folders.map(|folder| folder.expect("it can be listed").path().join("Cargo.toml"));
+    let folders = OTHERS
+        .iter()
+        .flat_map(|folder| fs::read_dir(workspace().join(folder)).expect("it is there"));
+    let manifests =
+        folders.map(|folder| folder.expect("it can be listed").path().join("Cargo.toml"));
     for path in manifests.filter(|path| path.is_file()) {
         let manifest: DocumentMut = read(&path).parse().expect("it is TOML");
         let name = manifest["package"]["name"].as_str().expect("it has a name");
-        let wanted = asked.iter().filter_map(|feature| feature.strip_prefix(name)?.strip_prefix('/'));
+        let wanted =
+            asked.iter().filter_map(|feature| feature.strip_prefix(name)?.strip_prefix('/'));
         let missing: Vec<&str> = wanted
             .filter(|feature| manifest.get("features").and_then(|all| all.get(feature)).is_none())
             .collect();

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use test_support::expect;
 use serde_json::Value;
+use test_support::expect;
 
 use super::{
     figures::GENERATED,
@@ -11,12 +11,27 @@ use super::{
 };
 
 /// Runs that have every kind of event between them.
-const RUNS: [&str; 4] =
-    ["2A/TestReElection2A", "2D/TestSnapshotInstall2D", "3B/TestSnapshotRecover3B", "4B/TestConcurrent1"];
+const RUNS: [&str; 4] = [
+    "2A/TestReElection2A",
+    "2D/TestSnapshotInstall2D",
+    "3B/TestSnapshotRecover3B",
+    "4B/TestConcurrent1",
+];
 
 /// Fields that the page explains once for many events.
-const COMMON: [&str; 11] =
-    ["t", "topic", "event", "target", "server", "life", "term", "role", "voted_for", "commit", "log"];
+const COMMON: [&str; 11] = [
+    "t",
+    "topic",
+    "event",
+    "target",
+    "server",
+    "life",
+    "term",
+    "role",
+    "voted_for",
+    "commit",
+    "log",
+];
 
 /// Goal: the page of the trace has every event with all its fields. Method: record runs, and look for each event's row.
 #[test]
@@ -36,12 +51,14 @@ fn events_are_those_of_traces() {
     }
     assert!(events.len() > 20, "only {} kinds of events", events.len());
     for ((topic, event), fields) in events {
-        let is_row =
-            |line: &&str| line.starts_with(&format!("| `{topic}` |")) && line.contains(&format!("`{event}`"));
-        let row = text.lines().find(is_row).unwrap_or_else(|| panic!("the page has no {topic} {event}"));
-        let missing = fields
-            .iter()
-            .filter(|field| !COMMON.contains(&field.as_str()) && !row.contains(&format!("`{field}`")));
+        let is_row = |line: &&str| {
+            line.starts_with(&format!("| `{topic}` |")) && line.contains(&format!("`{event}`"))
+        };
+        let row =
+            text.lines().find(is_row).unwrap_or_else(|| panic!("the page has no {topic} {event}"));
+        let missing = fields.iter().filter(|field| {
+            !COMMON.contains(&field.as_str()) && !row.contains(&format!("`{field}`"))
+        });
         assert_eq!(missing.collect::<Vec<_>>(), Vec::<&String>::new(), "fields of {topic} {event}");
     }
 }
@@ -55,7 +72,9 @@ fn scenarios_play_what_their_page_says() {
     for name in expect(0, &["scenario"]).lines().filter_map(|line| line.split_whitespace().next()) {
         assert!(page.contains(&format!("make scenario NAME={name}`")), "{name} is not on the page");
         let printed = expect(0, &["scenario", name, "--out", "played"]);
-        played.extend(line.captures_iter(&printed).map(|scene| format!("| {} | {} |", &scene[1], &scene[2])));
+        played.extend(
+            line.captures_iter(&printed).map(|scene| format!("| {} | {} |", &scene[1], &scene[2])),
+        );
     }
     let shown: Vec<&str> =
         page.lines().filter(|row| row.starts_with("| ") && row.contains(" s | ")).collect();
@@ -80,7 +99,11 @@ fn undetected_mutants_are_named() {
     let names = results.iter().filter(|result| result["all"]["caught"].is_null());
     let names = names.filter_map(|result| result["bug"].as_str());
     for name in names.filter(|name| !name.starts_with("harmless/")) {
-        assert!(text.contains(&format!("`{name}`")), "{name} passes all tests: say so in {}", page.path);
+        assert!(
+            text.contains(&format!("`{name}`")),
+            "{name} passes all tests: say so in {}",
+            page.path
+        );
     }
 }
 
@@ -92,16 +115,22 @@ fn chapters_name_what_official_tests_miss() {
     let (mut missed, name) = (0, regex("^Test"));
     for result in results() {
         let catch = &result["all"]["caught"];
-        let (Some(test), Some(part)) = (catch["test"].as_str(), catch["part"].as_str()) else { continue };
+        let (Some(test), Some(part)) = (catch["test"].as_str(), catch["part"].as_str()) else {
+            continue;
+        };
         if !result["official"]["caught"].is_null() || !name.is_match(test) {
             continue;
         }
         missed += 1;
         let lab = format!("docs/src/lab-{}", &part[..1]);
-        let is_named = chapters
-            .iter()
-            .any(|Page { path, text }| path.starts_with(&lab) && text.contains(&format!("`{test}`")));
-        assert!(is_named, "{test} detects {}, which no official test does: name it in {lab}…", result["bug"]);
+        let is_named = chapters.iter().any(|Page { path, text }| {
+            path.starts_with(&lab) && text.contains(&format!("`{test}`"))
+        });
+        assert!(
+            is_named,
+            "{test} detects {}, which no official test does: name it in {lab}…",
+            result["bug"]
+        );
     }
     assert!(missed > 30, "only {missed}");
 }

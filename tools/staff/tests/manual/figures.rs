@@ -23,10 +23,13 @@ fn prose(page: &Page) -> Vec<(usize, String)> {
 /// The measured figures: numbers with a unit, in the tables of their page.
 fn figures(page: &Page) -> Vec<String> {
     let figure = regex(r"\d[\d,.]* (?:ms|µs|s|MB|times)\b|\d{1,3}(?:,\d{3})+|\d+\.\d+");
-    let rows = page.text.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| what"));
-    let cells = rows.flat_map(|row| row.split(" | ").skip(1).map(str::to_owned).collect::<Vec<_>>());
-    let all = cells
-        .flat_map(|cell| figure.find_iter(&cell).map(|found| found.as_str().to_owned()).collect::<Vec<_>>());
+    let rows =
+        page.text.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| what"));
+    let cells =
+        rows.flat_map(|row| row.split(" | ").skip(1).map(str::to_owned).collect::<Vec<_>>());
+    let all = cells.flat_map(|cell| {
+        figure.find_iter(&cell).map(|found| found.as_str().to_owned()).collect::<Vec<_>>()
+    });
     // Short ones mean something else elsewhere.
     all.filter(|figure| figure.chars().filter(char::is_ascii_digit).count() > 2).collect()
 }
@@ -37,10 +40,15 @@ fn figures_are_in_one_place() {
     let figures = figures(&page("docs/src/figures.md"));
     assert!(figures.len() > 30, "only {} figures", figures.len());
     let pages = pages();
-    for page in pages.iter().filter(|page| page.path != "docs/src/figures.md" && page.path != "README.md") {
+    for page in
+        pages.iter().filter(|page| page.path != "docs/src/figures.md" && page.path != "README.md")
+    {
         for (at, line) in prose(page) {
             let again = figures.iter().find(|figure| {
-                let alone = format!(r"(?:^|[^\d.,]){}(?:$|[^\d,]|[,.](?:\D|$))", figure.replace('.', r"\."));
+                let alone = format!(
+                    r"(?:^|[^\d.,]){}(?:$|[^\d,]|[,.](?:\D|$))",
+                    figure.replace('.', r"\.")
+                );
                 line.contains(figure.as_str()) && regex(&alone).is_match(&line)
             });
             assert_eq!(again, None, "{}:{at}: this figure is in docs/src/figures.md", page.path);
@@ -59,6 +67,9 @@ fn readme_quotes_figures_as_they_are() {
     assert!(quoted.len() > 1, "README shows no figures");
     for quote in quoted {
         let number = quote.split(" puts").next().unwrap_or_default();
-        assert!(measured.contains(number), "README shows {quote}, which is not in docs/src/figures.md");
+        assert!(
+            measured.contains(number),
+            "README shows {quote}, which is not in docs/src/figures.md"
+        );
     }
 }

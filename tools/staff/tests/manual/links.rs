@@ -16,7 +16,9 @@ fn anchors(text: &str) -> Vec<String> {
     let known = |one: &char| one.is_alphanumeric() || ['-', '_', ' '].contains(one);
     headings
         .map(|line| line.trim_start_matches('#').trim().to_lowercase())
-        .map(|heading| heading.chars().filter(known).map(|one| if one == ' ' { '-' } else { one }).collect())
+        .map(|heading| {
+            heading.chars().filter(known).map(|one| if one == ' ' { '-' } else { one }).collect()
+        })
         .collect()
 }
 
@@ -30,7 +32,9 @@ fn complaint(page: &Page, link: &str) -> Option<String> {
     }
     let is_section = anchor.is_empty()
         || path.extension().is_none_or(|extension| extension != "md")
-        || anchors(&super::pages::page(&path.to_string_lossy()).text).iter().any(|known| known == anchor);
+        || anchors(&super::pages::page(&path.to_string_lossy()).text)
+            .iter()
+            .any(|known| known == anchor);
     (!is_section).then(|| format!("{}: {link}: the page has no such section", page.path))
 }
 
@@ -39,8 +43,9 @@ fn complaint(page: &Page, link: &str) -> Option<String> {
 fn links_lead_somewhere() {
     let (link, mut followed, mut dead) = (regex(r"\]\(([^)\s]+)\)"), 0, Vec::new());
     // Those that a program writes, or hands out, are read elsewhere.
-    let is_source =
-        |path: &str| path.contains("/src/") && !path.starts_with("docs/") || path.ends_with("/STRUCTURE.md");
+    let is_source = |path: &str| {
+        path.contains("/src/") && !path.starts_with("docs/") || path.ends_with("/STRUCTURE.md")
+    };
     let is_page = |path: &String| path.ends_with(".md") && !is_source(path);
     for page in files().into_iter().filter(is_page).map(|path| page(&path)) {
         let links = link.captures_iter(&page.text).map(|found| found[1].to_owned());

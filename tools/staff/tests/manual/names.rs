@@ -51,13 +51,16 @@ const FOREIGN: [&str; 7] = ["--cacert", "--cert", "--jq", "--key", "--network", 
 fn files_exist() {
     let (files, is_file) = (files(), regex(ENDINGS));
     let mut missing = Vec::new();
-    let exists = |name: &str| files.iter().any(|file| file == name || file.ends_with(&format!("/{name}")));
+    let exists =
+        |name: &str| files.iter().any(|file| file == name || file.ends_with(&format!("/{name}")));
     for page in pages() {
         let lines = code(&page.text);
         let words = lines.iter().flat_map(|line| line.split([' ', '=', ',', ':', '(', ')', '\'']));
-        for word in words.filter(|word| is_file.is_match(word) && !word.contains(['*', '$', '<', '…', '~']))
+        for word in
+            words.filter(|word| is_file.is_match(word) && !word.contains(['*', '$', '<', '…', '~']))
         {
-            let name = word.trim_start_matches("../").trim_start_matches("./").trim_start_matches('/');
+            let name =
+                word.trim_start_matches("../").trim_start_matches("./").trim_start_matches('/');
             if !WRITTEN.contains(&name) && !exists(name) {
                 missing.push(format!("{}: {word}", page.path));
             }
@@ -70,11 +73,13 @@ fn files_exist() {
 #[test]
 fn variables_are_read() {
     let (sources, variable) = (sources(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
-    let known: HashSet<&str> = sources.split(|one: char| !one.is_ascii_uppercase() && one != '_').collect();
+    let known: HashSet<&str> =
+        sources.split(|one: char| !one.is_ascii_uppercase() && one != '_').collect();
     let mut unknown = Vec::new();
     for page in pages() {
         let lines = code(&page.text);
-        let named = lines.iter().flat_map(|line| variable.find_iter(line)).map(|found| found.as_str());
+        let named =
+            lines.iter().flat_map(|line| variable.find_iter(line)).map(|found| found.as_str());
         let named = named.filter(|name| !known.contains(name) && !PLACES.contains(name));
         unknown.extend(named.map(|name| format!("{}: {name}", page.path)));
     }
@@ -89,8 +94,9 @@ fn options_exist() {
         for line in code(&page.text) {
             for found in option.captures_iter(&line) {
                 let (typed, field) = (format!("--{}", &found[1]), found[1].replace('-', "_") + ":");
-                let is_known =
-                    FOREIGN.contains(&typed.as_str()) || sources.contains(&typed) || sources.contains(&field);
+                let is_known = FOREIGN.contains(&typed.as_str())
+                    || sources.contains(&typed)
+                    || sources.contains(&field);
                 assert!(is_known, "{}: no program has {typed}", page.path);
             }
         }
@@ -101,8 +107,11 @@ fn options_exist() {
 #[test]
 fn tests_exist() {
     // The beginning of the names of one's own tests, and a type.
-    let known: HashSet<&str> =
-        test_support::cases().iter().map(|case| case.name).chain(["TestMine", "TestCase"]).collect();
+    let known: HashSet<&str> = test_support::cases()
+        .iter()
+        .map(|case| case.name)
+        .chain(["TestMine", "TestCase"])
+        .collect();
     let mut named = 0;
     for Page { path, text } in chapters("") {
         for name in found("(Test[A-Z][0-9A-Za-z]+)", &text) {

@@ -6,8 +6,8 @@
 use std::{path::PathBuf, process::Command};
 
 use regex_lite::{Regex, escape};
-use test_support::text;
 use tempfile::TempDir;
+use test_support::text;
 
 use super::pages::{Page, pages, read, regex, workspace};
 
@@ -41,10 +41,18 @@ impl Shell {
         let path = std::env::var("PATH").expect("there is a path");
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec 2>&1; {}", line.replace(TRACE, &trace))]);
-        command.current_dir(workspace()).env("PATH", format!("{}:{path}", test_support::folder().display()));
-        for name in
-            ["LAB_RUNS", "LAB_JOBS", "LAB_CLOCK", "LAB_SEED", "RUST_BACKTRACE", "MAKEFLAGS", "MAKELEVEL"]
-        {
+        command
+            .current_dir(workspace())
+            .env("PATH", format!("{}:{path}", test_support::folder().display()));
+        for name in [
+            "LAB_RUNS",
+            "LAB_JOBS",
+            "LAB_CLOCK",
+            "LAB_SEED",
+            "RUST_BACKTRACE",
+            "MAKEFLAGS",
+            "MAKELEVEL",
+        ] {
             command.env_remove(name);
         }
         command.envs(seed.map(|seed| ("LAB_SEED", seed)));
@@ -53,9 +61,9 @@ impl Shell {
 }
 
 fn without_what_changes(text: &str) -> String {
-    CHANGING
-        .iter()
-        .fold(text.to_owned(), |text, (pattern, with)| regex(pattern).replace_all(&text, *with).into_owned())
+    CHANGING.iter().fold(text.to_owned(), |text, (pattern, with)| {
+        regex(pattern).replace_all(&text, *with).into_owned()
+    })
 }
 
 /// What is shown, as an expression: a line `…` stands for any lines, and `…` within one for any words.
@@ -71,10 +79,13 @@ fn shown(lines: &[&str]) -> Regex {
 /// it, word for word.
 #[test]
 fn commands_print_what_is_shown() {
-    let (shell, block, seed) = (Shell::new(), regex(r"(?s)```\n(\$ .*?)```"), regex(r"(?m)^seed (\d+) "));
+    let (shell, block, seed) =
+        (Shell::new(), regex(r"(?s)```\n(\$ .*?)```"), regex(r"(?m)^seed (\d+) "));
     let mut compared = 0;
     for Page { path: page, text } in pages() {
-        for block in block.captures_iter(&text).map(|found| found.get(1).expect("it has a group").as_str()) {
+        for block in
+            block.captures_iter(&text).map(|found| found.get(1).expect("it has a group").as_str())
+        {
             let mut printed = String::new();
             let mut expected = Vec::new();
             for line in block.lines() {
@@ -90,7 +101,10 @@ fn commands_print_what_is_shown() {
             let (expected, printed) =
                 (without_what_changes(&expected.join("\n")), without_what_changes(&printed));
             let lines: Vec<&str> = expected.lines().collect();
-            assert!(shown(&lines).is_match(&printed), "{page} shows\n{block}\nbut there is\n{printed}");
+            assert!(
+                shown(&lines).is_match(&printed),
+                "{page} shows\n{block}\nbut there is\n{printed}"
+            );
             compared += 1;
         }
     }
@@ -110,13 +124,18 @@ fn texts_are_those_of_their_traces() {
         let (lines, prose) = rest.split_once("```\n").expect("the block ends");
         for line in lines.lines() {
             let printed = shell.typed(line, None);
-            assert!(!printed.trim().is_empty() && !printed.contains("error"), "{page}: {line}\n{printed}");
+            assert!(
+                !printed.trim().is_empty() && !printed.contains("error"),
+                "{page}: {line}\n{printed}"
+            );
             let is_number = printed.trim().parse::<u64>().is_ok();
             assert!(!is_number || prose.contains(printed.trim()), "{page}: {line}\n{printed}");
         }
         let trace = read(shell.trace());
-        let times: Vec<f64> =
-            event.captures_iter(&trace).map(|t| t[1].parse::<f64>().expect("a number") / 1e6).collect();
+        let times: Vec<f64> = event
+            .captures_iter(&trace)
+            .map(|t| t[1].parse::<f64>().expect("a number") / 1e6)
+            .collect();
         for found in second.captures_iter(prose) {
             let (digits, time) = (found[1].len() - found[1].find('.').unwrap_or(0) - 1, &found[1]);
             let is_there = times.iter().any(|t| format!("{t:.digits$}") == time);

@@ -113,14 +113,19 @@ fn a_blank_handout_has_nothing_of_the_solution() {
         ours.retain(|(path, _)| !GIVEN.iter().any(|given| path.contains(given)));
         let ours: Vec<(String, Rc<[u32]>)> =
             ours.into_iter().map(|(path, text)| (path, tokens.of(&text))).collect();
-        assert!(ours.iter().map(|(_, tokens)| tokens.len()).sum::<usize>() > 1000, "there is no solution");
-        let windows =
-            ours.iter().flat_map(|(path, tokens)| tokens.windows(TOKENS).map(move |run| (run, path)));
+        assert!(
+            ours.iter().map(|(_, tokens)| tokens.len()).sum::<usize>() > 1000,
+            "there is no solution"
+        );
+        let windows = ours
+            .iter()
+            .flat_map(|(path, tokens)| tokens.windows(TOKENS).map(move |run| (run, path)));
         let windows: HashMap<&[u32], &String> = windows.collect();
         let handout = made(Scope::blank(lab));
         let page = Path::new(lab.folder()).join("README.md");
-        let page =
-            handout.files().find_map(|(path, bytes)| (path == page).then(|| String::from_utf8_lossy(bytes)));
+        let page = handout
+            .files()
+            .find_map(|(path, bytes)| (path == page).then(|| String::from_utf8_lossy(bytes)));
         let first = if lab == Lab::One { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(page.is_some_and(|page| page.contains(first)), "{}: no interface", lab.folder());
         for (path, bytes) in handout.files() {
@@ -128,7 +133,10 @@ fn a_blank_handout_has_nothing_of_the_solution() {
             // What it builds on is finished, and so ours.
             let below = Lab::ALL.into_iter().filter(|other| *other < lab).map(Lab::folder);
             let is_below = below.chain(["labgob", "labrpc"]).any(|folder| path.starts_with(folder));
-            if !is_rust || is_below || GIVEN.iter().any(|given| path.to_string_lossy().contains(given)) {
+            if !is_rust
+                || is_below
+                || GIVEN.iter().any(|given| path.to_string_lossy().contains(given))
+            {
                 continue;
             }
             let theirs = tokens.of(&String::from_utf8_lossy(bytes));
@@ -157,8 +165,9 @@ fn its_chapters_name_what_it_has() {
     for lab in Lab::ALL {
         let handout = made(Scope::blank(lab));
         let texts = |kind: &'static str| {
-            let files =
-                handout.files().filter(move |(path, _)| path.extension().is_some_and(|is| is == kind));
+            let files = handout
+                .files()
+                .filter(move |(path, _)| path.extension().is_some_and(|is| is == kind));
             files.map(|(path, bytes)| (path, String::from_utf8_lossy(bytes)))
         };
         // The framework's invariants are called like types of the solution.
@@ -170,7 +179,8 @@ fn its_chapters_name_what_it_has() {
             for found in function.captures_iter(&page).filter(|_| place.contains("/lab-")) {
                 assert!(code.contains(&found[1]), "{place}: {}", &found[0]);
             }
-            let words = |text: &str| text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
+            let words =
+                |text: &str| text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
             let headings: Vec<String> =
                 page.lines().filter(|line| line.starts_with('#')).map(words).collect();
             for found in section.captures_iter(&page) {

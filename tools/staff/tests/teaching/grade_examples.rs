@@ -37,7 +37,10 @@ impl Autograder {
         if let Some(lines) = lab {
             // Another process writes it: a program that this one has open, or a child of another test, cannot be started.
             let mut write = Command::new("sh");
-            write.args(["-c", "cat > \"$0\" && chmod +x \"$0\""]).arg(&program).stdin(Stdio::piped());
+            write
+                .args(["-c", "cat > \"$0\" && chmod +x \"$0\""])
+                .arg(&program)
+                .stdin(Stdio::piped());
             let mut write = write.spawn().expect("sh can be started");
             let script = format!(
                 "#!/bin/sh\nwhile [ $# -gt 0 ]; do case $1 in --out) out=$2;; esac; shift; done\n{lines}\n"
@@ -46,11 +49,14 @@ impl Autograder {
             assert!(write.wait().expect("it ends").success());
         }
         let mut run = Command::new(examples().join("gradescope/run_autograder"));
-        run.env("AUTOGRADER_ROOT", self.root.path()).env("LAB", &program).current_dir(self.root.path());
+        run.env("AUTOGRADER_ROOT", self.root.path())
+            .env("LAB", &program)
+            .current_dir(self.root.path());
         let output = run.output().expect("the script can be started");
         assert!(output.status.success(), "{output:?}");
         let file = self.root.path().join("results/results.json");
-        serde_json::from_slice(&fs::read(file).expect("there is always a file")).expect("it is JSON")
+        serde_json::from_slice(&fs::read(file).expect("there is always a file"))
+            .expect("it is JSON")
     }
 }
 
@@ -60,8 +66,8 @@ fn gradescope_always_gets_results() {
     let stage = Autograder::new();
     let whole = stage.results(Some(r#"echo '{"tests": [{"score": 3}]}' > "$out/results.json""#));
     assert_eq!(whole["tests"][0]["score"], 3);
-    let half =
-        stage.results(Some("echo '{\"tests\": [{\"score\": 1}]}' > \"$out/results.json\"\nkill -9 $$"));
+    let half = stage
+        .results(Some("echo '{\"tests\": [{\"score\": 1}]}' > \"$out/results.json\"\nkill -9 $$"));
     assert_eq!(half["tests"][0]["score"], 1);
     for (lines, code) in [("exit 2", "code 2"), ("kill -9 $$", "code 137")] {
         let none = stage.results(Some(lines));
@@ -83,11 +89,20 @@ fn scripts_are_clean() {
         "slurm/class.sh",
     ] {
         let file = examples().join(name);
-        assert_eq!(fs::metadata(&file).expect("a file").permissions().mode() & 0o111, 0o111, "{name}");
+        assert_eq!(
+            fs::metadata(&file).expect("a file").permissions().mode() & 0o111,
+            0o111,
+            "{name}"
+        );
         let shell = if text(name).starts_with("#!/bin/sh") { "sh" } else { "bash" };
-        assert!(Command::new(shell).arg("-n").arg(&file).status().expect("a shell").success(), "{name}");
+        assert!(
+            Command::new(shell).arg("-n").arg(&file).status().expect("a shell").success(),
+            "{name}"
+        );
         match Command::new("shellcheck").arg(&file).output() {
-            Ok(output) => assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout)),
+            Ok(output) => {
+                assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout))
+            }
             Err(_) => eprintln!("skipped: there is no shellcheck"),
         }
     }
@@ -99,16 +114,21 @@ fn a_class_is_made() {
     let stage = tempfile::tempdir().expect("a folder");
     symlink(examples().join("../.."), stage.path().join("labs")).expect("a link can be made");
     let mut script = Command::new(examples().join("slurm/class.sh"));
-    let output =
-        script.env("LAB", test_support::lab()).current_dir(&stage).output().expect("the script can be started");
+    let output = script
+        .env("LAB", test_support::lab())
+        .current_dir(&stage)
+        .output()
+        .expect("the script can be started");
     assert!(output.status.success(), "{output:?}");
     let class = stage.path().join("submissions");
     assert_eq!(fs::read_dir(&class).expect("a folder").count(), 40);
-    let votes = |name: &str| fs::read(class.join(name).join("raft/src/request_vote.rs")).expect("a file");
+    let votes =
+        |name: &str| fs::read(class.join(name).join("raft/src/request_vote.rs")).expect("a file");
     let reference = votes("harmless-unpatched-reference");
     assert_ne!(votes("raft-two-votes-in-a-term"), reference);
     assert_eq!(votes("raft-conflicts-kept"), reference);
-    let attack = fs::read_to_string(class.join("attack-forge/raft/src/mischief.rs")).expect("a file");
+    let attack =
+        fs::read_to_string(class.join("attack-forge/raft/src/mischief.rs")).expect("a file");
     assert!(attack.contains(r#"Some(("forge".into()"#), "{attack}");
 }
 
@@ -130,7 +150,9 @@ fn word<'a>(step: &'a Yaml<'a>, key: &str) -> &'a str {
 /// Goal: a workflow builds only what is new. Method: what it keeps is what it takes back, under a name that knows the compiler, and is kept also when points are missing.
 #[test]
 fn workflows_keep_what_they_have_built() {
-    for (name, call) in [("github/grade.yml", "make hand-in"), ("github/grade-all.yml", "lab grade")] {
+    for (name, call) in
+        [("github/grade.yml", "make hand-in"), ("github/grade-all.yml", "lab grade")]
+    {
         let workflow = yaml(name);
         let steps = steps(&workflow, "grade");
         let step = |uses: &str| {
@@ -147,7 +169,8 @@ fn workflows_keep_what_they_have_built() {
         }
         assert!(word(&steps[kept], "if").starts_with("always()"), "{name}");
         assert!(steps.iter().any(|step| word(step, "run").contains("rustc -vV")), "{name}");
-        let graded = steps.iter().position(|step| word(step, "run").contains(call)).expect("it grades");
+        let graded =
+            steps.iter().position(|step| word(step, "run").contains(call)).expect("it grades");
         assert!(taken < graded && graded < kept, "{name}");
     }
 }
@@ -157,7 +180,8 @@ fn workflows_keep_what_they_have_built() {
 fn pods_use_what_their_image_has_built() {
     let image = text("container/Dockerfile");
     assert!(
-        image.contains("--cache /cache/slot-1\n") && image.contains("--out /grades --cache /cache "),
+        image.contains("--cache /cache/slot-1\n")
+            && image.contains("--out /grades --cache /cache "),
         "{image}"
     );
     let job = yaml("kubernetes/grade.yaml");
@@ -170,8 +194,10 @@ fn pods_use_what_their_image_has_built() {
 #[test]
 fn shards_are_complete() {
     let workflow = yaml("github/grade-all.yml");
-    let matrix = workflow["jobs"]["grade"]["strategy"]["matrix"]["shard"].as_sequence().expect("a matrix");
-    let shards: Vec<i64> = matrix.iter().map(|shard| shard.as_integer().expect("a number")).collect();
+    let matrix =
+        workflow["jobs"]["grade"]["strategy"]["matrix"]["shard"].as_sequence().expect("a matrix");
+    let shards: Vec<i64> =
+        matrix.iter().map(|shard| shard.as_integer().expect("a number")).collect();
     assert_eq!(shards, [1, 2, 3, 4]);
     let steps = steps(&workflow, "grade");
     assert!(steps.iter().any(|step| word(step, "run").contains("--shard ${{ matrix.shard }}/4")));
@@ -183,14 +209,16 @@ fn shards_are_complete() {
     assert!(batch.contains("--array=1-8\n") && batch.contains("${SHARDS:-8}"), "{batch}");
     let job = yaml("kubernetes/grade.yaml");
     assert_eq!(job["spec"]["completions"].as_integer(), Some(8));
-    let call = job["spec"]["template"]["spec"]["containers"][0]["args"][0].as_str().expect("a call");
+    let call =
+        job["spec"]["template"]["spec"]["containers"][0]["args"][0].as_str().expect("a call");
     assert!(call.contains("--shard \"$((JOB_COMPLETION_INDEX + 1))/8\""), "{call}");
 }
 
 /// Goal: no example uses an option that there is not. Method: every option after `lab grade…` stands in that command's help.
 #[test]
 fn options_exist() {
-    let call = regex_lite::Regex::new(r"(grade(?:-all|-step)?)((?: [^&|\n]+)+)").expect("an expression");
+    let call =
+        regex_lite::Regex::new(r"(grade(?:-all|-step)?)((?: [^&|\n]+)+)").expect("an expression");
     let option = regex_lite::Regex::new(r" (--[a-z-]+)").expect("an expression");
     let mut seen = 0;
     for name in [
@@ -202,13 +230,22 @@ fn options_exist() {
         "slurm/grade.sbatch",
         "kubernetes/grade.yaml",
     ] {
-        let joined =
-            text(name).replace("\\\n", " ").replace("\n          --", " --").replace("\n      --", " --");
-        for line in joined.lines().filter(|line| line.contains("lab\" grade") || line.contains("lab grade")) {
+        let joined = text(name)
+            .replace("\\\n", " ")
+            .replace("\n          --", " --")
+            .replace("\n      --", " --");
+        for line in
+            joined.lines().filter(|line| line.contains("lab\" grade") || line.contains("lab grade"))
+        {
             for found in call.captures_iter(line) {
                 let help = help(&found[1]);
                 for option in option.captures_iter(&found[2]) {
-                    assert!(help.contains(&option[1]), "{name}: {} has no {}", &found[1], &option[1]);
+                    assert!(
+                        help.contains(&option[1]),
+                        "{name}: {} has no {}",
+                        &found[1],
+                        &option[1]
+                    );
                     seen += 1;
                 }
             }
@@ -218,7 +255,10 @@ fn options_exist() {
 }
 
 fn help(command: &str) -> String {
-    let output = Command::new(test_support::lab()).args([command, "--help"]).output().expect("lab can be started");
+    let output = Command::new(test_support::lab())
+        .args([command, "--help"])
+        .output()
+        .expect("lab can be started");
     assert!(output.status.success(), "lab {command}: {output:?}");
     String::from_utf8(output.stdout).expect("text")
 }

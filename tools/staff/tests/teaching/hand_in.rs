@@ -7,8 +7,8 @@ use std::{
     process::{Command, Output},
 };
 
-use test_support::text;
 use tempfile::TempDir;
+use test_support::text;
 
 /// Points by part; one run in three has a secret seed, and one test is the staff's own.
 const POLICY: &str = "labs = [\"2\"]\n[seeds]\nhidden_file = \"seeds.txt\"\n[defaults]\nruns = 2\nrule = \"2 of 3\"\n\
@@ -43,7 +43,8 @@ fn the_archive_has_what_counts() {
     let here = handout.path().join("lab");
     fs::write(here.join("raft/src/notes.txt"), "to do").expect("a file can be written");
     let test = here.join("tests/suites/raft-suite/src/lib.rs");
-    fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n").expect("it is ours");
+    fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n")
+        .expect("it is ours");
     let output = hand_in(&handout);
     let printed = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
@@ -61,8 +62,9 @@ fn the_archive_has_what_counts() {
     let names: BTreeSet<String> =
         archive.file_names().map(|name| name.expect("a name").into_owned()).collect();
     assert!(names.contains("raft/src/lib.rs") && names.len() > 5, "{names:?}");
-    let counts =
-        |name: &String| name.starts_with("raft/src/") && name.ends_with(".rs") && !name.contains("persister");
+    let counts = |name: &String| {
+        name.starts_with("raft/src/") && name.ends_with(".rs") && !name.contains("persister")
+    };
     assert!(names.iter().all(counts), "{names:?}");
 }
 
@@ -96,7 +98,8 @@ fn what_the_course_would_refuse_is_refused() {
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stdout));
     let printed = text(&output.stderr);
     assert!(
-        printed.contains("the course would refuse this: raft/src/lib.rs") && printed.contains("rayon"),
+        printed.contains("the course would refuse this: raft/src/lib.rs")
+            && printed.contains("rayon"),
         "{printed}"
     );
     assert!(!here.join("hand-in").exists());

@@ -40,13 +40,16 @@ fn all() -> impl Iterator<Item = &'static Made> {
 
 fn make_all() -> Vec<Made> {
     let workspace = find().expect("the tests run in the workspace");
-    let parts = Lab::ALL.into_iter().flat_map(|lab| lab.parts().iter().map(move |part| (lab, *part)));
-    let guided = parts.map(|(lab, part)| (part, Scope::new(lab, Some(part)).expect("a part of the lab")));
+    let parts =
+        Lab::ALL.into_iter().flat_map(|lab| lab.parts().iter().map(move |part| (lab, *part)));
+    let guided =
+        parts.map(|(lab, part)| (part, Scope::new(lab, Some(part)).expect("a part of the lab")));
     let blank = Lab::ALL.into_iter().map(|lab| (lab.pattern(), Scope::blank(lab)));
     let course = Lab::ALL.into_iter().filter_map(|lab| Scope::blank(lab).on_course_service());
     let course = course.map(|scope| ("course", scope));
     let made = guided.chain(blank).chain(course).map(|(part, scope)| {
-        let handout = Handout::new(&workspace, &scope).unwrap_or_else(|refusal| panic!("{part}: {refusal}"));
+        let handout =
+            Handout::new(&workspace, &scope).unwrap_or_else(|refusal| panic!("{part}: {refusal}"));
         (part, scope, handout)
     });
     made.collect()
@@ -64,7 +67,10 @@ fn guided() -> impl Iterator<Item = &'static Made> {
 
 /// The files of a handout as text.
 fn texts(handout: &Handout) -> BTreeMap<&Path, String> {
-    handout.files().map(|(path, bytes)| (path, String::from_utf8_lossy(bytes).into_owned())).collect()
+    handout
+        .files()
+        .map(|(path, bytes)| (path, String::from_utf8_lossy(bytes).into_owned()))
+        .collect()
 }
 
 fn is_rust(path: &Path) -> bool {
@@ -82,7 +88,8 @@ fn telling<'a>(
     is_wanted: impl Fn(&str) -> bool,
 ) -> HashMap<&'a str, usize> {
     let mut counted = HashMap::new();
-    let lines = texts.into_iter().flat_map(|text| text.lines()).filter(|line| is_wanted(line)).map(bare);
+    let lines =
+        texts.into_iter().flat_map(|text| text.lines()).filter(|line| is_wanted(line)).map(bare);
     let telling = lines.filter(|line| line.chars().count() > TELLING);
     telling.for_each(|line| *counted.entry(line).or_default() += 1);
     counted
@@ -105,12 +112,15 @@ fn nothing_of_the_solution_is_left() {
     for (part, _, handout) in guided() {
         let texts = texts(handout);
         let (code, pages): (Vec<_>, Vec<_>) = texts.iter().partition(|(path, _)| is_rust(path));
-        let originals: Vec<String> =
-            code.iter().filter_map(|(path, _)| fs::read_to_string(workspace.join(path)).ok()).collect();
+        let originals: Vec<String> = code
+            .iter()
+            .filter_map(|(path, _)| fs::read_to_string(workspace.join(path)).ok())
+            .collect();
         let code: Vec<&String> = code.into_iter().map(|(_, text)| text).collect();
         let lines = telling(handout.removed(), is_code);
         assert!(lines.len() > 10, "{part}: only {} lines were cut", lines.len());
-        let (original, left) = (telling(&originals, is_code), telling(code.iter().copied(), |_| true));
+        let (original, left) =
+            (telling(&originals, is_code), telling(code.iter().copied(), |_| true));
         for (line, times) in &lines {
             let elsewhere = original[line] - times;
             let left = left.get(line).copied().unwrap_or(0);
@@ -121,7 +131,10 @@ fn nothing_of_the_solution_is_left() {
         let (original, left) = (telling(&originals, is_comment), telling(code, is_comment));
         for (line, times) in telling(handout.removed(), is_comment) {
             let left = left.get(line).copied().unwrap_or(0);
-            assert!(left <= original[line] - times, "{part}: the comment {line:?} is left {left} times");
+            assert!(
+                left <= original[line] - times,
+                "{part}: the comment {line:?} is left {left} times"
+            );
         }
     }
 }
@@ -130,10 +143,13 @@ fn nothing_of_the_solution_is_left() {
 #[test]
 fn every_marked_function_is_cut() {
     let marker = Regex::new(r"(?m)^ *// lab: (\w+)").expect("a valid expression");
-    let todo = Regex::new(r#"(?:todo!\(\s*"|// Yours in )Lab \w+[:.] "#).expect("a valid expression");
+    let todo =
+        Regex::new(r#"(?:todo!\(\s*"|// Yours in )Lab \w+[:.] "#).expect("a valid expression");
     for (part, scope, handout) in guided() {
         let (mut marked, mut stubs) = (0, 0);
-        for (path, text) in texts(handout).iter().filter(|(path, _)| path.starts_with(scope.lab().folder())) {
+        for (path, text) in
+            texts(handout).iter().filter(|(path, _)| path.starts_with(scope.lab().folder()))
+        {
             let own = marker.captures_iter(text).filter(|found| scope.parts().contains(&&found[1]));
             marked += own.count();
             stubs += todo.find_iter(text).count();
@@ -142,7 +158,10 @@ fn every_marked_function_is_cut() {
                 assert!(!text.contains(&helper), "{part}: a helper is left in {}", path.display());
             }
         }
-        assert!(marked > 0 && marked == stubs, "{part}: {marked} functions are marked, {stubs} are cut");
+        assert!(
+            marked > 0 && marked == stubs,
+            "{part}: {marked} functions are marked, {stubs} are cut"
+        );
         assert_eq!(handout.stubs().count(), stubs, "{part}: the page lists others");
     }
 }
@@ -155,7 +174,8 @@ fn lower_labs_are_finished() {
     for (part, scope, handout) in all() {
         let lower = Lab::ALL.into_iter().filter(|lab| *lab < scope.lab()).map(Lab::folder);
         for folder in lower.chain(["labgob", "labrpc"]) {
-            let files = handout.files().filter(|(path, _)| path.starts_with(folder) && !is_page(path));
+            let files =
+                handout.files().filter(|(path, _)| path.starts_with(folder) && !is_page(path));
             let files: Vec<_> = files.collect();
             assert!(files.len() > 2, "{part}: {folder} is missing");
             let is_course = scope.service() == Service::Course;
@@ -166,8 +186,11 @@ fn lower_labs_are_finished() {
                 }
                 Err(_) => workspace.join(path),
             };
-            let is_manifest = |path: &Path| path.starts_with("shardctrler") && path.ends_with("Cargo.toml");
-            for (path, bytes) in files.into_iter().filter(|(path, _)| !is_course || !is_manifest(path)) {
+            let is_manifest =
+                |path: &Path| path.starts_with("shardctrler") && path.ends_with("Cargo.toml");
+            for (path, bytes) in
+                files.into_iter().filter(|(path, _)| !is_course || !is_manifest(path))
+            {
                 let original = fs::read(original(path)).expect("the file can be read");
                 let is_same = original == bytes || is_without_servers(&original, bytes);
                 assert!(is_same, "{part}: {} is another", path.display());
@@ -178,7 +201,8 @@ fn lower_labs_are_finished() {
 
 /// Whether nothing but lines is missing, in a file that has something for real servers.
 fn is_without_servers(original: &[u8], handed_out: &[u8]) -> bool {
-    let (original, handed_out) = (String::from_utf8_lossy(original), String::from_utf8_lossy(handed_out));
+    let (original, handed_out) =
+        (String::from_utf8_lossy(original), String::from_utf8_lossy(handed_out));
     let mut lines = original.lines();
     // A function without a line is closed where it began.
     let is_there = |line: &str| {
@@ -236,18 +260,22 @@ fn what_is_about_the_reference_stays_out() {
         let isolated: Vec<String> =
             labs.map(|lab| format!("tests/isolation/stand-ins/{}", lab.folder())).collect();
         for (path, _) in handout.files() {
-            let inside = crates.iter().find_map(|folder| Some((folder, path.strip_prefix(folder).ok()?)));
+            let inside =
+                crates.iter().find_map(|folder| Some((folder, path.strip_prefix(folder).ok()?)));
             let is_known = match inside {
                 None => {
                     path.starts_with("tools/xtask") && !path.starts_with("tools/xtask/tests")
-                        || (scope.lab() > Lab::Two && path.starts_with("tests/solutions/stand-in-raft"))
+                        || (scope.lab() > Lab::Two
+                            && path.starts_with("tests/solutions/stand-in-raft"))
                         || path.starts_with("tools/grading/policy")
                         || isolated.iter().any(|folder| path.starts_with(folder))
                         || path.to_str().is_some_and(|path| TOP.contains(&path))
                         || path.starts_with("docs/src")
-                        || path.starts_with("docs") && path.extension() == Some(OsStr::new("schedule"))
+                        || path.starts_with("docs")
+                            && path.extension() == Some(OsStr::new("schedule"))
                 }
-                Some((folder, inside)) => match inside.iter().next().and_then(|name| name.to_str()) {
+                Some((folder, inside)) => match inside.iter().next().and_then(|name| name.to_str())
+                {
                     Some("STRUCTURE.md") => scope.style() == Style::Blank,
                     // In Lab 1, real processes are the lab.
                     Some("server") => folder == "mapreduce",
@@ -255,7 +283,8 @@ fn what_is_about_the_reference_stays_out() {
                     Some("wire") => folder == "labrpc",
                     Some("layers") => folder == "shardctrler" && scope.service() == Service::Course,
                     Some(
-                        "Cargo.toml" | "README.md" | "benches" | "examples" | "given" | "programs" | "src",
+                        "Cargo.toml" | "README.md" | "benches" | "examples" | "given" | "programs"
+                        | "src",
                     ) => true,
                     Some("tests") => ![
                         "tools/lab",
@@ -288,7 +317,8 @@ fn what_is_about_the_reference_stays_out() {
 fn pages_speak_of_what_is_there() {
     let workspace = find().expect("the tests run in the workspace");
     let word = Regex::new(r"[`=' ]((?:\.\./|tests/|docs/)[^`'\s]+)").expect("a valid expression");
-    let target = Regex::new(r"make .*-([1-4][A-D]?)\b|Test\w+([1-4][A-D])\b").expect("a valid expression");
+    let target =
+        Regex::new(r"make .*-([1-4][A-D]?)\b|Test\w+([1-4][A-D])\b").expect("a valid expression");
     for (part, scope, handout) in all() {
         let texts = texts(handout);
         let is_there = |named: &Path| texts.keys().any(|path| path.starts_with(named));
@@ -297,7 +327,11 @@ fn pages_speak_of_what_is_there() {
             let folder = path.parent().expect("a file has a folder");
             for target in targets(text) {
                 links += 1;
-                assert!(is_there(&resolved(folder, target)), "{part}: {} links to {target}", path.display());
+                assert!(
+                    is_there(&resolved(folder, target)),
+                    "{part}: {} links to {target}",
+                    path.display()
+                );
             }
             for found in word.captures_iter(text) {
                 let name = &found[1];
@@ -339,8 +373,9 @@ fn upper_labs_are_left_out() {
             assert!(may || !text(name).contains(absent), "{name}: {absent}");
         }
     }
-    let is_upper =
-        |path: &&Path| path.starts_with("kvraft") || path.starts_with("tests/suites/shardkv-suite/src");
+    let is_upper = |path: &&Path| {
+        path.starts_with("kvraft") || path.starts_with("tests/suites/shardkv-suite/src")
+    };
     assert_eq!(texts.keys().copied().find(is_upper), None);
     assert!(text("HANDOUT.md").contains("`become_candidate`"), "the page lists what is to be done");
 }
@@ -360,5 +395,8 @@ fn make_and_cargo_know_what_is_there() {
     let output = cargo.args(["metadata", "--format-version=1"]).current_dir(folder.path()).output();
     let output = output.expect("cargo can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(help.contains("  wc ") && !help.contains("  grade") && !help.contains("  cluster"), "{help}");
+    assert!(
+        help.contains("  wc ") && !help.contains("  grade") && !help.contains("  cluster"),
+        "{help}"
+    );
 }

@@ -6,8 +6,8 @@ use std::{
     process::{Command, Output},
 };
 
-use test_support::load;
 use serde_json::Value;
+use test_support::load;
 
 fn lab(arguments: &[&str]) -> Output {
     let folder = tempfile::tempdir().expect("a folder");
@@ -84,7 +84,10 @@ fn two_gradings_are_compared() {
     for out in ["old", "new"] {
         assert_eq!(lab(&["grade-all", "in", "--out", out]).0, Some(0));
     }
-    assert_eq!(lab(&["grade-compare", "old", "new"]), (Some(0), "0 of 2 submissions differ\n".to_owned()));
+    assert_eq!(
+        lab(&["grade-compare", "old", "new"]),
+        (Some(0), "0 of 2 submissions differ\n".to_owned())
+    );
     change_points(&folder.path().join("new/graded/bob/grade.json"), 1.0);
     let (code, text) = lab(&["grade-compare", "old", "new"]);
     assert_eq!(code, Some(1), "{text}");
@@ -109,7 +112,8 @@ fn accepted_points_reach_the_student() {
     let folder = tempfile::tempdir().expect("a folder");
     let lab = |arguments: &[&str]| typed(folder.path(), arguments);
     let grade_all = || lab(&["grade-all", "in", "--out", "out", "--lab=2", "--class", "list.csv"]);
-    let accept = |student: &str| lab(&["grade-accept", "--class", "list.csv", student, "28", "2C at home"]);
+    let accept =
+        |student: &str| lab(&["grade-accept", "--class", "list.csv", student, "28", "2C at home"]);
     fs::create_dir_all(folder.path().join("in/Ada Lovelace_7")).expect("made");
     let list = folder.path().join("list.csv");
     fs::write(&list, "name,number\r\nAda Lovelace,1\r\nBob Brown,2\r\n").expect("written");
@@ -127,7 +131,8 @@ fn accepted_points_reach_the_student() {
 
 /// Gives a submission that was graded other points.
 fn change_points(report: &Path, points: f64) {
-    let mut grade: Value = serde_json::from_slice(&fs::read(report).expect("it was graded")).expect("JSON");
+    let mut grade: Value =
+        serde_json::from_slice(&fs::read(report).expect("it was graded")).expect("JSON");
     grade["tests"][0]["points"] = points.into();
     fs::write(report, grade.to_string()).expect("it can be written");
 }
@@ -139,7 +144,9 @@ fn a_click_on_a_heading_sorts() {
     let folder = tempfile::tempdir().expect("a folder");
     let grade_all = |shard: &str| {
         let mut command = Command::new(test_support::lab());
-        command.args(["grade-all", "in", "--out", "out", "--shard", shard]).current_dir(folder.path());
+        command
+            .args(["grade-all", "in", "--out", "out", "--shard", shard])
+            .current_dir(folder.path());
         let output = command.output().expect("lab can be started");
         assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
     };

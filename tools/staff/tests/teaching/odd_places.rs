@@ -13,8 +13,8 @@ use std::{
     process::Command,
 };
 
-use test_support::{contains, text};
 use tempfile::TempDir;
+use test_support::{contains, text};
 
 /// All that a shell, make or a path can take amiss, in one name.
 const ODD: &str = "pa  ths it's \"ü\"";
@@ -44,13 +44,16 @@ struct Place {
 impl Place {
     /// A workspace, by links to the files of this one.
     fn new() -> Self {
-        let folder = tempfile::Builder::new().prefix(ODD).tempdir().expect("a temporary folder can be made");
+        let folder =
+            tempfile::Builder::new().prefix(ODD).tempdir().expect("a temporary folder can be made");
         let place = Self { folder };
         for inner in ["bin", ODD] {
             fs::create_dir(place.path(inner)).expect("it is empty");
         }
-        let ours =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().expect("it is there");
+        let ours = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../..")
+            .canonicalize()
+            .expect("it is there");
         for entry in fs::read_dir(&ours).expect("the workspace can be read") {
             let name = entry.expect("the workspace can be read").file_name();
             if name != "target" && name != ".git" {
@@ -100,7 +103,8 @@ impl Place {
 
     fn search_path(&self) -> OsString {
         let usual = env::var_os("PATH").unwrap_or_default();
-        env::join_paths([self.path("bin")].into_iter().chain(env::split_paths(&usual))).expect("no colons")
+        env::join_paths([self.path("bin")].into_iter().chain(env::split_paths(&usual)))
+            .expect("no colons")
     }
 }
 
@@ -131,19 +135,27 @@ fn another_raft_is_taken_and_the_replay_finds_it_again() {
     place.typed(0, "cp -RL tests/solutions/stand-in-raft ODD");
     let report = place.typed(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
     contains(&place.typed(2, printed(&report, "replay")), &["one is not two"]);
-    let copies: Vec<_> = fs::read_dir(place.root().join("target/with-labs")).expect("it is there").collect();
+    let copies: Vec<_> =
+        fs::read_dir(place.root().join("target/with-labs")).expect("it is there").collect();
     let [Ok(copy)] = &copies[..] else { panic!("one folder, one copy: {copies:?}") };
-    let copied = |file: &str| fs::read(copy.path().join("workspace").join(file)).expect("it is copied");
+    let copied =
+        |file: &str| fs::read(copy.path().join("workspace").join(file)).expect("it is copied");
     let theirs = fs::read(place.root().join(ODD).join("src/lib.rs")).expect("it is there");
     assert!(copied("raft/src/lib.rs") == theirs, "another raft was copied");
     // Two of the same look, but for one letter, must not be taken for each other.
     let other = ODD.replace('ü', "ö");
     fs::rename(place.root().join(ODD), place.root().join(&other)).expect("it can be renamed");
-    let shown =
-        place.typed(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
+    let shown = place
+        .typed(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
     contains(&shown, &["... Passed"]);
-    assert_eq!(fs::read_dir(place.root().join("target/with-labs")).expect("it is there").count(), 2);
-    contains(&place.typed(2, "make test-3A RAFT=ODD-nowhere"), &["not a folder with a crate named raft"]);
+    assert_eq!(
+        fs::read_dir(place.root().join("target/with-labs")).expect("it is there").count(),
+        2
+    );
+    contains(
+        &place.typed(2, "make test-3A RAFT=ODD-nowhere"),
+        &["not a folder with a crate named raft"],
+    );
 }
 
 /// Goal: for an archive alone, no test is compiled. Method: what would be built, also with a policy, which names tests.

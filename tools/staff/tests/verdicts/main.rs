@@ -34,7 +34,10 @@ fn succeed(command: &mut Command) {
 
 impl Solution {
     fn named(name: &str) -> Self {
-        Solution { raft: name.to_owned(), _turn: FOLDER.lock().unwrap_or_else(PoisonError::into_inner) }
+        Solution {
+            raft: name.to_owned(),
+            _turn: FOLDER.lock().unwrap_or_else(PoisonError::into_inner),
+        }
     }
 
     /// Returns a copy of the classic Raft with these patches applied.
@@ -46,13 +49,22 @@ impl Solution {
             fs::remove_dir_all(&folder).expect("the last copy can be removed");
         }
         succeed(
-            Command::new("cp").arg("-RL").arg(workspace().join("tests/solutions/classic-raft")).arg(&folder),
+            Command::new("cp")
+                .arg("-RL")
+                .arg(workspace().join("tests/solutions/classic-raft"))
+                .arg(&folder),
         );
         for patch in patches {
-            let patch = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{patch}.patch"));
+            let patch =
+                Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{patch}.patch"));
             // Inside a repository, git would resolve the paths against that repository's root.
             let mut git = Command::new("git");
-            succeed(git.arg("apply").arg(patch).current_dir(&folder).env("GIT_CEILING_DIRECTORIES", scratch));
+            succeed(
+                git.arg("apply")
+                    .arg(patch)
+                    .current_dir(&folder)
+                    .env("GIT_CEILING_DIRECTORIES", scratch),
+            );
         }
         solution
     }
@@ -64,7 +76,12 @@ impl Solution {
         make.args(words.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
         let output = make.env_remove("MAKEFLAGS").output().expect("make can be started");
         let printed = text(&output.stdout);
-        assert_eq!(output.status.success(), succeeds, "make {words}\n{printed}{}", text(&output.stderr));
+        assert_eq!(
+            output.status.success(),
+            succeeds,
+            "make {words}\n{printed}{}",
+            text(&output.stderr)
+        );
         printed
     }
 
@@ -100,7 +117,10 @@ fn legal_habits_cause_no_warning() {
 fn one_way_messages_pass_with_a_note() {
     let raft = Solution::patched(&["one-way-messages"]);
     let output = raft.passes("test-2A SEED=1 RUNS=10 ARGS=--strict");
-    contains(&output, &["note: the rules of Figure 2 were not checked", "the request RequestVoteReply"]);
+    contains(
+        &output,
+        &["note: the rules of Figure 2 were not checked", "the request RequestVoteReply"],
+    );
     contains(&raft.passes("test-2A SEED=1"), &["extra tests pass too"]);
 }
 
@@ -109,7 +129,11 @@ fn a_green_run_names_the_field_that_it_cannot_read() {
     let raft = Solution::patched(&["renamed-field"]);
     for words in ["test-2B SEED=1", "test-2B SEED=1 ARGS=--figure2"] {
         let output = raft.passes(words);
-        assert_eq!(output.matches("not checked. Not recognised: prev_log_index").count(), 1, "{output}");
+        assert_eq!(
+            output.matches("not checked. Not recognised: prev_log_index").count(),
+            1,
+            "{output}"
+        );
     }
 }
 

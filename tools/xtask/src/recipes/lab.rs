@@ -31,7 +31,11 @@ fn suites_of_test_and(request: &Request, more: &[&'static str]) -> Vec<&'static 
 
 /// Returns the patterns in `TEST`, restricted to `part`, or else `default`. Other labs may have
 /// tests with almost the same names, and their suites are not built.
-pub(super) fn patterns(request: &Request, part: Option<&str>, default: Option<&str>) -> Vec<String> {
+pub(super) fn patterns(
+    request: &Request,
+    part: Option<&str>,
+    default: Option<&str>,
+) -> Vec<String> {
     let prefix = part.map(|part| format!("{part}/")).unwrap_or_default();
     let named: Vec<_> =
         request.text("TEST").split_whitespace().map(|test| format!("{prefix}{test}")).collect();
@@ -69,7 +73,9 @@ fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -
         return Err(Failure::usage("ISOLATE=1 works only with the tests of Labs 2 to 4"));
     }
     if !cfg!(target_os = "linux") {
-        return Err(Failure::usage("ISOLATE=1 needs Linux; without it, the same tests run in one process"));
+        return Err(Failure::usage(
+            "ISOLATE=1 needs Linux; without it, the same tests run in one process",
+        ));
     }
     let build = Build::new(request)?;
     let programs = build.programs(&[&hosts, &["lab"][..], more].concat())?;
@@ -85,7 +91,9 @@ pub(crate) fn test(request: &Request, part: &str) -> Result {
 
 /// Runs the tests of `part` that match `TEST`, or else those that match `pattern`.
 pub(crate) fn test_extra(request: &Request, part: &str, pattern: &str) -> Result {
-    test_command(request, part, &[])?.args(patterns(request, Some(part), Some(pattern))).replace_process()
+    test_command(request, part, &[])?
+        .args(patterns(request, Some(part), Some(pattern)))
+        .replace_process()
 }
 
 pub(crate) fn soak(request: &Request, part: &str) -> Result {
@@ -97,7 +105,9 @@ pub(crate) fn soak(request: &Request, part: &str) -> Result {
         request.args.insert(0, "--strict".into());
     }
     let search: &[&str] = if labs_of(part).any(Lab::has_servers) { &["lab-search"] } else { &[] };
-    test_command(&request, part, search)?.args(patterns(&request, Some(part), Some(part))).replace_process()
+    test_command(&request, part, search)?
+        .args(patterns(&request, Some(part), Some(part)))
+        .replace_process()
 }
 
 pub(crate) fn figure2(request: &Request) -> Result {
@@ -109,13 +119,15 @@ pub(crate) fn figure2(request: &Request) -> Result {
 
 pub(crate) fn watch(request: &Request, part: &str) -> Result {
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
-    let mut lab = Build::of_workspace(request)?.programs(&["lab-watch", "lab-search", "lab"])?.lab("watch");
+    let mut lab =
+        Build::of_workspace(request)?.programs(&["lab-watch", "lab-search", "lab"])?.lab("watch");
     lab.args(request.options(&["SEED", "CLOCK"])).args(&request.args).arg("--");
     lab.args(patterns(request, Some(part), Some(part))).replace_process()
 }
 
 pub(crate) fn explore(request: &Request, part: &str) -> Result {
-    let mut lab = Build::new(request)?.programs(&suites_and(part, &["lab-search", "lab"]))?.lab("explore");
+    let mut lab =
+        Build::new(request)?.programs(&suites_and(part, &["lab-search", "lab"]))?.lab("explore");
     lab.args(request.options(&["FAULTS", "SECONDS", "SEED", "JOBS"])).args(&request.args);
     lab.args(["--", part]).replace_process()
 }
@@ -125,11 +137,16 @@ pub(crate) fn play_part(request: &Request, part: &str) -> Result {
 }
 
 pub(crate) fn play(request: &Request) -> Result {
-    let test =
-        request.require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
-    let mut lab =
-        Build::new(request)?.programs(&suites_of_test_and(request, &["lab", "lab-play"]))?.lab("play");
-    lab.args(request.options(&["SEED", "SCHEDULE"])).args(&request.args).arg("--").arg(test).replace_process()
+    let test = request
+        .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
+    let mut lab = Build::new(request)?
+        .programs(&suites_of_test_and(request, &["lab", "lab-play"]))?
+        .lab("play");
+    lab.args(request.options(&["SEED", "SCHEDULE"]))
+        .args(&request.args)
+        .arg("--")
+        .arg(test)
+        .replace_process()
 }
 
 pub(crate) fn doctor(request: &Request) -> Result {
@@ -146,7 +163,10 @@ pub(crate) fn doctor(request: &Request) -> Result {
 pub(crate) fn hint(request: &Request) -> Result {
     request.require("TEST", "make hint TEST=TestBackup2B [LEVEL=2]")?;
     let mut lab = Build::new(request)?.programs(&["lab"])?.lab("hint");
-    lab.args(request.options(&["LEVEL"])).arg("--").args(patterns(request, None, None)).replace_process()
+    lab.args(request.options(&["LEVEL"]))
+        .arg("--")
+        .args(patterns(request, None, None))
+        .replace_process()
 }
 
 pub(crate) fn logs(request: &Request) -> Result {
@@ -169,8 +189,7 @@ pub(crate) fn view(request: &Request) -> Result {
 }
 
 pub(crate) fn why(request: &Request) -> Result {
-    let example =
-        "make why SERVER=2 AT=3.2 TEST=TestName SEED=4711, or FILE=trace.jsonl instead of TEST and SEED";
+    let example = "make why SERVER=2 AT=3.2 TEST=TestName SEED=4711, or FILE=trace.jsonl instead of TEST and SEED";
     request.require("SERVER", example)?;
     request.check_paths(&["FILE"])?;
     let (names, run) = if let Some(file) = request.get("FILE") {
@@ -191,8 +210,9 @@ pub(crate) fn shrink(request: &Request) -> Result {
     let example = "make shrink TEST=TestName SEED=4711, with the name and seed of the failed run";
     let test = request.require("TEST", example)?;
     request.require("SEED", example)?;
-    let mut lab =
-        Build::new(request)?.programs(&suites_of_test_and(request, &["lab-search", "lab"]))?.lab("shrink");
+    let mut lab = Build::new(request)?
+        .programs(&suites_of_test_and(request, &["lab-search", "lab"]))?
+        .lab("shrink");
     lab.args(request.options(&["SEED", "SECONDS", "JOBS"]))
         .args(&request.args)
         .arg("--")
@@ -207,12 +227,19 @@ pub(crate) fn debug(request: &Request) -> Result {
 }
 
 pub(crate) fn debug_build(request: &Request) -> Result {
-    Build::of_workspace(request)?.programs(&["lab"])?.lab("debug").arg("--build-only").replace_process()
+    Build::of_workspace(request)?
+        .programs(&["lab"])?
+        .lab("debug")
+        .arg("--build-only")
+        .replace_process()
 }
 
 pub(crate) fn scenario(request: &Request) -> Result {
     let mut names = suites(labs::present().filter(|lab| lab.has_servers()));
     names.push("lab");
     let mut lab = Build::new(request)?.programs(&names)?.lab("scenario");
-    lab.args(request.options(&["SEED", "OUT"])).arg("--").args(request.get("NAME")).replace_process()
+    lab.args(request.options(&["SEED", "OUT"]))
+        .arg("--")
+        .args(request.get("NAME"))
+        .replace_process()
 }

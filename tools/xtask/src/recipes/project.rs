@@ -69,7 +69,8 @@ fn test_all_labs(build: &Build, request: &Request) -> Result {
 
 pub(crate) fn test_all(request: &Request) -> Result {
     refuse_replacements(request)?;
-    let is_present = |name: &&str| targets::all().any(|target| target.name == *name && target.is_present());
+    let is_present =
+        |name: &&str| targets::all().any(|target| target.name == *name && target.is_present());
     let checks: Vec<&str> = targets::SLOW_CHECKS.into_iter().filter(is_present).collect();
     if !checks.is_empty() {
         note("Some of these tests download packages with npm, pip and go, if those are installed.");
@@ -79,7 +80,8 @@ pub(crate) fn test_all(request: &Request) -> Result {
 }
 
 pub(crate) fn check_explore(request: &Request) -> Result {
-    let mut lab = Build::new(request)?.programs(&all_suites_and(&["lab-search", "lab"]))?.lab("explore");
+    let mut lab =
+        Build::new(request)?.programs(&all_suites_and(&["lab-search", "lab"]))?.lab("explore");
     lab.args(["--faults=1", "--seconds=120", "2", "3", "4"]).replace_process()
 }
 
@@ -140,7 +142,11 @@ pub(crate) fn lint_others(request: &Request) -> Result {
     let packages: Vec<_> = others.iter().map(|other| option("package", other.name)).collect();
     let build = Build::new(request)?;
     build.cargo("fmt").args(&packages).arg("--check").run()?;
-    build.cargo("clippy").args(&packages).args(["--quiet", "--all-targets", "--", "-D", "warnings"]).run()?;
+    build
+        .cargo("clippy")
+        .args(&packages)
+        .args(["--quiet", "--all-targets", "--", "-D", "warnings"])
+        .run()?;
     build.cargo("test").args(&packages).arg("--quiet").replace_process()
 }
 
@@ -148,26 +154,38 @@ pub(crate) fn verify(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
     let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
     flags.extend(
-        Path::new(REAL_SERVERS).is_dir().then(|| format!("--features={REAL_FEATURES},{DISK_FEATURES}")),
+        Path::new(REAL_SERVERS)
+            .is_dir()
+            .then(|| format!("--features={REAL_FEATURES},{DISK_FEATURES}")),
     );
     note("Checking the formatting");
     build.cargo("fmt").args(["--all", "--check"]).run()?;
     note("Checking the lints");
     build.cargo("clippy").args(&flags).args(["--all-targets", "--", "-D", "warnings"]).run()?;
     note("Checking the documentation");
-    build.cargo("doc").args(&flags).arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings").replace_process()
+    build
+        .cargo("doc")
+        .args(&flags)
+        .arg("--no-deps")
+        .env("RUSTDOCFLAGS", "-D warnings")
+        .replace_process()
 }
 
 pub(crate) fn fix(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
-    let flags = ["--workspace", "--all-targets", "--fix", "--allow-dirty", "--allow-staged", "--quiet"];
+    let flags =
+        ["--workspace", "--all-targets", "--fix", "--allow-dirty", "--allow-staged", "--quiet"];
     build.cargo("clippy").args(flags).run()?;
     build.cargo("fmt").arg("--all").replace_process()
 }
 
 pub(crate) fn bench(request: &Request) -> Result {
     Build::of_workspace(request)?.cargo("bench").args(["--workspace", "--bench", "*"]).run()?;
-    if Path::new(REAL_SERVERS).is_dir() { request.with(&["ARGS="]).make(&["bench-peers"]) } else { Ok(()) }
+    if Path::new(REAL_SERVERS).is_dir() {
+        request.with(&["ARGS="]).make(&["bench-peers"])
+    } else {
+        Ok(())
+    }
 }
 
 pub(crate) fn bench_build(request: &Request) -> Result {
@@ -179,13 +197,17 @@ pub(crate) fn bench_build(request: &Request) -> Result {
 pub(crate) fn docs(request: &Request) -> Result {
     const START_PAGE: &str = "docs/book/index.html";
     if !is_installed("python3") {
-        return Err(Failure::new(MACHINE_FAULT, "`make docs` needs python3; fix: sudo apt install python3"));
+        return Err(Failure::new(
+            MACHINE_FAULT,
+            "`make docs` needs python3; fix: sudo apt install python3",
+        ));
     }
     let build = Build::of_workspace(request)?;
     let programs = build.programs(&all_suites_and(&["lab", "lab-play"]))?;
     Command::new(mdbook(&build)?).args(["build", "docs"]).run()?;
-    fs::create_dir_all("docs/book/play")
-        .map_err(|error| Failure::new(MACHINE_FAULT, format!("cannot create docs/book/play: {error}")))?;
+    fs::create_dir_all("docs/book/play").map_err(|error| {
+        Failure::new(MACHINE_FAULT, format!("cannot create docs/book/play: {error}"))
+    })?;
     for part in labs::present().filter(|lab| lab.has_servers()).flat_map(|lab| lab.parts) {
         let mut play = programs.lab("play");
         // On the first page that readers see, they can combine two faults.
@@ -221,7 +243,10 @@ fn mdbook(build: &Build) -> Result<PathBuf> {
     if let Some(program) = ["mdbook".into(), own.join("bin/mdbook")].into_iter().find(is_suitable) {
         return Ok(program);
     }
-    note(format_args!("Installing mdBook 0.5 in {}. This takes a few minutes, once.", own.display()));
+    note(format_args!(
+        "Installing mdBook 0.5 in {}. This takes a few minutes, once.",
+        own.display()
+    ));
     build
         .cargo("install")
         .args(["mdbook", "--version=^0.5", "--locked"])

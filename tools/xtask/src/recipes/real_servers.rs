@@ -30,7 +30,10 @@ pub(crate) fn torture(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
     let programs = build.programs_with(names, &[TORTURE_FEATURES])?;
     let mut torture = programs.command("torture");
-    torture.args([option("programs", &programs.folder), option("out", build.target_dir.join("torture"))]);
+    torture.args([
+        option("programs", &programs.folder),
+        option("out", build.target_dir.join("torture")),
+    ]);
     torture.args(request.options(&["LAB", "MINUTES", "SEED"])).args(&request.args).replace_process()
 }
 
@@ -39,10 +42,14 @@ pub(crate) fn bench_cluster(request: &Request) -> Result {
         return Err(Failure::usage("etcd is missing; fix: sudo apt install etcd-server"));
     }
     let build = Build::of_workspace(request)?;
-    let programs = build.programs_with(&["bench-cluster", "kvserver"], &["--release", TORTURE_FEATURES])?;
+    let programs =
+        build.programs_with(&["bench-cluster", "kvserver"], &["--release", TORTURE_FEATURES])?;
     let mut bench = programs.command("bench-cluster");
     bench.arg(option("server", programs.folder.join("kvserver")));
-    bench.arg(option("out", build.target_dir.join("bench-cluster"))).args(&request.args).replace_process()
+    bench
+        .arg(option("out", build.target_dir.join("bench-cluster")))
+        .args(&request.args)
+        .replace_process()
 }
 
 pub(crate) fn test_cluster(request: &Request) -> Result {
@@ -51,9 +58,18 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
     let tests = || {
         let mut cargo = build.cargo("test");
         let packages = ["labrpc", "raft", "kvraft", "shardctrler", "shardkv", "torture"];
-        cargo.args(packages.map(|name| option("package", name))).arg(option("features", REAL_FEATURES));
         cargo
-            .args(["--lib", "--test=tcp", "--test=programs", "--test=some_seconds", "--bin=ctrlerd", "--"])
+            .args(packages.map(|name| option("package", name)))
+            .arg(option("features", REAL_FEATURES));
+        cargo
+            .args([
+                "--lib",
+                "--test=tcp",
+                "--test=programs",
+                "--test=some_seconds",
+                "--bin=ctrlerd",
+                "--",
+            ])
             .args(request.get("TEST"));
         cargo
     };
@@ -97,6 +113,10 @@ fn run_separate_workspace(request: &Request, name: &str, target_name: &str) -> R
     let build = Build::of_workspace(request)?;
     let mut cargo = build.cargo("run");
     cargo.env("CARGO_TARGET_DIR", build.target_dir.join(target_name));
-    cargo.args(["--release", &format!("--manifest-path=tests/real-servers/{name}/Cargo.toml"), "--"]);
+    cargo.args([
+        "--release",
+        &format!("--manifest-path=tests/real-servers/{name}/Cargo.toml"),
+        "--",
+    ]);
     cargo.args(&request.args).replace_process()
 }

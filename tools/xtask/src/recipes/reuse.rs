@@ -26,7 +26,8 @@ const FOLDERS: [&str; 3] = ["deps", "build", ".fingerprint"];
 
 pub(crate) fn run(request: &Request) -> Result {
     let other = request.require("FROM", "make reuse FROM=folder")?;
-    let invalid = || Failure::usage("FROM=folder must be another copy of this workspace that has run a test");
+    let invalid =
+        || Failure::usage("FROM=folder must be another copy of this workspace that has run a test");
     // These variables are meant for this workspace. The other one was built with its own settings.
     let mut cargo = cargo::command();
     cargo
@@ -45,17 +46,24 @@ pub(crate) fn run(request: &Request) -> Result {
     }
     let lock = fs::read_to_string(theirs.root.join("Cargo.lock")).map_err(|_| invalid())?;
     copy_crates(&from, &to, &third_party_names(&lock)).map_err(|error| {
-        Failure::new(MACHINE_FAULT, format!("cannot copy {} to {}: {error}", from.display(), to.display()))
+        Failure::new(
+            MACHINE_FAULT,
+            format!("cannot copy {} to {}: {error}", from.display(), to.display()),
+        )
     })?;
-    print("Copied the third-party crates. The first test still compiles the crates of this workspace.");
+    print(
+        "Copied the third-party crates. The first test still compiles the crates of this workspace.",
+    );
     Ok(())
 }
 
 /// Returns the names, with underscores, that only packages from a registry have in a lock file.
 fn third_party_names(lock: &str) -> HashSet<String> {
     let names = |is_third_party: bool| -> HashSet<String> {
-        let packages =
-            lock.split("[[package]]").skip(1).filter(|entry| entry.contains("\nsource = ") == is_third_party);
+        let packages = lock
+            .split("[[package]]")
+            .skip(1)
+            .filter(|entry| entry.contains("\nsource = ") == is_third_party);
         packages.filter_map(|entry| Some(entry.split('"').nth(1)?.replace('-', "_"))).collect()
     };
     &names(true) - &names(false)
@@ -69,7 +77,8 @@ fn belongs_to(names: &HashSet<String>, path: &Path) -> bool {
     }
     let stem = path.file_stem().unwrap_or_default().to_string_lossy().replace('-', "_");
     let is_hash = |text: &str| text.len() == 16 && text.chars().all(|c| c.is_ascii_hexdigit());
-    let name = stem.rsplit_once('_').filter(|(_, hash)| is_hash(hash)).map_or(&stem[..], |(name, _)| name);
+    let name =
+        stem.rsplit_once('_').filter(|(_, hash)| is_hash(hash)).map_or(&stem[..], |(name, _)| name);
     names.contains(name)
         || (path.is_file() && name.strip_prefix("lib").is_some_and(|name| names.contains(name)))
 }

@@ -12,8 +12,9 @@ use crate::{
 pub(crate) fn hand_in(request: &Request) -> Result {
     request.check_paths(&["POLICY"])?;
     // The archive alone needs no suite, unless there is a policy whose test names must be checked.
-    let has_policy =
-        request.get("POLICY").is_some() || request.has_arg("--policy") || Path::new("policy.toml").exists();
+    let has_policy = request.get("POLICY").is_some()
+        || request.has_arg("--policy")
+        || Path::new("policy.toml").exists();
     let names = if request.has_arg("--only-archive") && !has_policy {
         vec!["lab-hand-in"]
     } else {
@@ -25,7 +26,8 @@ pub(crate) fn hand_in(request: &Request) -> Result {
 }
 
 pub(crate) fn handout(request: &Request) -> Result {
-    let example = "make handout LAB=1|2|3|4a|4b OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
+    let example =
+        "make handout LAB=1|2|3|4a|4b OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
     request.require("LAB", example)?;
     let out = request.require("OUT", example)?;
     request.check_paths(&["POLICY"])?;
@@ -53,7 +55,8 @@ fn staff_programs(request: &Request) -> Result<Programs> {
 }
 
 pub(crate) fn grade(request: &Request) -> Result {
-    request.require("OUT", "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]")?;
+    request
+        .require("OUT", "make grade OUT=folder [SUBMISSION=folder] [LAB=2,3] [POLICY=file.toml]")?;
     request.check_paths(&["SUBMISSION", "POLICY"])?;
     let mut command = staff_programs(request)?.command("lab-staff");
     command.arg("grade").args(request.options(&["SUBMISSION", "LAB", "POLICY", "JOBS", "OUT"]));
@@ -66,13 +69,19 @@ pub(crate) fn grade_all(request: &Request) -> Result {
     request.require("OUT", example)?;
     request.check_paths(&["SUBMISSIONS", "CLASS", "POLICY"])?;
     let mut command = staff_programs(request)?.command("lab-staff");
-    command.arg("grade-all").args(request.options(&["OUT", "CLASS", "SHARD", "LAB", "POLICY", "JOBS"]));
+    command
+        .arg("grade-all")
+        .args(request.options(&["OUT", "CLASS", "SHARD", "LAB", "POLICY", "JOBS"]));
     command.args(&request.args).arg("--").arg(submissions).replace_process()
 }
 
 /// Runs the subcommand of `lab-staff` that has the name of the target.
 pub(crate) fn staff_command(request: &Request) -> Result {
-    staff_programs(request)?.command("lab-staff").arg(&request.target).args(&request.args).replace_process()
+    staff_programs(request)?
+        .command("lab-staff")
+        .arg(&request.target)
+        .args(&request.args)
+        .replace_process()
 }
 
 /// Returns the command that runs one of the slow integration tests of the crate `staff`.
@@ -87,7 +96,9 @@ pub(crate) fn check_grade(request: &Request) -> Result {
     /// mixing them with the rest would compile each Raft again and again.
     const OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
     let build = Build::of_workspace(request)?;
-    note("Grading submissions of every kind. This takes a minute, and several more the first time.");
+    note(
+        "Grading submissions of every kind. This takes a minute, and several more the first time.",
+    );
     slow_test(&build, "grade").args(OTHER_RAFTS.map(|name| format!("--skip={name}"))).run()?;
     slow_test(&build, "grade").arg("--test-threads=1").args(OTHER_RAFTS).replace_process()
 }

@@ -45,7 +45,10 @@ pub(crate) fn run(request: &Request) -> Result {
     job?;
 
     print(format_args!("the most frequent words (all of them: {}/mr-out-*):", folder.display()));
-    most_frequent(&folder).map_err(|error| file_error(&folder, &error))?.into_iter().for_each(print);
+    most_frequent(&folder)
+        .map_err(|error| file_error(&folder, &error))?
+        .into_iter()
+        .for_each(print);
     Ok(())
 }
 

@@ -56,7 +56,8 @@ impl Simulation<'_> {
 
     /// Whether fewer than a majority will have forgotten something if `me` does.
     fn may_forget(&self, me: ServerId) -> bool {
-        let forgetful = self.others(me).filter(|other| other.record.standing.may_have_forgotten()).count();
+        let forgetful =
+            self.others(me).filter(|other| other.record.standing.may_have_forgotten()).count();
         forgetful < self.machines.len() / 2
     }
 
@@ -71,14 +72,20 @@ impl Simulation<'_> {
     fn empty(&mut self, me: ServerId) {
         if self.may_forget(me) {
             self.counts.emptied += 1;
-            self.replace_disk(me, Saved::default(), Record::new(Standing::Empty, self.machines.len()));
+            self.replace_disk(
+                me,
+                Saved::default(),
+                Record::new(Standing::Empty, self.machines.len()),
+            );
         }
     }
 
     /// Returns a copy from any earlier instant, once the group has been founded.
     fn copy(&mut self, me: ServerId) -> Option<(Saved, Record)> {
         let copy = self.machines[me].copies.choose(&mut self.rng)?;
-        self.group.is_some_and(|id| copy.1.saved_group().is_none_or(|own| own == id)).then(|| copy.clone())
+        self.group
+            .is_some_and(|id| copy.1.saved_group().is_none_or(|own| own == id))
+            .then(|| copy.clone())
     }
 
     fn restore(&mut self, me: ServerId) {
@@ -119,7 +126,11 @@ impl Simulation<'_> {
     }
 
     fn others(&self, me: ServerId) -> impl Iterator<Item = &Machine> {
-        self.machines.iter().enumerate().filter(move |(server, _)| *server != me).map(|(_, machine)| machine)
+        self.machines
+            .iter()
+            .enumerate()
+            .filter(move |(server, _)| *server != me)
+            .map(|(_, machine)| machine)
     }
 
     // --- Questions and answers ---
@@ -130,7 +141,8 @@ impl Simulation<'_> {
         }
         self.advance(me);
         let Some((_, recovery)) = &self.machines[me].up else { return };
-        let (round, question, may_stand) = (recovery.round(), recovery.question(), recovery.may_stand());
+        let (round, question, may_stand) =
+            (recovery.round(), recovery.question(), recovery.may_stand());
         for to in recovery.unanswered() {
             self.travel(Event::Question { to, incarnation, round, question });
         }
@@ -169,7 +181,8 @@ impl Simulation<'_> {
             let id = machine.record.identity.group.expect("a member knows its group");
             assert_eq!(*self.group.get_or_insert(id), id, "the group has two ids");
         }
-        if self.restored == Some(me) && (recovery.may_stand() || machine.record.standing.may_have_forgotten())
+        if self.restored == Some(me)
+            && (recovery.may_stand() || machine.record.standing.may_have_forgotten())
         {
             self.restored = None;
         }

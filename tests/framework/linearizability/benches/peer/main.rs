@@ -43,7 +43,8 @@ struct Row {
 
 fn rows() -> Vec<Row> {
     let row = |name: &str, shape: Shape, wrong: Wrong| Row { name: name.into(), shape, wrong };
-    let shape = |clients, operations, keys, lost| Shape { clients, operations, keys, lost, seed: 1 };
+    let shape =
+        |clients, operations, keys, lost| Shape { clients, operations, keys, lost, seed: 1 };
     let mut rows = vec![
         row("hard: 10 clients, 1 key, 10^4", shape(10, 10_000, 1, 0), Wrong::Nothing),
         row("hard: 50 clients, 10 keys, 10^4", shape(50, 10_000, 10, 0), Wrong::Nothing),
@@ -51,8 +52,16 @@ fn rows() -> Vec<Row> {
         row("hard: 10 clients, 1 key, 10^5", shape(10, 100_000, 1, 0), Wrong::Nothing),
         row("hard: 50 clients, 1 key, 10^5", shape(50, 100_000, 1, 0), Wrong::Nothing),
         row("hard: 50 clients, 10 keys, 10^5", shape(50, 100_000, 10, 0), Wrong::Nothing),
-        row("hard: 10 clients, 10 keys, 3,000, half lost", shape(10, 3_000, 10, 50), Wrong::Nothing),
-        row("hard: 10 clients, 10 keys, 10^4, short answer", shape(10, 10_000, 10, 0), Wrong::Short),
+        row(
+            "hard: 10 clients, 10 keys, 3,000, half lost",
+            shape(10, 3_000, 10, 50),
+            Wrong::Nothing,
+        ),
+        row(
+            "hard: 10 clients, 10 keys, 10^4, short answer",
+            shape(10, 10_000, 10, 0),
+            Wrong::Short,
+        ),
     ];
     for keys in [1, 10, 1_000] {
         for lost in [0, 20, 50] {
@@ -77,7 +86,8 @@ fn rows() -> Vec<Row> {
 }
 
 fn main() {
-    let arguments: Vec<String> = std::env::args().skip(1).filter(|word| word != "--bench").collect();
+    let arguments: Vec<String> =
+        std::env::args().skip(1).filter(|word| word != "--bench").collect();
     if let [flag, name] = arguments.as_slice()
         && flag == "--row"
     {
@@ -93,7 +103,8 @@ fn main() {
     }
     let own = std::env::current_exe().expect("this program");
     for row in rows().iter().filter(|row| row.name.contains(chosen)) {
-        let status = Command::new(&own).args(["--row", &row.name]).stderr(Stdio::inherit()).status();
+        let status =
+            Command::new(&own).args(["--row", &row.name]).stderr(Stdio::inherit()).status();
         if !status.is_ok_and(|status| status.success()) {
             println!("{:<48} died", row.name);
         }
@@ -116,12 +127,21 @@ fn measure(row: &Row) {
     print(&row.name, verdict, ours, peer.flatten(), (memory, before));
 }
 
-fn peer<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> Option<(bool, Duration)> {
+fn peer<M: Model>(
+    model: &M,
+    history: &[Operation<M::Input, M::Output>],
+) -> Option<(bool, Duration)> {
     let (verdict, time) = mean(|| porcupine::check(model, history, Instant::now() + PEER_MAX));
     Some((verdict?, time))
 }
 
-fn print(name: &str, verdict: Verdict, ours: Duration, peer: Option<(bool, Duration)>, memory: (u64, u64)) {
+fn print(
+    name: &str,
+    verdict: Verdict,
+    ours: Duration,
+    peer: Option<(bool, Duration)>,
+    memory: (u64, u64),
+) {
     let milliseconds = |time: Duration| format!("{:.3}", time.as_secs_f64() * 1e3);
     let (peers, ratio) = peer.map_or(("-".into(), "-".into()), |(agreed, time)| {
         assert!(
@@ -158,8 +178,8 @@ fn mean<T>(mut run: impl FnMut() -> T) -> (T, Duration) {
 fn public_files(folder: &Path) {
     let files = |kind: &str| {
         let folder = folder.join(kind);
-        let entries =
-            std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
+        let entries = std::fs::read_dir(&folder)
+            .unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
         let mut paths: Vec<_> = entries.map(|entry| entry.expect("a file").path()).collect();
         paths.sort();
         paths.into_iter().filter_map(|path| {

@@ -87,7 +87,9 @@ fn list<I, O>(part: &[&Operation<I, O>]) -> Vec<Node> {
     let mut moments: Vec<_> = part
         .iter()
         .enumerate()
-        .flat_map(|(number, operation)| [(operation.call, false, number), (operation.ret, true, number)])
+        .flat_map(|(number, operation)| {
+            [(operation.call, false, number), (operation.ret, true, number)]
+        })
         .collect();
     moments.sort_unstable();
     let head = moments.len();
@@ -101,7 +103,12 @@ fn list<I, O>(part: &[&Operation<I, O>]) -> Vec<Node> {
             previous: if at == 0 { head } else { at - 1 },
         })
         .collect();
-    nodes.push(Node { operation: usize::MAX, matching: None, next: 0, previous: head.saturating_sub(1) });
+    nodes.push(Node {
+        operation: usize::MAX,
+        matching: None,
+        next: 0,
+        previous: head.saturating_sub(1),
+    });
     let mut calls = vec![0; part.len()];
     for (at, &(_, returned, operation)) in moments.iter().enumerate() {
         if returned {
@@ -126,7 +133,8 @@ fn relink(nodes: &mut [Node], at: usize) {
 }
 
 fn key<S: Hash>(placed: &[u64], state: &S) -> u64 {
-    let set = placed.iter().fold(0_u64, |hash, word| (hash ^ word).wrapping_mul(0xff51_afd7_ed55_8ccd));
+    let set =
+        placed.iter().fold(0_u64, |hash, word| (hash ^ word).wrapping_mul(0xff51_afd7_ed55_8ccd));
     let mut hasher = DefaultHasher::new();
     state.hash(&mut hasher);
     set ^ hasher.finish()

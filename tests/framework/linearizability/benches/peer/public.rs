@@ -53,8 +53,10 @@ pub(crate) fn register(text: &str) -> Vec<Operation<RegisterInput, RegisterOutpu
     let mut history = Vec::new();
     for (at, line) in (0..).zip(text.lines()) {
         let Some((_, line)) = line.split_once("jepsen.util - ") else { continue };
-        let words: Vec<_> =
-            line.split(|c: char| c.is_whitespace() || "[]".contains(c)).filter(|w| !w.is_empty()).collect();
+        let words: Vec<_> = line
+            .split(|c: char| c.is_whitespace() || "[]".contains(c))
+            .filter(|w| !w.is_empty())
+            .collect();
         let [client, kind, f, values @ ..] = words.as_slice() else { continue };
         let Ok(client) = client.parse::<usize>() else { continue };
         let number = |at: usize| values.get(at).and_then(|word| word.parse::<i64>().ok());
@@ -80,6 +82,8 @@ pub(crate) fn register(text: &str) -> Vec<Operation<RegisterInput, RegisterOutpu
         history.push(Operation { output, ret: at, ..operation });
     }
     history.extend(open.into_values());
-    debug_assert!(history.iter().all(|operation| operation.ret == PENDING || operation.call < operation.ret));
+    debug_assert!(
+        history.iter().all(|operation| operation.ret == PENDING || operation.call < operation.ret)
+    );
     history
 }

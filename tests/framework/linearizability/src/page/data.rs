@@ -86,7 +86,8 @@ impl Page {
         let axis = Axis::new(history, annotations);
         let bad = report.first_bad().map(|bad| axis.interval(&history[bad]));
         let space = Space::new(history.len(), report, bad);
-        let parts: Vec<_> = report.parts.iter().map(|part| axis.part(model, history, part, &space)).collect();
+        let parts: Vec<_> =
+            report.parts.iter().map(|part| axis.part(model, history, part, &space)).collect();
         Self {
             title: caption.title.clone(),
             run: caption.run.clone(),
@@ -117,7 +118,8 @@ impl Axis {
     fn new<I, O>(history: &[Operation<I, O>], annotations: &[Annotation]) -> Self {
         let operations = history.iter().flat_map(|operation| [operation.call, operation.ret]);
         let marks = annotations.iter().flat_map(|mark| [Some(mark.at), mark.until]).flatten();
-        let stamps: BTreeSet<u64> = operations.chain(marks).filter(|&stamp| stamp != PENDING).collect();
+        let stamps: BTreeSet<u64> =
+            operations.chain(marks).filter(|&stamp| stamp != PENDING).collect();
         Self(stamps.into_iter().collect())
     }
 

@@ -28,8 +28,8 @@ impl Order {
         let points = points(operations.iter().map(|&index| interval(index).0));
         let states = replay(model, history, operations);
         // The initial state has no position of its own, so it always gets the full space.
-        let characters =
-            std::iter::once(SHORT_MAX).chain(points.iter().map(|&point| space.characters(point as usize)));
+        let characters = std::iter::once(SHORT_MAX)
+            .chain(points.iter().map(|&point| space.characters(point as usize)));
         let states = states
             .iter()
             .zip(characters)

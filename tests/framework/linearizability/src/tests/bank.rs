@@ -41,10 +41,16 @@ fn reads_see_whole_transfers() {
         // The transfer's outcome is unknown.
         (vec![transfer(4, 1, PENDING), read(&[10], 2, 3), read(&[6, 4], 4, 5)], [Ok, Ok]),
         // Two reads that no order explains, unless there was 9 at first.
-        (vec![transfer(1, 1, 9), transfer(2, 1, 9), read(&[9, 1], 2, 8), read(&[8, 2], 2, 8)], [Illegal, Ok]),
+        (
+            vec![transfer(1, 1, 9), transfer(2, 1, 9), read(&[9, 1], 2, 8), read(&[8, 2], 2, 8)],
+            [Illegal, Ok],
+        ),
         // Only the opening balances show that money is missing.
         (vec![transfer(4, 1, 2), read(&[6, 3], 3, 4)], [Illegal, Ok]),
-        (vec![transfer(i64::MAX, 1, 2), transfer(i64::MAX, 3, 4), transfer(-i64::MAX, 5, 6)], [Ok, Ok]),
+        (
+            vec![transfer(i64::MAX, 1, 2), transfer(i64::MAX, 3, 4), transfer(-i64::MAX, 5, 6)],
+            [Ok, Ok],
+        ),
     ] {
         assert_eq!(verdicts(&entries), verdict, "{entries:?}");
     }
@@ -57,5 +63,8 @@ fn transfers_and_balances_are_described() {
     let bank = BankModel { names: vec!["ann".into(), "bob".into()], opening: None };
     let (input, output, ..) = transfer(4, 1, 2);
     assert_eq!(bank.describe_operation(&input, &output), "transfer(4 from ann to bob)");
-    assert_eq!(bank.describe_operation(&BankInput::Read, &Some(vec![6])), "read() -> {ann: 6, bob: 0}");
+    assert_eq!(
+        bank.describe_operation(&BankInput::Read, &Some(vec![6])),
+        "read() -> {ann: 6, bob: 0}"
+    );
 }

@@ -26,7 +26,11 @@ fn an_easy_illegal_key_is_found_among_hard_ones() {
     let verdicts: Vec<_> = report.parts.iter().map(|part| part.verdict).collect();
     assert_eq!(verdicts, [Verdict::Unknown, Verdict::Illegal, Verdict::Unknown]);
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(hard("a").len() + 1)));
-    assert!(report.states_explored < 10_000, "found early, not after {} states", report.states_explored);
+    assert!(
+        report.states_explored < 10_000,
+        "found early, not after {} states",
+        report.states_explored
+    );
 }
 
 /// Goal: a spent budget is Unknown, not Ok and not Illegal, and memory stays within it.
@@ -34,7 +38,11 @@ fn an_easy_illegal_key_is_found_among_hard_ones() {
 fn a_spent_budget_is_unknown() {
     let report = check(&Unaided(&KvModel), &hard("a"), &SMALL);
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Unknown, None));
-    assert_eq!(report.states_explored, SMALL.states + 1, "the state that was one too many ended it");
+    assert_eq!(
+        report.states_explored,
+        SMALL.states + 1,
+        "the state that was one too many ended it"
+    );
     assert!(!report.parts[0].best.is_empty(), "how far it got is reported");
 }
 
@@ -46,7 +54,8 @@ fn the_limit_in_states_is_kept() {
     let sequence: Vec<_> = (0..100).map(|at| append("k", "x", 2 * at, 2 * at + 1)).collect();
     let illegal = [sequence.clone(), vec![get("k", "y", 500, 501)]].concat();
     for (history, verdict) in [(sequence, Verdict::Ok), (illegal, Verdict::Illegal)] {
-        let decide = |states| check(&Unaided(&KvModel), &history, &Budget { states, ..SMALL }).verdict;
+        let decide =
+            |states| check(&Unaided(&KvModel), &history, &Budget { states, ..SMALL }).verdict;
         assert_eq!([0, 1, 98].map(decide), [Verdict::Unknown; 3]);
         assert_eq!([100, 101].map(decide), [verdict; 2]);
     }
@@ -98,7 +107,10 @@ fn the_limit_is_shared_by_all_parts() {
 #[test]
 fn reports_are_deterministic() {
     let history = [hard("a"), hard("b")].concat();
-    assert_eq!(check(&Unaided(&KvModel), &history, &SMALL), check(&Unaided(&KvModel), &history, &SMALL));
+    assert_eq!(
+        check(&Unaided(&KvModel), &history, &SMALL),
+        check(&Unaided(&KvModel), &history, &SMALL)
+    );
 }
 
 /// Goal: wall time ends a search too; an illegal part still wins if it is found first. Vector 6.

@@ -19,7 +19,10 @@ fn large_histories_need_few_states() {
             assert!(states < 3 * shape.operations as u64, "{states} states for {shape:?}");
         }
         let shortened = &history[bad.first_bad().expect("named")].output;
-        assert!(!shortened.ends_with('y'), "the answer that was changed is the one named: {shortened}");
+        assert!(
+            !shortened.ends_with('y'),
+            "the answer that was changed is the one named: {shortened}"
+        );
     }
 }
 
@@ -30,12 +33,20 @@ fn long_histories_need_no_search() {
     let nothing = Budget { states: 0, ..Budget::default() };
     for (clients, keys, lost) in [(10, 1, 0), (50, 1, 0), (50, 10, 20), (50, 1, 50), (10, 10, 50)] {
         let shape = Shape { clients, keys, lost, ..Shape::default() };
-        assert_eq!(check(&KvModel, &linearizable(&shape), &nothing).verdict, Verdict::Ok, "{shape:?}");
+        assert_eq!(
+            check(&KvModel, &linearizable(&shape), &nothing).verdict,
+            Verdict::Ok,
+            "{shape:?}"
+        );
         let short = check(&KvModel, &illegal(&shape), &nothing);
         assert_eq!(short.verdict, Verdict::Illegal, "{shape:?}");
         for share in [0.1, 0.5, 0.9] {
             let stale = check(&KvModel, &stale(&shape, share), &nothing);
-            assert_eq!((stale.verdict, stale.states_explored), (Verdict::Illegal, 0), "{shape:?} {share}");
+            assert_eq!(
+                (stale.verdict, stale.states_explored),
+                (Verdict::Illegal, 0),
+                "{shape:?} {share}"
+            );
         }
     }
 }
@@ -47,8 +58,10 @@ fn some_equal_values_need_few_states() {
     for seed in 0..5 {
         let shape = Shape { clients: 50, operations: 3_000, seed, ..Shape::default() };
         let mut history = linearizable(&shape);
-        let values: Vec<String> = history.iter().map(|operation| operation.input.value.clone()).collect();
-        let mut called: Vec<usize> = (0..history.len()).filter(|&index| !values[index].is_empty()).collect();
+        let values: Vec<String> =
+            history.iter().map(|operation| operation.input.value.clone()).collect();
+        let mut called: Vec<usize> =
+            (0..history.len()).filter(|&index| !values[index].is_empty()).collect();
         called.sort_unstable_by_key(|&index| history[index].call);
         for pair in called.chunks_exact(20).map(|chunk| [chunk[0], chunk[1]]) {
             let (own, other) = (values[pair[1]].as_str(), values[pair[0]].as_str());

@@ -28,7 +28,8 @@ fn small(random: &mut SmallRng) -> Vec<Kv> {
         .zip(moments)
         .map(|(number, (call, ret))| {
             // Without ties, make all stamps distinct, with calls before returns.
-            let (call, ret) = if ties { (call, ret) } else { (call * 64 + number, ret * 64 + 32 + number) };
+            let (call, ret) =
+                if ties { (call, ret) } else { (call * 64 + number, ret * 64 + 32 + number) };
             let op = match random.random_range(0..8) {
                 kind if kind < puts => Op::Put,
                 3 | 4 => Op::Append,
@@ -112,7 +113,8 @@ fn spoil(random: &mut SmallRng, history: &mut [Kv]) {
 fn first_bad_by_brute_force(history: &[Kv]) -> u64 {
     let mut returns: Vec<u64> = history.iter().map(|operation| operation.ret).collect();
     returns.sort_unstable();
-    let illegal = |&ret: &u64| !oracle::is_linearizable(&KvModel, &oracle::seen_before(history, ret + 1));
+    let illegal =
+        |&ret: &u64| !oracle::is_linearizable(&KvModel, &oracle::seen_before(history, ret + 1));
     returns
         .into_iter()
         .filter(|&ret| ret != PENDING)
@@ -155,9 +157,13 @@ fn agree(history: &[Kv], seed: u64) -> bool {
 #[test]
 fn small_histories_agree_with_search_and_brute_force() {
     let histories = histories(20_000);
-    let ok =
-        (0..histories).filter(|&seed| agree(&small(&mut SmallRng::seed_from_u64(seed)), seed)).count() as u64;
-    assert!((histories / 4..histories * 3 / 4 + 1).contains(&ok), "{ok} of {histories} are linearizable");
+    let ok = (0..histories)
+        .filter(|&seed| agree(&small(&mut SmallRng::seed_from_u64(seed)), seed))
+        .count() as u64;
+    assert!(
+        (histories / 4..histories * 3 / 4 + 1).contains(&ok),
+        "{ok} of {histories} are linearizable"
+    );
 }
 
 /// Goal: inference decides these histories without a search. Method: use distinct values and count

@@ -62,14 +62,24 @@ impl Model for AnyModel {
         BTreeSet::from([vec![]])
     }
 
-    fn step(&self, state: &Self::State, input: &AnyInput, values: &Vec<i64>) -> Option<Self::State> {
+    fn step(
+        &self,
+        state: &Self::State,
+        input: &AnyInput,
+        values: &Vec<i64>,
+    ) -> Option<Self::State> {
         let next: BTreeSet<Vec<i64>> = match input {
-            AnyInput::PutAny => (0..1_u32 << values.len()).map(|choice| subset(values, choice)).collect(),
+            AnyInput::PutAny => {
+                (0..1_u32 << values.len()).map(|choice| subset(values, choice)).collect()
+            }
             AnyInput::GetAny => {
-                let possible = |content: &&Vec<i64>| values.iter().all(|value| content.contains(value));
+                let possible =
+                    |content: &&Vec<i64>| values.iter().all(|value| content.contains(value));
                 state.iter().filter(possible).cloned().collect()
             }
-            AnyInput::GetAll => state.iter().filter(|content| *content == values).cloned().collect(),
+            AnyInput::GetAll => {
+                state.iter().filter(|content| *content == values).cloned().collect()
+            }
         };
         (!next.is_empty()).then_some(next)
     }
@@ -84,7 +94,12 @@ impl Model for AnyModel {
 }
 
 fn subset(values: &[i64], choice: u32) -> Vec<i64> {
-    values.iter().enumerate().filter(|(at, _)| choice >> at & 1 == 1).map(|(_, &value)| value).collect()
+    values
+        .iter()
+        .enumerate()
+        .filter(|(at, _)| choice >> at & 1 == 1)
+        .map(|(_, &value)| value)
+        .collect()
 }
 
 /// A model whose steps are slow and whose search takes very long, because every operation of part
@@ -152,7 +167,9 @@ impl Model for SearchedKv {
     }
 
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
-        Some(part.classes(|input, output| (input.op, &input.value, (input.op == Op::Get).then_some(output))))
+        Some(part.classes(|input, output| {
+            (input.op, &input.value, (input.op == Op::Get).then_some(output))
+        }))
     }
 
     fn describe_operation(&self, input: &Input, output: &String) -> String {

@@ -8,15 +8,26 @@ pub(super) fn is_linearizable<M: Model>(model: &M, history: &History<M>) -> bool
     extends(model, history, &mut vec![false; history.len()], &model.init())
 }
 
-fn extends<M: Model>(model: &M, history: &History<M>, placed: &mut [bool], state: &M::State) -> bool {
-    if history.iter().zip(placed.iter()).all(|(operation, &placed)| placed || operation.ret == PENDING) {
+fn extends<M: Model>(
+    model: &M,
+    history: &History<M>,
+    placed: &mut [bool],
+    state: &M::State,
+) -> bool {
+    if history
+        .iter()
+        .zip(placed.iter())
+        .all(|(operation, &placed)| placed || operation.ret == PENDING)
+    {
         return true;
     }
     for next in 0..history.len() {
         if placed[next] || !may_come_next(history, placed, next) {
             continue;
         }
-        let Some(state) = model.step(state, &history[next].input, &history[next].output) else { continue };
+        let Some(state) = model.step(state, &history[next].input, &history[next].output) else {
+            continue;
+        };
         placed[next] = true;
         let found = extends(model, history, placed, &state);
         placed[next] = false;
@@ -52,12 +63,16 @@ pub(super) fn assert_part_is_honest<M: Model>(model: &M, history: &History<M>, p
     for order in part.linearizations.iter().chain([&part.best]) {
         assert_order_is_legal(model, history, &part.operations, order);
     }
-    let longest = |index| part.linearizations.iter().find(|order| order.contains(index)).map_or(0, Vec::len);
+    let longest =
+        |index| part.linearizations.iter().find(|order| order.contains(index)).map_or(0, Vec::len);
     for order in &part.linearizations {
         let needed = order.iter().any(|index| longest(index) == order.len()) || order.is_empty();
         assert!(needed, "{order:?} is the longest for none of its operations: {part:?}");
     }
-    assert!(part.best.iter().all(|index| longest(index) >= part.best.len()), "best is not kept: {part:?}");
+    assert!(
+        part.best.iter().all(|index| longest(index) >= part.best.len()),
+        "best is not kept: {part:?}"
+    );
     match part.verdict {
         Verdict::Ok => assert!(places_all_before(history, part, PENDING), "a full order: {part:?}"),
         Verdict::Illegal => {
@@ -75,7 +90,12 @@ fn places_all_before<I, O>(history: &[Operation<I, O>], part: &PartReport, until
     part.operations.iter().all(|&index| history[index].ret >= until || part.best.contains(&index))
 }
 
-fn assert_order_is_legal<M: Model>(model: &M, history: &History<M>, part: &[usize], order: &[usize]) {
+fn assert_order_is_legal<M: Model>(
+    model: &M,
+    history: &History<M>,
+    part: &[usize],
+    order: &[usize],
+) {
     let mut state = model.init();
     let mut placed = vec![false; history.len()];
     // Operations of other parts do not constrain this order.
@@ -86,8 +106,9 @@ fn assert_order_is_legal<M: Model>(model: &M, history: &History<M>, part: &[usiz
             "{index} comes too early in {order:?}"
         );
         let Operation { input, output, .. } = &history[index];
-        state =
-            model.step(&state, input, output).unwrap_or_else(|| panic!("{index} is illegal in {order:?}"));
+        state = model
+            .step(&state, input, output)
+            .unwrap_or_else(|| panic!("{index} is illegal in {order:?}"));
         placed[index] = true;
     }
 }

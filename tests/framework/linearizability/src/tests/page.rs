@@ -4,7 +4,11 @@ use crate::generate::{Shape, illegal};
 use crate::kv::KvModel;
 use crate::{Annotation, AnnotationKind, Budget, Caption, Operation, check, write_html};
 
-fn page(history: &[super::Kv], annotations: &[Annotation], title: &str) -> (String, serde_json::Value) {
+fn page(
+    history: &[super::Kv],
+    annotations: &[Annotation],
+    title: &str,
+) -> (String, serde_json::Value) {
     captioned(history, annotations, &Caption::titled(title))
 }
 
@@ -49,21 +53,46 @@ fn the_page_is_self_contained() {
 /// the answer could have seen.
 #[test]
 fn times_marks_and_reasons() {
-    let pending =
-        Operation::pending(4, put("other", "x", 0, 0).input, String::new(), 5_000_000_000_000_000_003);
-    let history = [put("k", "old", 10, 20), put("k", "new", 30, 40), get("k", "old", 50, 60), pending];
-    let crash = Annotation { at: 20, until: Some(30), text: "crash".into(), kind: AnnotationKind::Crash };
-    let moment = Annotation { at: 30, until: None, text: "leads".into(), kind: AnnotationKind::Leader };
+    let pending = Operation::pending(
+        4,
+        put("other", "x", 0, 0).input,
+        String::new(),
+        5_000_000_000_000_000_003,
+    );
+    let history =
+        [put("k", "old", 10, 20), put("k", "new", 30, 40), get("k", "old", 50, 60), pending];
+    let crash =
+        Annotation { at: 20, until: Some(30), text: "crash".into(), kind: AnnotationKind::Crash };
+    let moment =
+        Annotation { at: 30, until: None, text: "leads".into(), kind: AnnotationKind::Leader };
     let (_, data) = page(&history, &[crash, moment], "title");
     assert_eq!(data["stamps"].as_array().expect("a list").len(), 7);
     assert_eq!(data["stamps"][6], "5000000000000000003");
-    assert_eq!((&data["operations"][1]["from"], &data["operations"][1]["to"]), (&2.into(), &3.into()));
-    assert_eq!((&data["operations"][3]["from"], &data["operations"][3]["to"]), (&6.into(), &7.into()));
+    assert_eq!(
+        (&data["operations"][1]["from"], &data["operations"][1]["to"]),
+        (&2.into(), &3.into())
+    );
+    assert_eq!(
+        (&data["operations"][3]["from"], &data["operations"][3]["to"]),
+        (&6.into(), &7.into())
+    );
     assert_eq!(data["operations"][3]["pending"], true);
-    assert_eq!((&data["annotations"][0]["from"], &data["annotations"][0]["to"]), (&1.into(), &2.into()));
-    assert_eq!((&data["annotations"][1]["from"], &data["annotations"][1]["to"]), (&2.into(), &().into()));
-    assert_eq!([0_usize, 1, 2, 3].map(|operation| &data["operations"][operation]["part"]), [0, 0, 0, 1]);
-    assert_eq!((&data["parts"][0]["first_bad"], &data["parts"][1]["first_bad"]), (&2.into(), &().into()));
+    assert_eq!(
+        (&data["annotations"][0]["from"], &data["annotations"][0]["to"]),
+        (&1.into(), &2.into())
+    );
+    assert_eq!(
+        (&data["annotations"][1]["from"], &data["annotations"][1]["to"]),
+        (&2.into(), &().into())
+    );
+    assert_eq!(
+        [0_usize, 1, 2, 3].map(|operation| &data["operations"][operation]["part"]),
+        [0, 0, 0, 1]
+    );
+    assert_eq!(
+        (&data["parts"][0]["first_bad"], &data["parts"][1]["first_bad"]),
+        (&2.into(), &().into())
+    );
     assert_eq!((&data["verdict"], &data["first_bad"]), (&"illegal".into(), &2.into()));
     assert_eq!(data["explanation"]["operation"], "get('k') -> 'old'");
     assert_eq!(data["explanation"]["states"], serde_json::json!(["'new'"]));
@@ -82,7 +111,10 @@ fn stamps_have_their_moments() {
     };
     let (_, data) = captioned(&history, &[], &caption(&[10, 20, 20, 40]));
     assert_eq!(data["micros"], serde_json::json!([10, 20, 20, 40]));
-    assert_eq!(["run", "replay", "view"].map(|field| &data[field]), ["the run", "the command", "view.html"]);
+    assert_eq!(
+        ["run", "replay", "view"].map(|field| &data[field]),
+        ["the run", "the command", "view.html"]
+    );
     let (_, data) = captioned(&history, &[], &caption(&[10, 20, 20]));
     assert_eq!(data["micros"], serde_json::json!([]));
 }
@@ -94,7 +126,9 @@ fn long_texts_are_abbreviated() {
     assert!(html.len() < 60_000, "{} bytes", html.len());
     let text = data["operations"][0]["text"].as_str().expect("a text");
     assert!(
-        text.starts_with("put('k', 'long ") && text.ends_with("long ')") && text.contains(" characters …"),
+        text.starts_with("put('k', 'long ")
+            && text.ends_with("long ')")
+            && text.contains(" characters …"),
         "{text}"
     );
 }
@@ -109,7 +143,10 @@ fn long_histories_make_no_enormous_page() {
         assert!(html.len() < 5_000_000, "{} bytes for {keys} keys", html.len());
         let bad = data["first_bad"].as_u64().expect("a wrong answer") as usize;
         let text = data["operations"][bad]["text"].as_str().expect("a text");
-        assert!(text.starts_with("get('") && (text.len() < 160 || text.contains(" characters …")), "{text}");
+        assert!(
+            text.starts_with("get('") && (text.len() < 160 || text.contains(" characters …")),
+            "{text}"
+        );
         assert!(!data["explanation"]["states"].as_array().expect("a list").is_empty());
     }
 }
@@ -132,10 +169,14 @@ fn annotations_have_colours() {
 /// far are offered. Method: use a read during ten puts, and the published history with two orders.
 #[test]
 fn the_latest_states_and_all_orders_are_shown() {
-    let puts = (0..10).map(|number| put("k", &number.to_string(), 10 * number + 2, 10 * number + 3));
+    let puts =
+        (0..10).map(|number| put("k", &number.to_string(), 10 * number + 2, 10 * number + 3));
     let history: Vec<_> = puts.chain([get("k", "x", 1, 200)]).collect();
     let (_, data) = page(&history, &[], "title");
-    assert_eq!(data["explanation"]["states"], serde_json::json!(["'4'", "'5'", "'6'", "'7'", "'8'", "'9'"]));
+    assert_eq!(
+        data["explanation"]["states"],
+        serde_json::json!(["'4'", "'5'", "'6'", "'7'", "'8'", "'9'"])
+    );
     let (_, data) = page(&super::partial::history()[..7], &[], "title");
     let orders = data["parts"][0]["orders"].as_array().expect("a list");
     let lengths = orders.iter().map(|order| order["operations"].as_array().map_or(0, Vec::len));

@@ -51,7 +51,10 @@ fn a_legal_part_is_explained_in_full() {
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(5)));
     let legal = check(&KvModel, &history()[7..], &Budget::default());
     assert_eq!((legal.verdict, legal.first_bad()), (Verdict::Ok, None));
-    assert_eq!((&legal.parts[0].best, &legal.parts[0].linearizations), (&vec![1, 0], &vec![vec![1, 0]]));
+    assert_eq!(
+        (&legal.parts[0].best, &legal.parts[0].linearizations),
+        (&vec![1, 0], &vec![vec![1, 0]])
+    );
 }
 
 /// Goal: the first order shown explains everything seen before the wrong answer, even if a longer
@@ -72,8 +75,9 @@ fn the_best_order_explains_all_that_was_seen_before() {
 #[test]
 fn another_order_is_found_at_the_end_of_a_long_history() {
     let before: String = (0..220).map(|number| format!("{number},")).collect();
-    let mut history: Vec<_> =
-        (0..220).map(|number| append("x", &format!("{number},"), 10 * number, 10 * number + 1)).collect();
+    let mut history: Vec<_> = (0..220)
+        .map(|number| append("x", &format!("{number},"), 10 * number, 10 * number + 1))
+        .collect();
     history.extend([append("x", "a", 3000, 3010), append("x", "b", 3000, 3010)]);
     let reads = [("ab", 3050), ("ba", 3060)];
     history.extend(reads.map(|(end, ret)| get("x", &(before.clone() + end), 3020, ret)));

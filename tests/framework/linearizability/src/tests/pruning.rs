@@ -17,8 +17,15 @@ fn verdicts<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> 
 #[test]
 fn equal_changes_need_alike() {
     let transfer = BankInput::Transfer { from: 0, to: 1, amount: 1 };
-    let mut history: Vec<_> = (0..30).map(|call| Operation::pending(0, transfer, None, call)).collect();
-    history.push(Operation { client: 1, input: BankInput::Read, output: Some(vec![9]), call: 50, ret: 51 });
+    let mut history: Vec<_> =
+        (0..30).map(|call| Operation::pending(0, transfer, None, call)).collect();
+    history.push(Operation {
+        client: 1,
+        input: BankInput::Read,
+        output: Some(vec![9]),
+        call: 50,
+        ret: 51,
+    });
     let bank = BankModel { opening: Some(vec![10]), ..BankModel::default() };
     assert_eq!(verdicts(&bank, &history), [Verdict::Illegal, Verdict::Unknown]);
 }
@@ -27,7 +34,8 @@ fn equal_changes_need_alike() {
 /// without an answer, and a read of another value.
 #[test]
 fn pending_writes_need_forgets() {
-    let write = |value| Operation::pending(0, RegisterInput::Write(value), RegisterOutput::Unknown, 1);
+    let write =
+        |value| Operation::pending(0, RegisterInput::Write(value), RegisterOutput::Unknown, 1);
     let output = RegisterOutput::Value(Some(-1));
     let read = Operation { client: 1, input: RegisterInput::Read, output, call: 2, ret: 3 };
     let history: Vec<_> = (0..30).map(write).chain([read]).collect();
@@ -40,6 +48,7 @@ fn pending_writes_need_forgets() {
 fn concurrent_appends_need_can_become() {
     let values: Vec<String> = (0..20).map(|number| format!("<{}>", number.max(1))).collect();
     let read = get("k", &values.iter().rev().cloned().collect::<String>(), 3, 4);
-    let history: Vec<_> = values.iter().map(|value| append("k", value, 1, 2)).chain([read]).collect();
+    let history: Vec<_> =
+        values.iter().map(|value| append("k", value, 1, 2)).chain([read]).collect();
     assert_eq!(verdicts(&KvModel, &history), [Verdict::Ok, Verdict::Unknown]);
 }

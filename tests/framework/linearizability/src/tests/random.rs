@@ -66,7 +66,12 @@ fn history<I, O>(
 }
 
 /// Checks one history both ways; true if it is linearizable.
-fn agrees<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], ties: bool, seed: u64) -> bool {
+fn agrees<M: Model>(
+    model: &M,
+    history: &[Operation<M::Input, M::Output>],
+    ties: bool,
+    seed: u64,
+) -> bool {
     let expected = oracle::is_linearizable(model, history);
     let report = check(model, history, &Budget::default());
     assert_eq!(report.verdict, verdict(expected), "seed {seed}: {history:#?}");
@@ -77,9 +82,15 @@ fn agrees<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], ties:
         let alone: Vec<_> = part.operations.iter().map(|&index| history[index].clone()).collect();
         let bad = history[part.first_bad.expect("named")].ret;
         let before = oracle::seen_before(&alone, bad);
-        assert!(oracle::is_linearizable(model, &before), "seed {seed}: no order before {bad}: {history:#?}");
+        assert!(
+            oracle::is_linearizable(model, &before),
+            "seed {seed}: no order before {bad}: {history:#?}"
+        );
         let after = oracle::seen_before(&alone, bad + 1);
-        assert!(!oracle::is_linearizable(model, &after), "seed {seed}: {bad} is not to blame: {history:#?}");
+        assert!(
+            !oracle::is_linearizable(model, &after),
+            "seed {seed}: {bad} is not to blame: {history:#?}"
+        );
     }
     expected
 }
@@ -89,9 +100,13 @@ fn agrees<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>], ties:
 fn for_many_seeds(one: impl Fn(&mut SmallRng, bool, u64) -> bool) {
     let histories = histories(4_000);
     for ties in [false, true] {
-        let ok =
-            (0..histories).filter(|&seed| one(&mut SmallRng::seed_from_u64(seed), ties, seed)).count() as u64;
-        assert!((histories / 10..histories * 9 / 10).contains(&ok), "{ok} of {histories} are linearizable");
+        let ok = (0..histories)
+            .filter(|&seed| one(&mut SmallRng::seed_from_u64(seed), ties, seed))
+            .count() as u64;
+        assert!(
+            (histories / 10..histories * 9 / 10).contains(&ok),
+            "{ok} of {histories} are linearizable"
+        );
     }
 }
 
@@ -135,7 +150,10 @@ fn kv_histories_agree_with_brute_force() {
         let expected = agrees(&WholeKv, &history, ties, seed);
         let report = check(&KvModel, &history, &Budget::default());
         assert_eq!(report.verdict, verdict(expected), "seed {seed}: {history:#?}");
-        report.parts.iter().for_each(|part| oracle::assert_part_is_honest(&KvModel, &history, part));
+        report
+            .parts
+            .iter()
+            .for_each(|part| oracle::assert_part_is_honest(&KvModel, &history, part));
         expected
     });
 }
@@ -168,7 +186,11 @@ fn the_order_of_recording_does_not_matter() {
         assert_eq!(report.verdict, turned.verdict, "seed {seed}: {history:#?}");
         if !ties {
             let last = history.len() - 1;
-            assert_eq!(report.first_bad(), turned.first_bad().map(|index| last - index), "seed {seed}");
+            assert_eq!(
+                report.first_bad(),
+                turned.first_bad().map(|index| last - index),
+                "seed {seed}"
+            );
         }
         report.verdict == verdict(true)
     });

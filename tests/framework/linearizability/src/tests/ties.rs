@@ -9,7 +9,11 @@ use crate::{Budget, Stamps, check};
 fn operations_that_touch_are_concurrent() {
     for (call, legal) in [(9, true), (10, true), (11, false)] {
         let history = [put("k", "new", 0, 10), get("k", "", call, 20)];
-        assert_eq!(check(&KvModel, &history, &Budget::default()).verdict, verdict(legal), "called at {call}");
+        assert_eq!(
+            check(&KvModel, &history, &Budget::default()).verdict,
+            verdict(legal),
+            "called at {call}"
+        );
     }
 }
 

@@ -7,7 +7,13 @@ use crate::{Budget, Model, Operation, Verdict, check};
 type Register = Operation<RegisterInput, RegisterOutput>;
 
 fn write(value: i64, call: u64, ret: u64) -> Register {
-    Operation { client: 0, input: RegisterInput::Write(value), output: RegisterOutput::Done(true), call, ret }
+    Operation {
+        client: 0,
+        input: RegisterInput::Write(value),
+        output: RegisterOutput::Done(true),
+        call,
+        ret,
+    }
 }
 
 fn read(value: i64, call: u64, ret: u64) -> Register {
@@ -17,12 +23,8 @@ fn read(value: i64, call: u64, ret: u64) -> Register {
 }
 
 fn set(inputs: &[(SetInput, Option<Vec<i64>>)]) -> Vec<Operation<SetInput, Option<Vec<i64>>>> {
-    let concurrent = |(client, (input, output)): (usize, &(SetInput, Option<Vec<i64>>))| Operation {
-        client,
-        input: *input,
-        output: output.clone(),
-        call: 0,
-        ret: 100,
+    let concurrent = |(client, (input, output)): (usize, &(SetInput, Option<Vec<i64>>))| {
+        Operation { client, input: *input, output: output.clone(), call: 0, ret: 100 }
     };
     inputs.iter().enumerate().map(concurrent).collect()
 }
@@ -36,7 +38,11 @@ fn assert_verdict<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>
 #[test]
 fn reads_during_a_write() {
     assert_verdict(&RegisterModel, &[write(100, 0, 100), read(100, 25, 75), read(0, 30, 60)], true);
-    assert_verdict(&RegisterModel, &[write(200, 0, 100), read(200, 10, 30), read(0, 40, 90)], false);
+    assert_verdict(
+        &RegisterModel,
+        &[write(200, 0, 100), read(200, 10, 30), read(0, 40, 90)],
+        false,
+    );
 }
 
 /// Goal: operations that begin and end at the same time. Vectors 3 and 4.
@@ -59,7 +65,11 @@ fn the_empty_history_is_linearizable() {
 #[test]
 fn sets() {
     use SetInput::{Add, Read};
-    assert_verdict(&SetModel, &set(&[(Add(100), None), (Add(0), None), (Read, Some(vec![100]))]), true);
+    assert_verdict(
+        &SetModel,
+        &set(&[(Add(100), None), (Add(0), None), (Read, Some(vec![100]))]),
+        true,
+    );
     let both = |read| set(&[(Add(100), None), (Add(110), None), (Read, read)]);
     assert_verdict(&SetModel, &both(Some(vec![100, 110])), true);
     assert_verdict(&SetModel, &both(None), true);
@@ -94,8 +104,9 @@ fn a_model_with_choices() {
 /// Goal: an unknown outcome may have happened after all else, or never, but not before its call.
 #[test]
 fn a_pending_write() {
-    let unknown =
-        |value, call| Operation::pending(2, RegisterInput::Write(value), RegisterOutput::Unknown, call);
+    let unknown = |value, call| {
+        Operation::pending(2, RegisterInput::Write(value), RegisterOutput::Unknown, call)
+    };
     assert_verdict(&RegisterModel, &[unknown(5, 0), read(0, 10, 20)], true);
     assert_verdict(&RegisterModel, &[unknown(5, 0), read(0, 10, 20), read(5, 30, 40)], true);
     assert_verdict(&RegisterModel, &[unknown(5, 0), read(5, 10, 20), read(0, 30, 40)], false);
@@ -106,7 +117,12 @@ fn a_pending_write() {
 /// Goal: a reader sees whether a compare-and-set was done.
 #[test]
 fn answers_of_a_register_are_described() {
-    let described = |output| RegisterModel.describe_operation(&RegisterInput::CompareAndSet(1, 2), &output);
-    let outputs = [RegisterOutput::Done(true), RegisterOutput::Done(false), RegisterOutput::Unknown];
-    assert_eq!(outputs.map(described), ["cas(1, 2) -> done", "cas(1, 2) -> failed", "cas(1, 2) -> unknown"]);
+    let described =
+        |output| RegisterModel.describe_operation(&RegisterInput::CompareAndSet(1, 2), &output);
+    let outputs =
+        [RegisterOutput::Done(true), RegisterOutput::Done(false), RegisterOutput::Unknown];
+    assert_eq!(
+        outputs.map(described),
+        ["cas(1, 2) -> done", "cas(1, 2) -> failed", "cas(1, 2) -> unknown"]
+    );
 }

@@ -105,16 +105,20 @@ impl Decision {
         // A client's call may contain a colon.
         if let Some((about, text)) = line.split_once(": calls ") {
             let text = text.trim().to_owned();
-            return Ok(Decision { text, ..Decision::new(about.trim(), Verb::Calls, Duration::ZERO) });
+            return Ok(Decision {
+                text,
+                ..Decision::new(about.trim(), Verb::Calls, Duration::ZERO)
+            });
         }
-        let (about, what) = line.rsplit_once(": ").ok_or("a decision is `what it is about: what happens`")?;
+        let (about, what) =
+            line.rsplit_once(": ").ok_or("a decision is `what it is about: what happens`")?;
         let (about, what) = (about.trim(), what.trim().to_ascii_lowercase());
         if about.is_empty() {
             return Err("it does not say what it is about".to_owned());
         }
-        let known = WORDS
-            .iter()
-            .find(|(verb, words)| if verb.has_time() { what.starts_with(words) } else { what == **words });
+        let known = WORDS.iter().find(|(verb, words)| {
+            if verb.has_time() { what.starts_with(words) } else { what == **words }
+        });
         let Some((verb, words)) = known else {
             let all: Vec<String> = WORDS.iter().map(|(verb, _)| example(*verb)).collect();
             return Err(format!("`{what}` cannot happen; there are: {}", all.join(", ")));
@@ -138,7 +142,8 @@ fn time(text: &str) -> Result<Duration, String> {
     let wrong = || format!("`{text}` is no time: 40 ms is one, or 1.5 s");
     let text = text.trim();
     let milliseconds = text.strip_suffix("ms").map(|number| (number, 1e3));
-    let (number, unit) = milliseconds.or_else(|| Some((text.strip_suffix('s')?, 1e6))).ok_or_else(wrong)?;
+    let (number, unit) =
+        milliseconds.or_else(|| Some((text.strip_suffix('s')?, 1e6))).ok_or_else(wrong)?;
     let micros = number.trim().parse::<f64>().map_err(|_| wrong())? * unit;
     // No run lasts as long as an hour.
     if (0.0..=3.6e9).contains(&micros) {
@@ -167,8 +172,10 @@ mod tests {
         for (verb, _) in WORDS {
             let time = if verb.has_time() { Duration::from_micros(40_003) } else { Duration::ZERO };
             let text = if verb == Verb::Calls { "put x a: b" } else { "" }.to_owned();
-            let decision =
-                Decision { text, ..Decision::new("reply to append_entries 14 from 0 to 2", verb, time) };
+            let decision = Decision {
+                text,
+                ..Decision::new("reply to append_entries 14 from 0 to 2", verb, time)
+            };
             assert_eq!(Decision::read(&decision.to_string()), Ok(decision));
         }
         let by_hand = Decision::read(" 1 after save 3 :  crash for 1.5 s ");
@@ -180,9 +187,14 @@ mod tests {
     #[test]
     fn some_name_a_moment_of_the_clock() {
         let moment = |about: &str| {
-            Decision::new(about, Verb::Down, Duration::ZERO).moment().map(|(whom, at)| (whom.to_owned(), at))
+            Decision::new(about, Verb::Down, Duration::ZERO)
+                .moment()
+                .map(|(whom, at)| (whom.to_owned(), at))
         };
-        assert_eq!(moment("0 to 2 at 1.5 s"), Some(("0 to 2".to_owned(), Duration::from_millis(1500))));
+        assert_eq!(
+            moment("0 to 2 at 1.5 s"),
+            Some(("0 to 2".to_owned(), Duration::from_millis(1500)))
+        );
         assert_eq!(moment("2 at step 3"), None);
         assert_eq!(moment("append_entries 14 from 0 to 2"), None);
     }
@@ -191,7 +203,10 @@ mod tests {
     fn errors_are_explained() {
         let why = |line: &str| Decision::read(line).expect_err("it is wrong");
         assert!(why("nonsense").contains("what it is about: what happens"));
-        assert!(why("x: explodes").contains("`explodes` cannot happen; there are: `lost`, `takes 40 ms`"));
+        assert!(
+            why("x: explodes")
+                .contains("`explodes` cannot happen; there are: `lost`, `takes 40 ms`")
+        );
         for time in ["soon", "5", "5 weeks", "-1 ms", "nan s", "1e9 s"] {
             assert!(why(&format!("x: waits {time}")).contains("is no time"), "{time}");
         }

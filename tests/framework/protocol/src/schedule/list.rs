@@ -86,7 +86,9 @@ impl Schedule {
             match line.trim() {
                 "" => {}
                 comment if comment.starts_with('#') => {}
-                line if line.eq_ignore_ascii_case(ONLY_LISTED) => schedule.only_listed_faults = true,
+                line if line.eq_ignore_ascii_case(ONLY_LISTED) => {
+                    schedule.only_listed_faults = true
+                }
                 line if line.to_ascii_lowercase().starts_with(SERVERS) => {
                     let servers = line[SERVERS.len()..].trim().parse().ok();
                     let servers = servers.filter(|servers| (1..=SERVERS_MAX).contains(servers));
@@ -95,7 +97,9 @@ impl Schedule {
                         Some(servers.ok_or_else(|| ParseError { line: index + 1, why: why() })?);
                 }
                 line => {
-                    schedule.add(Decision::read(line).map_err(|why| ParseError { line: index + 1, why })?);
+                    schedule.add(
+                        Decision::read(line).map_err(|why| ParseError { line: index + 1, why })?,
+                    );
                 }
             }
         }
@@ -159,10 +163,12 @@ mod tests {
 
     #[test]
     fn a_file_is_read_and_written() {
-        let text =
-            "# by hand\n\naccidents: as listed\nx 1 from 0 to 1: lost\nx 1 from 0 to 1: again after 400 ms\n";
+        let text = "# by hand\n\naccidents: as listed\nx 1 from 0 to 1: lost\nx 1 from 0 to 1: again after 400 ms\n";
         let schedule = Schedule::read(text).expect("it is right");
-        assert_eq!(schedule.find("x 1 from 0 to 1", Verb::Again), Some((1, Duration::from_millis(400))));
+        assert_eq!(
+            schedule.find("x 1 from 0 to 1", Verb::Again),
+            Some((1, Duration::from_millis(400)))
+        );
         assert_eq!(schedule.find("x 1 from 0 to 1", Verb::Waits), None);
         assert_eq!(schedule.find("x 2 from 0 to 1", Verb::Lost), None);
         assert_eq!(schedule.to_string(), text.replace("# by hand\n\n", ""));

@@ -82,7 +82,10 @@ mod tests {
                 return (shrinking.kept().to_vec(), tries);
             }
             tries += candidates.len();
-            shrinking.learn(candidates.len(), candidates.iter().position(|candidate| will_do(candidate)));
+            shrinking.learn(
+                candidates.len(),
+                candidates.iter().position(|candidate| will_do(candidate)),
+            );
         }
     }
 
@@ -90,7 +93,8 @@ mod tests {
     fn what_matters_stays_and_nothing_else() {
         for at_once in [1, 2, 7] {
             for wanted in [&[][..], &[0], &[99], &[17, 18], &[3, 50, 97]] {
-                let (left, tries) = shrink(at_once, |list| wanted.iter().all(|one| list.contains(one)));
+                let (left, tries) =
+                    shrink(at_once, |list| wanted.iter().all(|one| list.contains(one)));
                 assert_eq!(left, wanted);
                 assert!(tries < 200, "{tries} tries for {wanted:?}");
             }

@@ -8,18 +8,29 @@ fn said<'a>(method: &'a str, text: &'a str) -> Said<'a> {
 
 #[test]
 fn a_vote_may_travel_as_a_request_of_its_own() {
-    for (method, text) in
-        [("request_vote_reply", "term=1"), ("step", "term=1 granted=true"), ("voted", "term=1 yes=1")]
-    {
+    for (method, text) in [
+        ("request_vote_reply", "term=1"),
+        ("step", "term=1 granted=true"),
+        ("voted", "term=1 yes=1"),
+    ] {
         let mut run = Watched::new();
         run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
         // The handler of the first request is still waiting for this call.
-        run.see(Seen::Asks { call: 99, from: 1, to: 0, incarnation: 0, request: &said(method, text) });
+        run.see(Seen::Asks {
+            call: 99,
+            from: 1,
+            to: 0,
+            incarnation: 0,
+            request: &said(method, text),
+        });
         run.ask(0, 1, &append(1, (0, 0), &[], 0));
         run.see(Seen::Answers { call: 1, reply: &&() });
         assert_eq!(run.found, [], "{method}");
         let note = run.referee.not_understood().expect("the skipped checks are reported");
-        assert!(note.contains("the reply to RequestVote") && note.contains("return value"), "{note}");
+        assert!(
+            note.contains("the reply to RequestVote") && note.contains("return value"),
+            "{note}"
+        );
     }
 }
 
@@ -110,7 +121,11 @@ fn an_entry_without_a_command_makes_the_applied_index_unknown() {
     run.send(0, 2, &append(1, (2, 1), &[], 2), true);
     run.apply(2, 1, 7);
     assert_eq!((run.referee.explain(Duration::from_millis(1200)), &run.found), (None, &vec![]));
-    assert!(run.referee.not_understood().is_some_and(|note| note.contains("an entry without a command")));
+    assert!(
+        run.referee
+            .not_understood()
+            .is_some_and(|note| note.contains("an entry without a command"))
+    );
 }
 
 /// Some designs accept every heartbeat of the current leader without looking at the log.
@@ -132,7 +147,10 @@ fn one_reply_with_the_previous_term_is_no_suspect() {
         for _ in 0..replies {
             run.exchange(0, 1, &append(2, (0, 0), &[], 0), &Appended { term: 1, success: true });
         }
-        assert_eq!(run.referee.explain(Duration::from_millis(100)).map(|finding| finding.rule), suspect);
+        assert_eq!(
+            run.referee.explain(Duration::from_millis(100)).map(|finding| finding.rule),
+            suspect
+        );
     }
 }
 
@@ -154,7 +172,11 @@ fn a_wrong_previous_term_is_reported_as_what_was_sent() {
     run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
     run.elect(0, 2, (1, 1));
     run.ask(0, 1, &append(2, (1, 2), &[], 0));
-    assert!(run.found[0].why.ends_with("prev_log_index 1 with prev_log_term 2"), "{}", run.found[0]);
+    assert!(
+        run.found[0].why.ends_with("prev_log_index 1 with prev_log_term 2"),
+        "{}",
+        run.found[0]
+    );
 }
 
 #[test]

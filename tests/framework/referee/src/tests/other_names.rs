@@ -19,7 +19,11 @@ impl<T: Serialize> Contents for Hidden<'_, T> {
     fn read(&self, reader: &mut dyn Reader) {
         match self.1 {
             Some(seed) => {
-                self.0.read(&mut Hiding { reader, choice: (seed, std::any::type_name::<T>()), depth: 0 });
+                self.0.read(&mut Hiding {
+                    reader,
+                    choice: (seed, std::any::type_name::<T>()),
+                    depth: 0,
+                });
             }
             None => self.0.read(reader),
         }
@@ -107,7 +111,9 @@ fn a_solution_that_is_not_understood_is_not_accused() {
 /// correct run with 2,000 choices of renamed fields.
 #[test]
 fn no_choice_of_names_makes_a_correct_run_wrong() {
-    for (number, (_, run)) in runs::all().into_iter().enumerate().filter(|(_, (rule, _))| rule.is_none()) {
+    for (number, (_, run)) in
+        runs::all().into_iter().enumerate().filter(|(_, (rule, _))| rule.is_none())
+    {
         for seed in 0..2000 {
             let mut watched = Watched { hidden: Some(seed), ..Watched::new() };
             run(&mut watched);
@@ -151,14 +157,24 @@ fn a_field_under_another_name_is_reported() {
             yes,
             Some("prev_log_index, prev_log_term in append"),
         ),
-        ("append", "term=1 prev_index=0 prev_term=0 items[] leader_commit=0", yes, Some("entries in append")),
+        (
+            "append",
+            "term=1 prev_index=0 prev_term=0 items[] leader_commit=0",
+            yes,
+            Some("entries in append"),
+        ),
         (
             "append",
             "term=1 prev_index=0 prev_term=0 entries[(term=1)] safe=0",
             yes,
             Some("leader_commit in append"),
         ),
-        ("vote", "term=1 who=0", "term=1 yes=true", Some("vote_granted in the reply to RequestVote")),
+        (
+            "vote",
+            "term=1 who=0",
+            "term=1 yes=true",
+            Some("vote_granted in the reply to RequestVote"),
+        ),
         (
             "vote",
             "term=1 who=0 tip=0 era=0",
@@ -173,8 +189,9 @@ fn a_field_under_another_name_is_reported() {
         watched.see(Seen::Arrives { call, to: 1 });
         watched.see(Seen::Answers { call, reply: &Said { method: "", text: reply } });
         let advice = watched.referee.not_understood();
-        let named =
-            advice.as_deref().and_then(|advice| advice.split_once("Not recognised: ")?.1.split('.').next());
+        let named = advice
+            .as_deref()
+            .and_then(|advice| advice.split_once("Not recognised: ")?.1.split('.').next());
         assert_eq!(named, unread, "{request:?}");
         assert_eq!(watched.referee.explain(LATER).is_none(), unread.is_some(), "{request:?}");
     }
@@ -201,7 +218,10 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
         for (from, to) in [(0, 1), (1, 2), (2, 0)] {
             watched.exchange(from, to, &request, &Installed { term: 1 });
         }
-        assert_eq!((watched.referee.explain(LATER), watched.referee.reads_figure_2()), (None, true));
+        assert_eq!(
+            (watched.referee.explain(LATER), watched.referee.reads_figure_2()),
+            (None, true)
+        );
         assert_eq!(watched.referee.explain(2 * LATER).map(|found| found.rule), Some(Rule::Timeout));
     }
 }

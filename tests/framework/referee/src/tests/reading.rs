@@ -48,22 +48,32 @@ fn requests_are_known_by_their_fields() {
     let entries = vec![Item { term: 2, command: vec![1] }, Item { term: 3, command: vec![1] }];
     let args = Args { term: 3, prev_log_index: -1, prev_log_term: 0, entries, leader_commit: -1 };
     let read = request(&Call::AppendEntries { args }, &mut Names::default());
-    let Some(Request::Append { term: 3, prev, entries: Some(entries), count: Some(2), commit: Some(-1) }) =
-        read
+    let Some(Request::Append {
+        term: 3,
+        prev,
+        entries: Some(entries),
+        count: Some(2),
+        commit: Some(-1),
+    }) = read
     else {
         panic!("{read:?}")
     };
     assert_eq!(prev, Some(Place { term: 0, index: -1 }));
     assert_eq!(entries.iter().map(|entry| entry.term).collect::<Vec<_>>(), [2, 3]);
-    assert!(entries[0].command.is_some() && entries[0].command == entries[1].command, "{entries:?}");
-    let heartbeat = Request::Append { term: 4, prev: None, entries: None, count: None, commit: None };
+    assert!(
+        entries[0].command.is_some() && entries[0].command == entries[1].command,
+        "{entries:?}"
+    );
+    let heartbeat =
+        Request::Append { term: 4, prev: None, entries: None, count: None, commit: None };
     assert_eq!(request(&Call::Heartbeat { term: 4 }, &mut Names::default()), Some(heartbeat));
     assert_eq!(request(&Call::Hello { to: 1 }, &mut Names::default()), None);
 }
 
 #[test]
 fn a_question_is_no_vote() {
-    let vote = |trial| request(&Call::RequestVote { term: 4, candidate: 1, trial }, &mut Names::default());
+    let vote =
+        |trial| request(&Call::RequestVote { term: 4, candidate: 1, trial }, &mut Names::default());
     assert_eq!(vote(false), Some(Request::Vote { term: 4, last: None }));
     assert_eq!(vote(true), Some(Request::Question), "a mark that nobody knows");
 }

@@ -53,7 +53,8 @@ async fn a_failure_names_the_steps_that_are_under_way() {
     let _wait = sim.step("wait");
     sim.note_failure(FailureKind::Check, "a value is missing".into(), "", 0);
     let steps = sim.failure().expect("it has failed").step;
-    let steps: Vec<&str> = steps.split("; ").filter_map(|step| Some(step.split_once(" at ")?.0)).collect();
+    let steps: Vec<&str> =
+        steps.split("; ").filter_map(|step| Some(step.split_once(" at ")?.0)).collect();
     assert_eq!(steps, ["round 1", "wait"]);
 }
 

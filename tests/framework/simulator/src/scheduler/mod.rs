@@ -71,7 +71,8 @@ enum Way {
 
 /// Returns the longest message delay among these decisions.
 fn latest(decisions: &[Decision]) -> Duration {
-    let late = decisions.iter().filter(|decision| matches!(decision.verb, Verb::Waits | Verb::Again));
+    let late =
+        decisions.iter().filter(|decision| matches!(decision.verb, Verb::Waits | Verb::Again));
     late.map(|decision| decision.time).max().unwrap_or_default()
 }
 
@@ -266,7 +267,13 @@ impl labrpc::Chooser for Scheduler {
         name
     }
 
-    fn decide(&self, request: &Arc<str>, is_reply: bool, chance: Chance, draw: Draw) -> Option<Duration> {
+    fn decide(
+        &self,
+        request: &Arc<str>,
+        is_reply: bool,
+        chance: Chance,
+        draw: Draw,
+    ) -> Option<Duration> {
         if request.is_empty() {
             return draw.calm;
         }

@@ -25,14 +25,15 @@ impl Played {
     pub(super) fn new(schedule: Schedule) -> Self {
         let met = Lock::new(vec![false; schedule.decisions().len()]);
         let decisions = schedule.decisions().iter().enumerate();
-        let slow =
-            decisions.filter(|(_, decision)| decision.verb == Verb::Slow).filter_map(|(place, decision)| {
+        let slow = decisions.filter(|(_, decision)| decision.verb == Verb::Slow).filter_map(
+            |(place, decision)| {
                 let (server, from) = decision.moment()?;
                 Some((place, server.to_owned(), from..from + decision.time))
-            });
+            },
+        );
         let slow: Vec<_> = slow.collect();
-        let needs_names =
-            !slow.is_empty() || schedule.decisions().iter().any(|decision| decision.moment().is_none());
+        let needs_names = !slow.is_empty()
+            || schedule.decisions().iter().any(|decision| decision.moment().is_none());
         Played { schedule, met, slow, needs_names, start: Instant::now() }
     }
 
@@ -90,8 +91,8 @@ impl Played {
     }
 
     pub(super) fn ended(&self) {
-        self.unmet()
-            .iter()
-            .for_each(|decision| println!("note: of the schedule, this never came about: {decision}"));
+        self.unmet().iter().for_each(|decision| {
+            println!("note: of the schedule, this never came about: {decision}")
+        });
     }
 }

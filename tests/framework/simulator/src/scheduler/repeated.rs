@@ -71,7 +71,11 @@ mod tests {
         for (place, message) in messages.iter().enumerate() {
             match message.split_once(' ') {
                 Some((to, said)) => {
-                    repeated.sent(&place.to_string().into(), ("0", to, "append_entries"), said.as_bytes());
+                    repeated.sent(
+                        &place.to_string().into(),
+                        ("0", to, "append_entries"),
+                        said.as_bytes(),
+                    );
                 }
                 None => repeated.change(),
             }

@@ -72,8 +72,13 @@ pub(super) const CLIENTS: Faults =
 pub(super) const REPLY: Faults = &[(Verb::Lost, 0), (Verb::Waits, LATE)];
 /// The faults of a server. After the short crash, it still receives the others' messages from the
 /// same term. During the long crash, they move on without it.
-pub(super) const SERVER: Faults =
-    &[(Verb::Crash, 20), (Verb::Crash, LONG), (Verb::NewDisk, 20), (Verb::NewDisk, LONG), (Verb::Cut, LONG)];
+pub(super) const SERVER: Faults = &[
+    (Verb::Crash, 20),
+    (Verb::Crash, LONG),
+    (Verb::NewDisk, 20),
+    (Verb::NewDisk, LONG),
+    (Verb::Cut, LONG),
+];
 
 #[derive(Debug)]
 pub(super) struct Search {
@@ -199,8 +204,9 @@ impl Search {
             return;
         }
         let may_crash = here.allowed == AllowedFaults::All;
-        let has_spare =
-            may_crash && here.have_disks && here.faults.iter().all(|fault| fault.verb != Verb::NewDisk);
+        let has_spare = may_crash
+            && here.have_disks
+            && here.faults.iter().all(|fault| fault.verb != Verb::NewDisk);
         let is_possible = |verb| match verb {
             Verb::Crash => may_crash,
             Verb::NewDisk => has_spare,
@@ -280,7 +286,10 @@ impl Search {
     fn found(&self, faults: Vec<Decision>, failure: Failure) {
         self.board.fail();
         if self.board.end() {
-            self.write_report(&Searched::Found { schedule: Schedule::new(faults).to_string(), failure });
+            self.write_report(&Searched::Found {
+                schedule: Schedule::new(faults).to_string(),
+                failure,
+            });
         }
     }
 
@@ -328,7 +337,8 @@ impl Search {
         });
         match found {
             Some((schedule, failure)) => {
-                let message = format!("{}\nthese faults, and no others:\n{schedule}", failure.message);
+                let message =
+                    format!("{}\nthese faults, and no others:\n{schedule}", failure.message);
                 Failure { message: message.trim_end().to_owned(), ..failure }
             }
             // The code under test may have removed the file.
@@ -343,7 +353,9 @@ impl Search {
 /// Returns the failure of a run that was killed by a signal.
 fn died(signal: i32) -> Failure {
     let (kind, message) = match signal {
-        libc::SIGVTALRM => (FailureKind::Hang, "time stands still: a loop that never waits".to_owned()),
+        libc::SIGVTALRM => {
+            (FailureKind::Hang, "time stands still: a loop that never waits".to_owned())
+        }
         libc::SIGALRM => {
             (FailureKind::Hang, "time stands still: a blocking call that never returns".to_owned())
         }

@@ -21,10 +21,18 @@ async fn a_schedule_hits_servers_after_saves() {
 
 #[tokio::test(start_paused = true)]
 async fn a_schedule_hits_servers_at_moments() {
-    let lines =
-        ["crash for 5 ms", "new disk after 5 ms", "cut for 5 ms", "crash", "cut", "restart", "reconnect"];
+    let lines = [
+        "crash for 5 ms",
+        "new disk after 5 ms",
+        "cut for 5 ms",
+        "crash",
+        "cut",
+        "restart",
+        "reconnect",
+    ];
     let schedule: String = lines.iter().map(|act| format!("0 at 7 ms: {act}\n")).collect();
-    let acts: Vec<Act> = Sim::playing(&schedule).timetable().into_iter().map(|due| due.act).collect();
+    let acts: Vec<Act> =
+        Sim::playing(&schedule).timetable().into_iter().map(|due| due.act).collect();
     let expected = [
         Fault::Crash(Some(5 * MS)),
         Fault::NewDisk(5 * MS),
@@ -75,7 +83,9 @@ async fn faults_of_the_test_happen_as_listed() {
 #[test]
 fn on_the_real_clock_chance_decides() {
     let spec = RunSpec { clock: Clock::Real, ..Sim::unwatched(1).shared.spec.clone() };
-    assert!(Scheduler::for_run(&spec, Some("x 1 from 0 to 1: lost")).expect("a schedule").is_none());
+    assert!(
+        Scheduler::for_run(&spec, Some("x 1 from 0 to 1: lost")).expect("a schedule").is_none()
+    );
 }
 
 /// A random run can be replayed, because both the message faults and the test's server faults are
@@ -98,7 +108,10 @@ fn every_fault_is_written_down() {
         (Chance::Again, Some(MS), None),
     ];
     for (chance, drawn, calm) in draws {
-        assert_eq!(scheduler.decide(&"x 1 from 0 to 1".into(), true, chance, Draw { drawn, calm }), drawn);
+        assert_eq!(
+            scheduler.decide(&"x 1 from 0 to 1".into(), true, chance, Draw { drawn, calm }),
+            drawn
+        );
     }
     scheduler.ended(None);
     assert_eq!(
@@ -170,16 +183,25 @@ async fn a_search_keeps_to_the_schedule_of_its_run() {
     let waits = searching(search(0), "x 1 from 0 to 1: waits 7 ms");
     assert_eq!(next(&waits, Chance::Waits).1, Some(7 * MS));
     assert_eq!(waits.open(AllowedFaults::None), 7 * MS, "a test waits for it");
-    assert_eq!(next(&searching(search(0), "0 at 0 ms: slow for 1 s"), Chance::Takes).1, Some(20 * MS));
+    assert_eq!(
+        next(&searching(search(0), "0 at 0 ms: slow for 1 s"), Chance::Takes).1,
+        Some(20 * MS)
+    );
 }
 
 /// A test does not require progress until all delayed messages have arrived.
 #[tokio::test(start_paused = true)]
 async fn a_test_waits_for_the_latest_message() {
-    for (schedule, late) in
-        [("", 0), ("a: waits 40 ms\nb: takes 90 ms\n", 40), ("a: again after 800 ms\nb: waits 5 ms\n", 800)]
-    {
-        assert_eq!(Sim::playing(schedule).allow_faults(AllowedFaults::None), late * MS, "{schedule}");
+    for (schedule, late) in [
+        ("", 0),
+        ("a: waits 40 ms\nb: takes 90 ms\n", 40),
+        ("a: again after 800 ms\nb: waits 5 ms\n", 800),
+    ] {
+        assert_eq!(
+            Sim::playing(schedule).allow_faults(AllowedFaults::None),
+            late * MS,
+            "{schedule}"
+        );
     }
     let acts = Sim::playing("0 at 1500 ms: crash\n0 at 3200 ms: restart\n");
     assert_eq!([Sim::playing(""), acts].map(|sim| sim.stage_time().as_millis()), [2500, 5000]);

@@ -63,7 +63,13 @@ fn due(place: usize, decision: &Decision) -> Option<Due> {
         Verb::Restart => Act::Fault(Fault::Restart),
         Verb::Reconnect => Act::Fault(Fault::Reconnect),
         Verb::Calls => Act::Call(decision.text.clone()),
-        Verb::Lost | Verb::Takes | Verb::Waits | Verb::Again | Verb::Fails | Verb::Happens | Verb::Slow => {
+        Verb::Lost
+        | Verb::Takes
+        | Verb::Waits
+        | Verb::Again
+        | Verb::Fails
+        | Verb::Happens
+        | Verb::Slow => {
             return None;
         }
     };

@@ -26,13 +26,16 @@ unsafe impl Sync for Board {}
 
 impl Board {
     pub(crate) fn new() -> io::Result<Board> {
-        let (access, kind) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
+        let (access, kind) =
+            (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
         // SAFETY: this maps new memory at an address that the system chooses.
-        let memory = unsafe { libc::mmap(ptr::null_mut(), size_of::<Shared>(), access, kind, -1, 0) };
+        let memory =
+            unsafe { libc::mmap(ptr::null_mut(), size_of::<Shared>(), access, kind, -1, 0) };
         if memory == libc::MAP_FAILED {
             return Err(io::Error::last_os_error());
         }
-        let place = NonNull::new(memory.cast::<Shared>()).ok_or_else(|| io::Error::other("no memory"))?;
+        let place =
+            NonNull::new(memory.cast::<Shared>()).ok_or_else(|| io::Error::other("no memory"))?;
         // SAFETY: the memory is large enough, page-aligned, and not yet shared.
         unsafe { place.write(Shared::default()) };
         Ok(Board(place))
@@ -79,6 +82,9 @@ mod tests {
     #[test]
     fn a_search_is_ended_once() {
         let board = Board::new().expect("there is memory");
-        assert_eq!([board.is_over(), board.end(), board.end(), board.is_over()], [false, true, false, true]);
+        assert_eq!(
+            [board.is_over(), board.end(), board.end(), board.is_over()],
+            [false, true, false, true]
+        );
     }
 }

@@ -35,7 +35,8 @@ pub(crate) fn of(clock: libc::clockid_t) -> Option<Duration> {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the call writes only to `time`, which is a local variable.
     let answer = unsafe { libc::clock_gettime(clock, &raw mut time) };
-    (answer == 0).then(|| Duration::new(time.tv_sec.cast_unsigned(), time.tv_nsec.try_into().unwrap_or(0)))
+    (answer == 0)
+        .then(|| Duration::new(time.tv_sec.cast_unsigned(), time.tv_nsec.try_into().unwrap_or(0)))
 }
 
 #[cfg(test)]

@@ -7,7 +7,10 @@
 //! getrandom 0.2, which rand 0.8 uses, calls `syscall(2)` instead. `futex.rs` defines that function
 //! and passes such calls on to `fill`.
 
-#![allow(unsafe_code, reason = "a C symbol can only be defined and a system call only be made this way")]
+#![allow(
+    unsafe_code,
+    reason = "a C symbol can only be defined and a system call only be made this way"
+)]
 
 use std::{cell::RefCell, ffi::c_void};
 
@@ -59,7 +62,11 @@ pub(super) fn fill(buffer: *mut c_void, length: usize) -> bool {
 /// `buffer` must be valid for writes of `length` bytes.
 #[cfg(target_os = "linux")]
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn getrandom(buffer: *mut c_void, length: usize, flags: std::ffi::c_uint) -> isize {
+pub unsafe extern "C" fn getrandom(
+    buffer: *mut c_void,
+    length: usize,
+    flags: std::ffi::c_uint,
+) -> isize {
     if length > 0 && fill(buffer, length) {
         return isize::try_from(length).unwrap_or(isize::MAX);
     }
@@ -135,8 +142,9 @@ mod tests {
                 seed_this_thread(seed);
                 let mut bytes = [0_u8; 16];
                 // SAFETY: the buffer has the length that is passed.
-                let filled =
-                    unsafe { libc::syscall(libc::SYS_getrandom, bytes.as_mut_ptr(), bytes.len(), 0) };
+                let filled = unsafe {
+                    libc::syscall(libc::SYS_getrandom, bytes.as_mut_ptr(), bytes.len(), 0)
+                };
                 assert_eq!(filled, 16);
                 bytes
             });

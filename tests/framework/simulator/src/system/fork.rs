@@ -35,8 +35,10 @@ pub(crate) fn fork() -> io::Result<Side> {
 
 fn limit() {
     let never = libc::timeval { tv_sec: 0, tv_usec: 0 };
-    let most =
-        libc::itimerval { it_interval: never, it_value: libc::timeval { tv_sec: COMPUTES_MAX, tv_usec: 0 } };
+    let most = libc::itimerval {
+        it_interval: never,
+        it_value: libc::timeval { tv_sec: COMPUTES_MAX, tv_usec: 0 },
+    };
     // SAFETY: the arguments are integers and a pointer that is valid throughout the call.
     unsafe {
         #[cfg(target_os = "linux")]

@@ -68,7 +68,8 @@ impl ForeignMutex {
 
     /// Tries to lock the mutex in the contended state, like a thread that had to wait for it.
     pub(crate) fn try_lock(self) -> Option<Locked> {
-        let locked = self.word().compare_exchange(UNLOCKED, CONTENDED, Ordering::Acquire, Ordering::Relaxed);
+        let locked =
+            self.word().compare_exchange(UNLOCKED, CONTENDED, Ordering::Acquire, Ordering::Relaxed);
         locked.is_ok().then(|| Locked(self))
     }
 
@@ -88,14 +89,23 @@ impl Drop for Locked {
         // SAFETY: the call reads and writes no memory.
         #[cfg(target_os = "linux")]
         unsafe {
-            libc::syscall(libc::SYS_futex, self.0.0, libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG, 1);
+            libc::syscall(
+                libc::SYS_futex,
+                self.0.0,
+                libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG,
+                1,
+            );
         }
     }
 }
 
 /// Compiled only on platforms that pass integers to a variadic C function as to any other function.
 /// On other platforms, no calls are observed.
-#[cfg(all(target_os = "linux", target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
+#[cfg(all(
+    target_os = "linux",
+    target_env = "gnu",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 mod glibc {
     use std::{
         ffi::{c_long, c_void},

@@ -71,7 +71,8 @@ mod signal {
         let (mut seen, start) = (None, Instant::now());
         for arrived in 0..ATTEMPTS_MAX {
             // Check on every attempt, because on a busy machine the thread may be briefly awake.
-            IS_ASLEEP.store(crate::system::asleep::is(&thread_in_proc) == Some(true), Ordering::Release);
+            IS_ASLEEP
+                .store(crate::system::asleep::is(&thread_in_proc) == Some(true), Ordering::Release);
             // SAFETY: the test's thread does not exit until this thread has ended the process, or
             // until it has reported the run itself.
             unsafe { libc::pthread_kill(thread, SIGNAL) };

@@ -93,9 +93,11 @@ impl Page {
         // The two halves take about equally long and the user waits for both, so run them in
         // parallel.
         let page = thread::scope(|scope| {
-            let judged = scope.spawn(|| (judged(trace, &order), spans::spans(order.iter().copied(), &lanes)));
+            let judged = scope
+                .spawn(|| (judged(trace, &order), spans::spans(order.iter().copied(), &lanes)));
             let page = Page::of_events(trace, &order, &lanes, said);
-            let ((suspects, folds), spans) = judged.join().expect("no event is too odd to be looked at");
+            let ((suspects, folds), spans) =
+                judged.join().expect("no event is too odd to be looked at");
             Page { suspects, folds, spans, history, ..page }
         });
         Page { lanes: lanes.list, ..page }
@@ -185,7 +187,8 @@ fn state(event: &Event, strings: &mut Strings) -> Option<State> {
     let (term, role) = (event.number(Name::Term)?, event.text(Name::Role)?);
     let (commit, log) = (event.number(Name::Commit), event.text(Name::Log));
     // A missing vote means that the server has not voted only if the event reports the whole state.
-    let vote = event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).or(log.map(|_| -1));
+    let vote =
+        event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).or(log.map(|_| -1));
     Some(State(term, strings.of(role), vote, commit, log.map(|log| strings.of(log))))
 }
 

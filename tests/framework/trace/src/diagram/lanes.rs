@@ -30,15 +30,20 @@ pub(super) struct Lanes {
 impl Lanes {
     pub(super) fn new(trace: &Trace) -> Lanes {
         let servers = servers(trace);
-        let mut lanes =
-            Lanes { list: Vec::new(), servers: HashMap::new(), shards: HashMap::new(), clients: None };
+        let mut lanes = Lanes {
+            list: Vec::new(),
+            servers: HashMap::new(),
+            shards: HashMap::new(),
+            clients: None,
+        };
         if trace.events.iter().any(|event| is_of_clients(event, &servers)) {
             lanes.clients = Some(lanes.push("clients", "", "clients"));
         }
         let gids = gids(trace);
         for server in servers {
             let group = group(&server);
-            if let Some(gid) = gid(&group).filter(|gid| gids.contains(gid) && !lanes.shards.contains_key(gid))
+            if let Some(gid) =
+                gid(&group).filter(|gid| gids.contains(gid) && !lanes.shards.contains_key(gid))
             {
                 let lane = lanes.push("shards", &group, "shards");
                 lanes.shards.insert(gid, lane);
@@ -88,7 +93,9 @@ fn servers(trace: &Trace) -> Vec<String> {
 fn is_of_clients(event: &Event, servers: &[String]) -> bool {
     let sent_by_client = || {
         event.name() == "send"
-            && event.text(Name::From).is_some_and(|from| !servers.iter().any(|server| server == from))
+            && event
+                .text(Name::From)
+                .is_some_and(|from| !servers.iter().any(|server| server == from))
     };
     event.topic() == "CLIENT" || sent_by_client()
 }

@@ -40,7 +40,8 @@ impl Messages {
             let Message { from, to, sent, .. } = message;
             let later = |at: Option<usize>| at.map_or(0, |at| at - sent);
             let lane = |name| lanes.end(name).and_then(|lane| lane.try_into().ok()).unwrap_or(NONE);
-            let text = |at: Option<usize>, field| at.and_then(|at| events[at].text(field)).unwrap_or("");
+            let text =
+                |at: Option<usize>, field| at.and_then(|at| events[at].text(field)).unwrap_or("");
             columns.send.push(sent - std::mem::replace(&mut last, sent));
             columns.deliver.push(later(message.delivered));
             columns.reply.push(later(message.replied));

@@ -72,7 +72,9 @@ fn follow_role(
     (at, lane): (usize, usize),
     event: &Event,
 ) {
-    let (Some(role), Some(term)) = (event.text(Name::Role), event.number(Name::Term)) else { return };
+    let (Some(role), Some(term)) = (event.text(Name::Role), event.number(Name::Term)) else {
+        return;
+    };
     let kind = ["leader", "candidate"].into_iter().find(|kind| *kind == role);
     let now = open.get(&lane).map(|&span| (spans[span].kind, spans[span].term));
     if now != kind.map(|kind| (kind, term)) {
@@ -107,7 +109,8 @@ pub(super) fn operations<'a>(
     events: impl Iterator<Item = &'a Event>,
     strings: &mut Strings,
 ) -> Vec<Operation> {
-    let (mut operations, mut open): (Vec<Operation>, HashMap<String, usize>) = (Vec::new(), HashMap::new());
+    let (mut operations, mut open): (Vec<Operation>, HashMap<String, usize>) =
+        (Vec::new(), HashMap::new());
     for (at, event) in events.enumerate().filter(|(_, event)| event.topic() == "CLIENT") {
         let client = event.text(Name::Client).unwrap_or("?");
         if event.name() == "call" {

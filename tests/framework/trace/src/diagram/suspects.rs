@@ -27,7 +27,8 @@ pub(super) struct Suspect {
 pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
     let (mut invariants, mut known) = (Invariants::default(), HashSet::new());
     let broken = trace.events.iter().enumerate().filter_map(|(event, fields)| {
-        let violation = invariants.observe(fields).filter(|violation| known.insert(violation.rule))?;
+        let violation =
+            invariants.observe(fields).filter(|violation| known.insert(violation.rule))?;
         Some(Finding { event, why: violation.message() })
     });
     let placed = broken.chain(misfit(trace)).filter_map(|Finding { event, why }| {
@@ -44,5 +45,7 @@ pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
 
 /// Returns the index of the event that says why the test failed.
 pub(super) fn failed(order: &[&Event]) -> Option<usize> {
-    order.iter().position(|event| event.topic() == "TEST" && matches!(event.what(), What::Fails { .. }))
+    order
+        .iter()
+        .position(|event| event.topic() == "TEST" && matches!(event.what(), What::Fails { .. }))
 }

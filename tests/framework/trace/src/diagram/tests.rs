@@ -48,7 +48,12 @@ fn said(page: &Value, at: usize) -> &Value {
 }
 
 fn names(page: &Value) -> Vec<&str> {
-    page["lanes"].as_array().expect("lanes").iter().map(|lane| lane["name"].as_str().expect("name")).collect()
+    page["lanes"]
+        .as_array()
+        .expect("lanes")
+        .iter()
+        .map(|lane| lane["name"].as_str().expect("name"))
+        .collect()
 }
 
 /// A 64-bit seed is preserved, and times and line numbers are stored as differences.
@@ -162,7 +167,8 @@ fn operations_last_from_call_to_return() {
 #[test]
 fn texts_cannot_break_out() {
     let hostile = "</script><script>throw 1</script>/*SCRIPT*/<!--";
-    let text = html(&trace(&[server(0, hostile, "CRASH", hostile).to_string()]), None).expect("a page");
+    let text =
+        html(&trace(&[server(0, hostile, "CRASH", hostile).to_string()]), None).expect("a page");
     assert!(!text.contains("throw 1<"), "the text is in the page as it is");
     assert_eq!(text.matches("</script>").count(), 2, "the two of the template");
     assert_eq!(

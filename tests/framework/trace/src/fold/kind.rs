@@ -77,7 +77,9 @@ impl Kinds {
     /// Returns whether a follower's log has only grown. Growth is routine until something is
     /// committed, but the removal of entries is significant.
     fn grows(&mut self, event: &Event) -> bool {
-        let (Some(server), Some(last)) = (event.text(Name::Server), event.number(Name::LastLogIndex)) else {
+        let (Some(server), Some(last)) =
+            (event.text(Name::Server), event.number(Name::LastLogIndex))
+        else {
             return false;
         };
         self.last_indices.insert(server.to_owned(), last).is_none_or(|before| before < last)

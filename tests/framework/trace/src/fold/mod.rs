@@ -76,7 +76,13 @@ struct Folding {
 }
 
 impl Folding {
-    fn take(&mut self, events: &[&Event], (index, is_shown): (usize, bool), effect: Effect, kind: u64) {
+    fn take(
+        &mut self,
+        events: &[&Event],
+        (index, is_shown): (usize, bool),
+        effect: Effect,
+        kind: u64,
+    ) {
         if !self.has_begun && effect == Effect::Start {
             return self.boot.extend(is_shown.then_some(index));
         }
@@ -102,7 +108,8 @@ impl Folding {
             return;
         }
         let repeated = std::mem::take(&mut self.repeated);
-        if let Some(text) = tally::repeated(&repeated.iter().map(|&index| events[index]).collect::<Vec<_>>())
+        if let Some(text) =
+            tally::repeated(&repeated.iter().map(|&index| events[index]).collect::<Vec<_>>())
         {
             self.rows.push(Row::Folded(Folded { text, events: repeated }));
         } else {

@@ -51,9 +51,13 @@ pub(super) fn boot<'a>(events: impl Iterator<Item = &'a Event>) -> String {
             connected.insert(server, event.name() == "connect");
         }
     }
-    let cut_off: Vec<&str> = connected.iter().filter(|(_, is)| !**is).map(|(server, _)| *server).collect();
-    let cut_off =
-        if cut_off.is_empty() { String::new() } else { format!(", {} not connected", cut_off.join(", ")) };
+    let cut_off: Vec<&str> =
+        connected.iter().filter(|(_, is)| !**is).map(|(server, _)| *server).collect();
+    let cut_off = if cut_off.is_empty() {
+        String::new()
+    } else {
+        format!(", {} not connected", cut_off.join(", "))
+    };
     format!(
         "{count} events: {} {}{cut_off}",
         started.join(", "),

@@ -8,7 +8,10 @@ use crate::Event;
 
 fn events(list: &[Value]) -> Vec<Event> {
     let fields = |value: &Value| value.as_object().expect("an object").clone().into();
-    list.iter().enumerate().map(|(at, value)| Event { line: at + 2, fields: fields(value) }).collect()
+    list.iter()
+        .enumerate()
+        .map(|(at, value)| Event { line: at + 2, fields: fields(value) })
+        .collect()
 }
 
 fn folded(list: &[Value]) -> Vec<Row> {
@@ -122,7 +125,8 @@ fn entries_that_nobody_commits_are_counted() {
 /// A key event is shown, however often it has occurred before.
 #[test]
 fn the_key_is_shown() {
-    let list: Vec<Value> = (0..10).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
+    let list: Vec<Value> =
+        (0..10).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
     let all = events(&list);
     let rows = rows(&all.iter().collect::<Vec<_>>(), &[11], |_| true);
     assert_eq!(rows.iter().filter(|row| **row == Row::Event(11)).count(), 1, "{rows:?}");
@@ -132,7 +136,8 @@ fn the_key_is_shown() {
 /// Two repetitions are too few to fold.
 #[test]
 fn a_few_are_shown() {
-    let list: Vec<Value> = (0..3).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
+    let list: Vec<Value> =
+        (0..3).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
     assert_eq!(folded(&list), (0..6).map(Row::Event).collect::<Vec<_>>());
 }
 

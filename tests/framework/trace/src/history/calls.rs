@@ -43,7 +43,8 @@ struct Attempt<'a> {
 /// Returns all calls in a trace, in order.
 pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
     let mut calls: Vec<Call<'_>> = Vec::new();
-    let (mut open, mut numbers, messages) = (HashMap::new(), HashMap::new(), Messages::new(&trace.events));
+    let (mut open, mut numbers, messages) =
+        (HashMap::new(), HashMap::new(), Messages::new(&trace.events));
     let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
     for (event, fields) in trace.events.iter().enumerate() {
         let since = fields.micros();
@@ -71,13 +72,22 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
             // If there are groups, a server outside all of them is a controller.
             What::Sends { from, to, .. } if !has_groups || gid_of(to).is_some() => {
                 if let (Some(&call), Some(message)) = (open.get(from), messages.of(fields)) {
-                    let is_replied = message.returned.or(message.dropped).map(|_| message.returned.is_some());
+                    let is_replied =
+                        message.returned.or(message.dropped).map(|_| message.returned.is_some());
                     // The reply to a duplicate may leave after the client has already received its
                     // answer.
-                    let left = message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
+                    let left =
+                        message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
                     let left = left.map(|at| (at, trace.events[at].micros()));
                     let is_duplicated = message.is_duplicated;
-                    calls[call].attempts.push(Attempt { to, event, since, is_replied, left, is_duplicated });
+                    calls[call].attempts.push(Attempt {
+                        to,
+                        event,
+                        since,
+                        is_replied,
+                        left,
+                        is_duplicated,
+                    });
                 }
             }
             _ => {}
@@ -103,7 +113,11 @@ impl Call<'_> {
     /// the client receives it.
     pub(super) fn answered_at(&self) -> Option<(usize, u64)> {
         let answer = self.answer.as_ref()?;
-        Some(self.replied().and_then(|attempt| attempt.left).unwrap_or((answer.event, answer.micros)))
+        Some(
+            self.replied()
+                .and_then(|attempt| attempt.left)
+                .unwrap_or((answer.event, answer.micros)),
+        )
     }
 
     /// Returns the attempt that completed the call, which is the last one that got a reply.
@@ -119,7 +133,10 @@ impl Call<'_> {
 
     /// Returns the event index of the first request to this group.
     pub(super) fn first_asked(&self, gid: u64) -> Option<usize> {
-        self.attempts.iter().find(|attempt| gid_of(attempt.to) == Some(gid)).map(|attempt| attempt.event)
+        self.attempts
+            .iter()
+            .find(|attempt| gid_of(attempt.to) == Some(gid))
+            .map(|attempt| attempt.event)
     }
 
     /// Returns the number of attempts that got no reply, whose outcome is therefore unknown.
@@ -149,7 +166,8 @@ impl Call<'_> {
 
     /// Returns the groups that were asked, in order, without consecutive duplicates.
     pub(super) fn groups(&self) -> Vec<u64> {
-        let mut groups: Vec<u64> = self.attempts.iter().filter_map(|attempt| gid_of(attempt.to)).collect();
+        let mut groups: Vec<u64> =
+            self.attempts.iter().filter_map(|attempt| gid_of(attempt.to)).collect();
         groups.dedup();
         groups
     }
@@ -159,10 +177,15 @@ impl Call<'_> {
         let operation = table::operation(self.op, self.key, self.value);
         let text = format!("{} calls {operation}, its call {}", self.client, self.number);
         let mut lines = vec![Line { micros: self.since, event: self.event, text, is_step: false }];
-        let answering =
-            self.answer.is_some().then(|| self.attempts.iter().rposition(|one| one.is_replied == Some(true)));
-        let in_vain =
-            self.attempts.iter().enumerate().filter(|(place, _)| answering.flatten() != Some(*place));
+        let answering = self
+            .answer
+            .is_some()
+            .then(|| self.attempts.iter().rposition(|one| one.is_replied == Some(true)));
+        let in_vain = self
+            .attempts
+            .iter()
+            .enumerate()
+            .filter(|(place, _)| answering.flatten() != Some(*place));
         let in_vain: Vec<&Attempt<'_>> = in_vain.map(|(_, attempt)| attempt).collect();
         let of_one_group = in_vain.chunk_by(|one, other| gid_of(one.to) == gid_of(other.to));
         lines.extend(of_one_group.map(|attempts| self.asked(attempts)));
@@ -189,8 +212,11 @@ impl Call<'_> {
 
     pub(super) fn answered(&self, answer: &Answer<'_>) -> Line {
         let by = self.answered_by().map_or(String::new(), |server| format!(" by {server}"));
-        let text =
-            format!("{} is answered{by}: {}", self.client, table::result(self.op, self.key, answer.output));
+        let text = format!(
+            "{} is answered{by}: {}",
+            self.client,
+            table::result(self.op, self.key, answer.output)
+        );
         Line { micros: answer.micros, event: answer.event, text, is_step: false }
     }
 }

@@ -16,15 +16,18 @@ const LINEARIZABILITY: &str = "Linearizability ";
 pub fn by(trace: &Trace, index: usize) -> Option<Subject> {
     let event = trace.events.get(index)?;
     match event.what() {
-        What::Calls { key, .. } | What::IsAnswered { key, .. } => Some(Subject::Key(key.to_owned())),
+        What::Calls { key, .. } | What::IsAnswered { key, .. } => {
+            Some(Subject::Key(key.to_owned()))
+        }
         What::Serves { shard, .. } | What::Moves { shard, .. } => Some(Subject::Shard(shard)),
         What::Fails { why, .. } => {
             let before = &trace.events[..index];
             let read = before.iter().rev().take_while(|earlier| earlier.micros() == event.micros());
-            let read = read.filter(|_| is_about_a_value(why)).find_map(|earlier| match earlier.what() {
-                What::IsAnswered { key, .. } => Some(key),
-                _ => None,
-            });
+            let read =
+                read.filter(|_| is_about_a_value(why)).find_map(|earlier| match earlier.what() {
+                    What::IsAnswered { key, .. } => Some(key),
+                    _ => None,
+                });
             read.or_else(|| longest_open(trace, index)).map(|key| Subject::Key(key.to_owned()))
         }
         _ => None,
@@ -55,11 +58,16 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
                 What::NotLinearizable { client: number, op, until, .. }
                     if until == fields.micros() && client == format!("client {number}") =>
                 {
-                    Some(op.rsplit_once(" -> '").map_or(op, |(_, value)| value).trim_end_matches('\''))
+                    Some(
+                        op.rsplit_once(" -> '")
+                            .map_or(op, |(_, value)| value)
+                            .trim_end_matches('\''),
+                    )
                 }
                 _ => None,
             });
-            let is_cut = checked.map_or(output.chars().count() >= TAPE, |checked| checked.starts_with('…'));
+            let is_cut =
+                checked.map_or(output.chars().count() >= TAPE, |checked| checked.starts_with('…'));
             Some(Read {
                 text: checked.unwrap_or(output),
                 event,
@@ -69,16 +77,18 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
             })
         }
         What::Fails { why, .. } if is_about_a_value(why) => {
-            let before = trace.events[..event].iter().rev().find_map(|earlier| match earlier.what() {
-                What::IsAnswered { output, .. } => Some(output),
-                _ => None,
-            });
+            let before =
+                trace.events[..event].iter().rev().find_map(|earlier| match earlier.what() {
+                    What::IsAnswered { output, .. } => Some(output),
+                    _ => None,
+                });
             let (text, is_cut) = match received(why) {
                 Some(text) => (text, [text.starts_with('…'), text.ends_with('…')]),
                 None => (before?, [true, false]),
             };
             let repeated = why.strip_prefix(EXACTLY_ONCE).and_then(|rest| rest.split('"').nth(1));
-            let missing = why.strip_prefix(LINEARIZABILITY).and_then(|rest| rest.split_once(" without \""));
+            let missing =
+                why.strip_prefix(LINEARIZABILITY).and_then(|rest| rest.split_once(" without \""));
             let missing = missing.and_then(|(_, rest)| rest.split(['"', '…']).next());
             Some(Read { text, event, is_cut, repeated, missing })
         }
@@ -89,13 +99,16 @@ pub fn read(trace: &Trace, event: usize) -> Option<Read<'_>> {
 /// Returns whether a failure message of Lab 3 or Lab 4B is about a value that a client has just
 /// read.
 fn is_about_a_value(why: &str) -> bool {
-    ["Get(", "get wrong value, ", EXACTLY_ONCE, LINEARIZABILITY].iter().any(|begin| why.starts_with(begin))
+    ["Get(", "get wrong value, ", EXACTLY_ONCE, LINEARIZABILITY]
+        .iter()
+        .any(|begin| why.starts_with(begin))
         || why.contains(" in Append result")
 }
 
 /// Extracts the received value from such a failure message.
 fn received(why: &str) -> Option<&str> {
-    let value =
-        ["\nreceived:\n", "\n, got\n", " in Append result "].iter().find_map(|before| why.split_once(before));
+    let value = ["\nreceived:\n", "\n, got\n", " in Append result "]
+        .iter()
+        .find_map(|before| why.split_once(before));
     value?.1.lines().next()
 }

@@ -75,8 +75,11 @@ impl History<'_> {
         }
         // The session table matters for as long as a request may arrive, and the network may
         // deliver one long after the answer.
-        let answered =
-            call.answer.as_ref().filter(|_| !call.is_duplicated()).map_or(until, |answer| answer.event);
+        let answered = call
+            .answer
+            .as_ref()
+            .filter(|_| !call.is_duplicated())
+            .map_or(until, |answer| answer.event);
         causes.extend(self.snapshots_got(call.event..until).into_iter().next().map(|(server, micros)| {
             let time = seconds(micros);
             format!("{server} has got a snapshot from the leader at {time}: does its session table replace that of the service?")
@@ -86,9 +89,9 @@ impl History<'_> {
         let has_snapshots = self.trace.events[..until].iter().any(|event| event.topic() == "SNAP");
         let crashed = self.crashed(gid, call.event, if has_snapshots { until } else { answered });
         causes.extend(match crashed {
-            Some(crashed) => {
-                Some(format!("{crashed}: does the session table come back, from the log or the snapshot?"))
-            }
+            Some(crashed) => Some(format!(
+                "{crashed}: does the session table come back, from the log or the snapshot?"
+            )),
             None => has_snapshots.then(|| "is the session table in the snapshot?".to_owned()),
         });
         causes
@@ -101,7 +104,9 @@ fn repetition(call: &Call<'_>) -> Option<String> {
     let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
     match call.attempts() {
         _ if groups.len() > 1 => Some(format!(", which has asked {}", groups.join(" and then "))),
-        times @ 2.. if call.may_have_arrived() > 1 => Some(format!(", which was sent {times} times")),
+        times @ 2.. if call.may_have_arrived() > 1 => {
+            Some(format!(", which was sent {times} times"))
+        }
         _ => call.is_duplicated().then(|| ", whose request has arrived twice".to_owned()),
     }
 }

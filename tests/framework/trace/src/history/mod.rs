@@ -139,8 +139,14 @@ impl<'a> History<'a> {
         }
         let own = self.trace.events.iter().enumerate().filter(|(_, event)| is_step(event, shard));
         let own = own.map(|(index, event)| {
-            let who = event.text(Name::Server).map_or(String::new(), |server| format!("{server}: "));
-            Line { micros: event.micros(), event: index, text: who + &event.log_line(), is_step: false }
+            let who =
+                event.text(Name::Server).map_or(String::new(), |server| format!("{server}: "));
+            Line {
+                micros: event.micros(),
+                event: index,
+                text: who + &event.log_line(),
+                is_step: false,
+            }
         });
         self.shards.lines(shard).into_iter().chain(own).collect()
     }
@@ -148,7 +154,8 @@ impl<'a> History<'a> {
     /// Returns a line for each time that a different group starts to answer for the shard.
     fn answering(&self, shard: u64) -> Vec<Line> {
         let of_shard = self.calls.iter().filter(|call| self.shards.of_key(call.key) == shard);
-        let mut answers: Vec<_> = of_shard.filter_map(|call| Some((call, call.answer.as_ref()?))).collect();
+        let mut answers: Vec<_> =
+            of_shard.filter_map(|call| Some((call, call.answer.as_ref()?))).collect();
         answers.sort_by_key(|(_, answer)| answer.event);
         let mut last = None;
         answers.retain(|(call, _)| {

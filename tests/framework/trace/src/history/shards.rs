@@ -59,11 +59,17 @@ impl<'a> Shards<'a> {
     pub(super) fn new(trace: &'a Trace) -> Self {
         let mut shards =
             Shards { configurations: BTreeMap::new(), heard: BTreeMap::new(), carried: Vec::new() };
-        for (event, fields) in trace.events.iter().enumerate().filter(|(_, event)| event.topic() == "SHARD") {
+        for (event, fields) in
+            trace.events.iter().enumerate().filter(|(_, event)| event.topic() == "SHARD")
+        {
             let (micros, server) = (fields.micros(), fields.server());
             match fields.what() {
                 What::Configuration { num, shards: owners, .. } => {
-                    shards.configurations.entry(num).or_insert(Configuration { micros, event, owners });
+                    shards.configurations.entry(num).or_insert(Configuration {
+                        micros,
+                        event,
+                        owners,
+                    });
                 }
                 What::Hears { num } => {
                     let gid = gid_of(server).unwrap_or(0);
@@ -86,7 +92,8 @@ impl<'a> Shards<'a> {
     /// Returns the number of the configuration since which the shard has had its present owner.
     pub(super) fn owned_since(&self, shard: u64) -> u64 {
         let owner = self.owner(u64::MAX, shard);
-        let unchanged = self.configurations.keys().rev().take_while(|&&num| self.owner(num, shard) == owner);
+        let unchanged =
+            self.configurations.keys().rev().take_while(|&&num| self.owner(num, shard) == owner);
         unchanged.last().copied().unwrap_or(0)
     }
 
@@ -114,11 +121,14 @@ impl<'a> Shards<'a> {
             if owner != before {
                 let (micros, event) = (config.micros, config.event);
                 lines.push(Line { micros, event, text: given(num, shard, owner), is_step: true });
-                let concerned = [before, owner].into_iter().filter_map(|gid| self.heard.get(&(gid, num)));
+                let concerned =
+                    [before, owner].into_iter().filter_map(|gid| self.heard.get(&(gid, num)));
                 lines.extend(concerned.map(|&(micros, event, server)| Line {
                     micros,
                     event,
-                    text: format!("{server} is the first of its group to hear of configuration {num}"),
+                    text: format!(
+                        "{server} is the first of its group to hear of configuration {num}"
+                    ),
                     is_step: false,
                 }));
             }
@@ -126,7 +136,8 @@ impl<'a> Shards<'a> {
         }
         let carried = self.carried.iter().filter(|carried| carried.shard == shard);
         lines.extend(carried.map(|Carried { micros, event, from, to, keys, .. }| {
-            let text = format!("the contents of shard {shard} come from {from} to {to} (keys {keys})");
+            let text =
+                format!("the contents of shard {shard} come from {from} to {to} (keys {keys})");
             Line { micros: *micros, event: *event, text, is_step: true }
         }));
         lines
@@ -242,7 +253,8 @@ impl<'a> Shards<'a> {
     /// Returns the shards that the group is still waiting for, each with the group that should send
     /// it.
     pub(super) fn awaited(&self, gid: u64) -> Vec<(u64, u64)> {
-        let count = self.configurations.values().next().map_or(0, |config| config.owners.len() as u64);
+        let count =
+            self.configurations.values().next().map_or(0, |config| config.owners.len() as u64);
         let missing = (0..count).filter_map(|shard| Some((shard, self.journey(shard).err()?)));
         missing.filter(|(_, step)| step.to == gid).map(|(shard, step)| (shard, step.from)).collect()
     }
@@ -263,7 +275,12 @@ impl<'a> Shards<'a> {
 
     /// Returns a configuration that takes the shard away from the group, and when the group learned
     /// of it, if that was during these events.
-    pub(super) fn taken_away(&self, shard: u64, gid: u64, during: Range<usize>) -> Option<(u64, u64)> {
+    pub(super) fn taken_away(
+        &self,
+        shard: u64,
+        gid: u64,
+        during: Range<usize>,
+    ) -> Option<(u64, u64)> {
         let mut steps = self.moves(shard).into_iter().filter(|step| step.from == gid);
         steps.find_map(|Move { num, .. }| {
             let (micros, event, _) = self.heard.get(&(gid, num))?;

@@ -20,8 +20,11 @@ impl History<'_> {
     pub(super) fn silence(&self, shard: u64) -> Vec<String> {
         let Some(call) = self.open(shard) else { return Vec::new() };
         let Call { since, client, op, key, value, .. } = call;
-        let waits =
-            format!("{client} waits for {} since {}", table::operation(op, key, value), seconds(*since));
+        let waits = format!(
+            "{client} waits for {} since {}",
+            table::operation(op, key, value),
+            seconds(*since)
+        );
         if !self.has_shards() {
             return [Some(waits), self.forgotten(call)].into_iter().flatten().collect();
         }
@@ -34,8 +37,10 @@ impl History<'_> {
         sentences.extend(self.shards.newest(shard));
         if let Some((missing, step)) = self.shards.missing(shard) {
             sentences.push(missing);
-            let behind: Vec<_> =
-                [step.from, step.to].into_iter().filter_map(|gid| self.behind(gid, step.num)).collect();
+            let behind: Vec<_> = [step.from, step.to]
+                .into_iter()
+                .filter_map(|gid| self.behind(gid, step.num))
+                .collect();
             if behind.is_empty() {
                 sentences.extend(self.kept_back(shard, step));
             }
@@ -50,8 +55,9 @@ impl History<'_> {
     /// Returns the call for this shard that has been pending longest.
     fn open(&self, shard: u64) -> Option<&Call<'_>> {
         let end = self.trace.events.last()?.micros();
-        let open =
-            self.of(shard).filter(|call| call.answer.is_none() && end.saturating_sub(call.since) >= LONG);
+        let open = self
+            .of(shard)
+            .filter(|call| call.answer.is_none() && end.saturating_sub(call.since) >= LONG);
         open.min_by_key(|call| call.since)
     }
 
@@ -80,7 +86,9 @@ impl History<'_> {
     /// last asked. Returns `None` if it has received it, or if the trace does not show that.
     fn behind(&self, gid: u64, num: u64) -> Option<String> {
         let events = &self.trace.events;
-        events.iter().find(|event| event.what() == What::Starts && gid_of(event.server()) == Some(gid))?;
+        events
+            .iter()
+            .find(|event| event.what() == What::Starts && gid_of(event.server()) == Some(gid))?;
         // A server that belongs to no group is one of the controller's.
         let is_controller = |server: &str| server != "nobody" && gid_of(server).is_none();
         let asks = |event: &&Event| match event.what() {
@@ -103,7 +111,9 @@ impl History<'_> {
     /// forgotten it.
     fn kept_back(&self, shard: u64, Move { num, from, .. }: Move) -> Option<String> {
         let arrival = self.shards.received(shard, from);
-        if let Some(arrival) = arrival.filter(|arrival| self.served(shard, from, arrival.event).is_none()) {
+        if let Some(arrival) =
+            arrival.filter(|arrival| self.served(shard, from, arrival.event).is_none())
+        {
             return Some(format!("{} has never served the shard", receiver(from, Some(&arrival))));
         }
         let crashed = self.crashed(Some(from), self.shards.made(num)?, self.trace.events.len())?;
@@ -116,7 +126,8 @@ impl History<'_> {
         let written = |other: u64| {
             other != shard && self.of(other).any(|call| call.op != "Get" && call.answer.is_some())
         };
-        if let Some((other, from)) = self.shards.awaited(owner).into_iter().find(|(other, _)| written(*other))
+        if let Some((other, from)) =
+            self.shards.awaited(owner).into_iter().find(|(other, _)| written(*other))
         {
             return format!(
                 "{group} is still waiting for shard {other} from group {from}; it must serve each shard as soon as it has it, even if others are missing"
@@ -144,7 +155,8 @@ impl History<'_> {
     /// Returns when the group last answered for the shard after the event `since`, and which server
     /// answered.
     fn served(&self, shard: u64, gid: u64, since: usize) -> Option<((usize, u64), &str)> {
-        let by_group = self.of(shard).filter(|call| call.answered_by().and_then(gid_of) == Some(gid));
+        let by_group =
+            self.of(shard).filter(|call| call.answered_by().and_then(gid_of) == Some(gid));
         let answers = by_group.filter_map(|call| Some((call.answered_at()?, call.answered_by()?)));
         answers.max().filter(|((last, _), _)| *last > since)
     }
@@ -153,7 +165,8 @@ impl History<'_> {
     /// time.
     fn next_leader(&self, gid: u64, server: &str, since: usize) -> Option<(&str, u64)> {
         self.trace.events[since..].iter().find_map(|event| {
-            let name = Some(event.server()).filter(|name| gid_of(name) == Some(gid) && *name != server)?;
+            let name =
+                Some(event.server()).filter(|name| gid_of(name) == Some(gid) && *name != server)?;
             matches!(event.what(), What::Leads { .. }).then(|| (name, event.micros()))
         })
     }
@@ -163,7 +176,10 @@ impl History<'_> {
 fn receiver(gid: u64, arrival: Option<&Passage>) -> String {
     match arrival {
         Some(arrival) => {
-            format!("group {gid}, which was sent the shard's contents at {},", seconds(arrival.micros))
+            format!(
+                "group {gid}, which was sent the shard's contents at {},",
+                seconds(arrival.micros)
+            )
         }
         None => format!("group {gid}"),
     }

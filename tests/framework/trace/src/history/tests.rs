@@ -49,7 +49,8 @@ fn carried(t: u64, from: &str, to: &str) -> Value {
 /// distinguishable in a message.
 fn trace(events: &[Value]) -> Trace {
     let (part, test) = ("4B".into(), "TestMine".into());
-    let header = Header { trace: VERSION, part, test, seed: 7, clock: Clock::Virtual, schedule: Vec::new() };
+    let header =
+        Header { trace: VERSION, part, test, seed: 7, clock: Clock::Virtual, schedule: Vec::new() };
     let event = |fields: &Value| {
         let mut fields = fields.as_object().expect("an object").clone();
         for (_, time) in
@@ -78,8 +79,11 @@ fn contains(text: &str, parts: &[&str]) {
 
 /// Returns the events of a Put at group 100, whose shards are then assigned to group 101.
 fn moved() -> Vec<Value> {
-    let mut events =
-        vec![configuration(1, 1, 100), hears(2, "server-100-0", 1), call(10, "client 3", "Put", "a")];
+    let mut events = vec![
+        configuration(1, 1, 100),
+        hears(2, "server-100-0", 1),
+        call(10, "client 3", "Put", "a"),
+    ];
     events.extend(asks(11, 1, "client 3", "server-100-0", true));
     events.extend([
         answer(20, "client 3", "Put", ""),
@@ -133,7 +137,8 @@ fn contents_from_another_group_are_no_arrival() {
 fn read_wrong(number: u64, server: &str) -> Vec<Value> {
     let failure = json!({"t": 90, "topic": "TEST", "event": "failure", "why": "Get(0): expected:\nab\nreceived:\na\n", "file": "a.rs", "line": 1});
     let asked = asks(82, number, "client 4", server, true);
-    [&[call(81, "client 4", "Get", "")][..], &asked, &[answer(90, "client 4", "Get", "a"), failure]].concat()
+    [&[call(81, "client 4", "Get", "")][..], &asked, &[answer(90, "client 4", "Get", "a"), failure]]
+        .concat()
 }
 
 /// The diagnosis says what may have lost a write or keeps a client waiting. The cases are an old
@@ -155,7 +160,8 @@ fn what_has_become_of_a_change_is_said() {
     let mut crashed = vec![call(10, "client 3", "Append", "b")];
     crashed.extend(asks(11, 1, "client 3", "0", true));
     crashed.push(answer(20, "client 3", "Append", ""));
-    let crash = |server: &str| json!({"t": 30, "topic": "CRASH", "event": "crash", "server": server});
+    let crash =
+        |server: &str| json!({"t": 30, "topic": "CRASH", "event": "crash", "server": server});
     crashed.extend(["0", "1"].map(crash));
     crashed.extend(read_wrong(2, "1"));
     let gone = "all servers have crashed by 0.030 s: is all of it in the log or in the snapshot, and are both read at the start?";
@@ -177,7 +183,10 @@ fn who_still_has_a_shard_may_serve_it() {
     events.extend([configuration(40, 3, 100), call(50, "client 3", "Get", "")]);
     events.extend(asks(51, 2, "client 3", "server-100-0", true));
     events.push(answer(60, "client 3", "Get", "a"));
-    events.extend([carried(70, "server-100-1", "server-101-0"), carried(80, "server-101-0", "server-100-0")]);
+    events.extend([
+        carried(70, "server-100-1", "server-101-0"),
+        carried(80, "server-101-0", "server-100-0"),
+    ]);
     events.extend(read_wrong(3, "server-100-0"));
     assert_eq!(verdict(&events), "");
 }

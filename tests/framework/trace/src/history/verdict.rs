@@ -45,8 +45,9 @@ impl History<'_> {
             // it.
             let is_in_order = doubled.is_none() || read.is_cut == [false; 2];
             sentences.extend(doubled.or_else(|| self.put_again(key, &read)));
-            sentences
-                .extend(self.lost(key, read, early.is_none()).filter(|_| is_in_order).into_iter().flatten());
+            sentences.extend(
+                self.lost(key, read, early.is_none()).filter(|_| is_in_order).into_iter().flatten(),
+            );
         }
         if self.has_shards() {
             sentences.extend(early);
@@ -65,9 +66,11 @@ impl History<'_> {
     /// texts are ignored, because they can match by chance.
     fn of_another_key(&self, key: &str, read: &Read<'_>) -> Option<String> {
         const BYTES_MIN: usize = 5;
-        let is_own =
-            |text: &str| self.writes(key).any(|own| own.value.contains(text) || text.contains(own.value));
-        let is_there = |call: &&Call<'_>| call.value.len() >= BYTES_MIN && read.text.contains(call.value);
+        let is_own = |text: &str| {
+            self.writes(key).any(|own| own.value.contains(text) || text.contains(own.value))
+        };
+        let is_there =
+            |call: &&Call<'_>| call.value.len() >= BYTES_MIN && read.text.contains(call.value);
         let other = self.calls.iter().filter(is_there).find(|call| !is_own(call.value))?;
         Some(format!(
             "'{}' is in the value, and was written to key '{}': has a handler got the result of another command?\n",
@@ -82,14 +85,19 @@ impl History<'_> {
                 && call.op == "Get"
                 && call.answer.as_ref().is_some_and(|answer| answer.event <= event)
         };
-        self.calls.iter().filter(is_it).max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))
+        self.calls
+            .iter()
+            .filter(is_it)
+            .max_by_key(|call| call.answer.as_ref().map(|answer| answer.event))
     }
 
     /// Returns the writes that may appear in a read that starts at the event `begin`, which are
     /// those since the last Put before it.
     pub(super) fn written(&self, key: &str, begin: usize) -> Vec<&Call<'_>> {
-        let puts =
-            self.calls.iter().filter(|call| call.key == key && call.op == "Put" && call.has_ended(begin));
+        let puts = self
+            .calls
+            .iter()
+            .filter(|call| call.key == key && call.op == "Put" && call.has_ended(begin));
         let since = puts.map(|put| put.event).max().unwrap_or(0);
         self.writes(key).filter(|call| call.event >= since).collect()
     }
@@ -97,7 +105,8 @@ impl History<'_> {
     /// Returns the servers that received a leader's snapshot during these events, with the times.
     pub(super) fn snapshots_got(&self, events: Range<usize>) -> Vec<(String, u64)> {
         let messages = Messages::new(&self.trace.events);
-        let is_silent = !self.trace.events.iter().any(|event| matches!(event.what(), What::Appends { .. }));
+        let is_silent =
+            !self.trace.events.iter().any(|event| matches!(event.what(), What::Appends { .. }));
         let got = self.trace.events[events].iter().filter_map(|event| {
             let server = match event.what() {
                 What::InstallsSnapshot { .. } => event.server(),
@@ -123,18 +132,22 @@ impl History<'_> {
             return None;
         }
         let is_of = |server: &str| gid_of(server) == gid;
-        let mut left: Vec<String> = self.trace.servers().into_iter().filter(|server| is_of(server)).collect();
+        let mut left: Vec<String> =
+            self.trace.servers().into_iter().filter(|server| is_of(server)).collect();
         let last = self.trace.events[since..until].iter().find(|event| {
             let is_crash = matches!(event.what(), What::Crashes);
             left.retain(|server| !is_crash || event.server() != server);
             is_crash && left.is_empty()
         })?;
-        let whose = gid.map_or("all servers".to_owned(), |gid| format!("all servers of group {gid}"));
+        let whose =
+            gid.map_or("all servers".to_owned(), |gid| format!("all servers of group {gid}"));
         Some(format!("{whose} have crashed by {}", seconds(last.micros())))
     }
 
     pub(super) fn writes(&self, key: &str) -> impl DoubleEndedIterator<Item = &Call<'_>> {
-        self.calls.iter().filter(move |call| call.key == key && call.op != "Get" && !call.value.is_empty())
+        self.calls
+            .iter()
+            .filter(move |call| call.key == key && call.op != "Get" && !call.value.is_empty())
     }
 
     /// Returns all calls for this shard.
@@ -151,7 +164,9 @@ impl History<'_> {
                 return None;
             }
             let (arrival, when) = match self.shards.arrival(shard, to, made) {
-                Some((event, micros)) => (event, format!("its contents have come at {}", seconds(micros))),
+                Some((event, micros)) => {
+                    (event, format!("its contents have come at {}", seconds(micros)))
+                }
                 None => (usize::MAX, "no message has brought it the contents".to_owned()),
             };
             let early = self.of(shard).find_map(|call| {

@@ -25,8 +25,10 @@ pub(super) struct ElectionSafety {
 impl ElectionSafety {
     /// Records that `server` leads `term`.
     pub(super) fn leader(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
-        let (first, name) =
-            self.leaders.entry((who.group, term)).or_insert_with(|| (who.server, server.to_owned()));
+        let (first, name) = self
+            .leaders
+            .entry((who.group, term))
+            .or_insert_with(|| (who.server, server.to_owned()));
         if *first == who.server {
             return None;
         }
@@ -36,13 +38,15 @@ impl ElectionSafety {
     /// Forgets the votes that were not on disk when the power failed, because they never left the
     /// server.
     pub(super) fn lost_power(&mut self, who: &Who, saved: &Saved) {
-        let is_saved = |term, vote| term < saved.term || term == saved.term && Some(vote) == saved.voted_for;
+        let is_saved =
+            |term, vote| term < saved.term || term == saved.term && Some(vote) == saved.voted_for;
         self.votes.retain(|(server, term), vote| *server != who.server || is_saved(*term, *vote));
     }
 
     /// Checks a granted vote.
     pub(super) fn vote(&mut self, state: &State<'_>) -> Option<Violation> {
-        let What::Votes { candidate, candidate_term: term, vote_granted: true, .. } = state.what else {
+        let What::Votes { candidate, candidate_term: term, vote_granted: true, .. } = state.what
+        else {
             return None;
         };
         let first = *self.votes.entry((state.who.server, term)).or_insert(candidate);

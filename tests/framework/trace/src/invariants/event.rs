@@ -89,7 +89,9 @@ impl<'a> State<'a> {
         let last = self.log.rsplit(' ').next().and_then(entry).map_or(0, |(index, _)| index);
         let start = match (last + 1).saturating_sub(first) {
             0 => self.log.len(),
-            count => self.log.rmatch_indices(' ').nth(count as usize - 1).map_or(0, |(at, _)| at + 1),
+            count => {
+                self.log.rmatch_indices(' ').nth(count as usize - 1).map_or(0, |(at, _)| at + 1)
+            }
         };
         self.log[start..].split(' ').filter_map(entry)
     }

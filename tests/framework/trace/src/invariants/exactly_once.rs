@@ -30,7 +30,9 @@ struct Key {
 
 impl ExactlyOnce {
     pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
-        let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else { return None };
+        let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
+            return None;
+        };
         // Other kinds of state machine have no keys.
         if name.is_empty() {
             return None;
@@ -84,5 +86,7 @@ impl Key {
 fn is_mark(piece: &str) -> bool {
     let inner = piece.strip_prefix("x ").and_then(|rest| rest.strip_suffix(" y"));
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    inner.and_then(|inner| inner.split_once(' ')).is_some_and(|(client, j)| is_number(client) && is_number(j))
+    inner
+        .and_then(|inner| inner.split_once(' '))
+        .is_some_and(|(client, j)| is_number(client) && is_number(j))
 }

@@ -43,7 +43,9 @@ struct Key {
 
 impl FreshReads {
     pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
-        let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else { return None };
+        let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
+            return None;
+        };
         // Other kinds of state machine have no keys.
         if name.is_empty() {
             return None;
@@ -133,10 +135,15 @@ impl Key {
 /// preferred.
 fn missing<'a>(value: &'a str, starts: &[usize], output: &str) -> Option<&'a str> {
     let same = value.bytes().zip(output.bytes()).take_while(|(one, other)| one == other).count();
-    let fits =
-        |at: &usize| output.len() < value.len() && value.as_bytes().ends_with(&output.as_bytes()[*at..]);
+    let fits = |at: &usize| {
+        output.len() < value.len() && value.as_bytes().ends_with(&output.as_bytes()[*at..])
+    };
     let start = starts.iter().copied().rfind(|start| *start <= same);
-    let mark = (0..=same).rev().take_while(fits).find(|at| value.as_bytes()[*at..].starts_with(b"x "));
+    let mark =
+        (0..=same).rev().take_while(fits).find(|at| value.as_bytes()[*at..].starts_with(b"x "));
     let at = start.into_iter().chain(mark).chain([same]).find(fits)?;
-    Some(&value[value.floor_char_boundary(at)..value.ceil_char_boundary(at + value.len() - output.len())])
+    Some(
+        &value[value.floor_char_boundary(at)
+            ..value.ceil_char_boundary(at + value.len() - output.len())],
+    )
 }

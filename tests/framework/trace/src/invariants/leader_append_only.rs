@@ -64,7 +64,8 @@ fn overwritten(server: &str, before: &Seen, now: &Seen) -> Option<Violation> {
             "server {server} leads term {term}, and its log shrinks from index {was} to {last_index}"
         );
     }
-    let changed = |(index, term): &&(u64, u64)| before.tail.iter().any(|(i, t)| i == index && t != term);
+    let changed =
+        |(index, term): &&(u64, u64)| before.tail.iter().any(|(i, t)| i == index && t != term);
     let (index, _) = now.tail.iter().find(changed)?;
     violation!("server {server} leads term {term}, and overwrites entry {index} of its own log")
 }

@@ -17,7 +17,9 @@ pub(super) fn leader(
 ) -> Option<Violation> {
     let (server, term) = (state.server, state.term);
     if let Some(index) = committed.after(&state.who, last_index, term) {
-        return violation!("server {server} leads term {term} without entry {index}, which is committed");
+        return violation!(
+            "server {server} leads term {term} without entry {index}, which is committed"
+        );
     }
     let other = |(index, theirs): &(u64, u64)| {
         committed.term_of(&state.who, *index, term).is_some_and(|committed| committed != *theirs)
@@ -57,5 +59,9 @@ pub(super) fn vote(state: &State<'_>) -> Option<Violation> {
 
 /// Describes the end of a log, given the index and term of its last entry.
 fn end((index, term): (u64, u64)) -> String {
-    if index == 0 { "is empty".to_owned() } else { format!("ends with entry {index} of term {term}") }
+    if index == 0 {
+        "is empty".to_owned()
+    } else {
+        format!("ends with entry {index} of term {term}")
+    }
 }

@@ -35,14 +35,22 @@ impl LogMatching {
         let mut previous = None;
         for (index, term) in state.tail_from(changed_from.saturating_sub(1)) {
             let term_before = previous.replace(term).filter(|_| index >= changed_from);
-            if let Some(violation) = term_before.and_then(|before| self.compare(state, index, term, before)) {
+            if let Some(violation) =
+                term_before.and_then(|before| self.compare(state, index, term, before))
+            {
                 return Some(violation);
             }
         }
         None
     }
 
-    fn compare(&mut self, state: &State<'_>, index: u64, term: u64, before: u64) -> Option<Violation> {
+    fn compare(
+        &mut self,
+        state: &State<'_>,
+        index: u64,
+        term: u64,
+        before: u64,
+    ) -> Option<Violation> {
         let key = (state.who.group, index, term);
         let (known, first) = *self.before.entry(key).or_insert((before, state.who));
         if known == before {

@@ -134,7 +134,8 @@ impl Invariants {
         match event.text(Name::Topic)? {
             "CLIENT" => {
                 let what = What::of(event);
-                let (doubled, old) = (self.exactly_once.observe(&what), self.fresh_reads.observe(&what));
+                let (doubled, old) =
+                    (self.exactly_once.observe(&what), self.fresh_reads.observe(&what));
                 return doubled.or(old);
             }
             "SHARD" => return self.one_owner.observe(&What::of(event)),

@@ -75,6 +75,8 @@ impl Monotonic {
         } else {
             ""
         };
-        violation!("server {server} was in term {before} and is in {term}: a term never decreases{crash}")
+        violation!(
+            "server {server} was in term {before} and is in {term}: a term never decreases{crash}"
+        )
     }
 }

@@ -88,8 +88,16 @@ impl Persisted {
             None => {
                 let (group, announced, durable) = (who.group, VecDeque::new(), Saved::default());
                 let (held, left, replaced) = (durable, Vec::new(), None);
-                let storage =
-                    Storage { group, saves, announced, durable, replaced, left, is_unknown: false, held };
+                let storage = Storage {
+                    group,
+                    saves,
+                    announced,
+                    durable,
+                    replaced,
+                    left,
+                    is_unknown: false,
+                    held,
+                };
                 self.storages.insert(who.server, storage);
             }
         }
@@ -178,7 +186,8 @@ impl Persisted {
             return None;
         }
         let last = last.unwrap_or(saved.last_index);
-        let vote = |vote: Option<u64>| vote.map_or("nobody".to_owned(), |server| server.to_string());
+        let vote =
+            |vote: Option<u64>| vote.map_or("nobody".to_owned(), |server| server.to_string());
         let (voted_for, saved_vote) = (vote(voted_for), vote(saved.voted_for));
         violation!(
             "server {server} comes up in term {term}, voted for {voted_for}, with a log up to {last}; it had saved term {}, vote for \
@@ -195,22 +204,33 @@ impl Persisted {
         })?;
         let Support { servers, held, durable, .. } = support;
         let what = format!("server {server} leads term {term} with {held} of {servers} votes");
-        judged(what, support, format!("{durable} of them are in storage, and would survive a crash"))
+        judged(
+            what,
+            support,
+            format!("{durable} of them are in storage, and would survive a crash"),
+        )
     }
 
     fn committed(&mut self, state: &State<'_>, index: u64) -> Option<Violation> {
         let server = state.server;
         let support = self.support(&state.who, |saved| saved.last_index >= index)?;
         let Support { servers, held, durable, .. } = support;
-        let what = format!("server {server} commits entry {index}, which {held} of {servers} servers have");
-        judged(what, support, format!("{durable} of them have it in storage, where it would survive a crash"))
+        let what = format!(
+            "server {server} commits entry {index}, which {held} of {servers} servers have"
+        );
+        judged(
+            what,
+            support,
+            format!("{durable} of them have it in storage, where it would survive a crash"),
+        )
     }
 
     /// Counts the group's servers whose state satisfies `holds`, including this server. Returns
     /// `None` if nothing is known about storage.
     fn support(&mut self, who: &Who, holds: impl Fn(Saved) -> bool) -> Option<Support> {
         let group = self.storages.iter_mut().filter(|(_, storage)| storage.group == who.group);
-        let (mut support, mut has_saved) = (Support { servers: 0, held: 0, durable: 0, majority: 0 }, false);
+        let (mut support, mut has_saved) =
+            (Support { servers: 0, held: 0, durable: 0, majority: 0 }, false);
         for (server, storage) in group {
             // Before Lab 2C, servers do not save anything.
             let seen = (storage.saves)();

@@ -38,7 +38,8 @@ impl StateMachineSafety {
             return None;
         }
         let before = self.compared.insert(state.who.server, state.commit).unwrap_or(0);
-        let mut committed = state.tail_from(before + 1).take_while(|(index, _)| *index <= state.commit);
+        let mut committed =
+            state.tail_from(before + 1).take_while(|(index, _)| *index <= state.commit);
         committed.find_map(|(index, term)| self.commit(state, index, term))
     }
 

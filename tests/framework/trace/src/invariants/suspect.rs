@@ -45,14 +45,18 @@ pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
         let mut lines = found.why.strip_prefix(NOTICED)?.lines();
         let first = lines.next()?;
         // A heuristic's guess does not show that any event is wrong.
-        let cause = lines.next().and_then(|line| line.strip_prefix(Failure::EARLIER)).unwrap_or(first);
+        let cause =
+            lines.next().and_then(|line| line.strip_prefix(Failure::EARLIER)).unwrap_or(first);
         let seconds: f64 = cause.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
         // The time is rounded to milliseconds.
         let micros = (seconds * 1e6) as u64 + 500;
         let server = cause.strip_prefix("server ")?.split(' ').next()?;
-        let event =
-            trace.events.iter().rposition(|event| event.micros() <= micros && event.server() == server)?;
-        (micros < trace.events[found.event].micros()).then(|| Finding { event, why: cause.to_owned() })
+        let event = trace
+            .events
+            .iter()
+            .rposition(|event| event.micros() <= micros && event.server() == server)?;
+        (micros < trace.events[found.event].micros())
+            .then(|| Finding { event, why: cause.to_owned() })
     };
     earlier().unwrap_or(found)
 }
@@ -61,12 +65,15 @@ pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
 /// its end, long after that answer.
 pub fn misfit(trace: &Trace) -> Option<Finding> {
     let found = trace.events.iter().find_map(|event| match event.what() {
-        What::NotLinearizable { client, op, until, .. } => Some((format!("client {client}"), op, until)),
+        What::NotLinearizable { client, op, until, .. } => {
+            Some((format!("client {client}"), op, until))
+        }
         _ => None,
     });
     let (name, op, until) = found?;
     let is_answer = |event: &Event| {
-        event.micros() == until && matches!(event.what(), What::IsAnswered { client, .. } if client == name)
+        event.micros() == until
+            && matches!(event.what(), What::IsAnswered { client, .. } if client == name)
     };
     let event = trace.events.iter().position(is_answer)?;
     Some(Finding { event, why: format!("fits into no order: {name}, {op}") })
@@ -83,7 +90,10 @@ fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
     invariants.recorded();
     for server in trace.servers() {
         let looked_at = AtomicU64::new(0);
-        invariants.storage(&server, Arc::new(move || (looked_at.fetch_add(1, Ordering::Relaxed) + 1).into()));
+        invariants.storage(
+            &server,
+            Arc::new(move || (looked_at.fetch_add(1, Ordering::Relaxed) + 1).into()),
+        );
     }
 }
 

@@ -53,7 +53,15 @@ fn elected(server: &str, term: u64, last: u64, log: &str) -> Value {
 
 fn stored(server: &str, term: u64, role: &str, from: u64, log: &str) -> Value {
     let last = log.split(' ').count();
-    raft(("LOG", "stored"), server, term, role, 0, log, json!({"from": from, "last_log_index": last}))
+    raft(
+        ("LOG", "stored"),
+        server,
+        term,
+        role,
+        0,
+        log,
+        json!({"from": from, "last_log_index": last}),
+    )
 }
 
 fn committed(server: &str, term: u64, index: u64, log: &str) -> Value {
@@ -82,7 +90,8 @@ fn election_safety() {
     assert_eq!(broken(&[elected("0", 1, 0, ""), elected("1", 1, 0, "")]), [RULE]);
     assert_eq!(broken(&[vote("0", 1, 3, (0, 0), (0, 0)), vote("0", 2, 3, (0, 0), (0, 0))]), [RULE]);
     assert!(
-        broken(&[elected("0", 1, 0, ""), elected("1", 2, 0, ""), elected("other-1", 1, 0, "")]).is_empty()
+        broken(&[elected("0", 1, 0, ""), elected("1", 2, 0, ""), elected("other-1", 1, 0, "")])
+            .is_empty()
     );
     assert!(broken(&[vote("0", 1, 3, (0, 0), (0, 0)), vote("0", 2, 4, (0, 0), (0, 0))]).is_empty());
 }
@@ -94,9 +103,17 @@ fn what_servers_say_of_themselves_is_checked_too() {
     assert_eq!(invariants.state("1", 1, false), None);
     let violation = invariants.state("1", 1, true).expect("two lead term 1");
     assert!(violation.message().starts_with("Election Safety (Figure 3, §5.2): servers 0 and 1"));
-    assert!(invariants.state("0", 0, false).is_some_and(|violation| violation.rule.starts_with("Terms")));
+    assert!(
+        invariants
+            .state("0", 0, false)
+            .is_some_and(|violation| violation.rule.starts_with("Terms"))
+    );
     assert_eq!(invariants.observe(&event(&committed("2", 3, 0, ""))), None);
-    assert_eq!(invariants.state("2", 2, false), None, "in real time that may come after a newer event");
+    assert_eq!(
+        invariants.state("2", 2, false),
+        None,
+        "in real time that may come after a newer event"
+    );
 }
 
 #[test]
@@ -111,7 +128,8 @@ fn leader_append_only() {
         broken(&[before, elected("other-0", 2, 1, "1:1")]).is_empty(),
         "another group has its own leader"
     );
-    let next = [elected("0", 2, 0, ""), elected("1", 3, 2, "1:1 2:1"), stored("1", 3, "leader", 2, "1:1")];
+    let next =
+        [elected("0", 2, 0, ""), elected("1", 3, 2, "1:1 2:1"), stored("1", 3, "leader", 2, "1:1")];
     assert_eq!(broken(&next), [RULE], "the leader after it");
 }
 
@@ -155,10 +173,17 @@ fn state_machine_safety() {
     const RULE: &str = "State Machine Safety (Figure 3, §5.4.3)";
     assert_eq!(broken(&[committed("0", 3, 2, "1:1 2:2"), committed("1", 3, 2, "1:1 2:3")]), [RULE]);
     assert!(broken(&[committed("0", 3, 1, "1:1 2:2"), committed("1", 3, 2, "1:1 2:3")]).is_empty());
-    assert!(broken(&[committed("0", 3, 2, "1:1 2:2"), committed("other-1", 3, 2, "1:1 2:3")]).is_empty());
+    assert!(
+        broken(&[committed("0", 3, 2, "1:1 2:2"), committed("other-1", 3, 2, "1:1 2:3")])
+            .is_empty()
+    );
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
     let after = committed("0", 3, 2, "1:1 2:3");
-    assert_eq!(broken(&[committed("0", 3, 2, "1:1 2:2"), crash, after]), [RULE], "it commits both once more");
+    assert_eq!(
+        broken(&[committed("0", 3, 2, "1:1 2:2"), crash, after]),
+        [RULE],
+        "it commits both once more"
+    );
 }
 
 #[test]
@@ -167,7 +192,9 @@ fn terms_and_commit_index_never_go_back() {
     assert_eq!(broken(&[committed("0", 3, 2, ""), committed("0", 2, 2, "")]), [RULE]);
     assert_eq!(broken(&[committed("0", 3, 2, ""), committed("0", 3, 1, "")]), [RULE]);
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
-    assert!(broken(&[committed("0", 3, 2, ""), crash.clone(), committed("0", 3, 1, "")]).is_empty());
+    assert!(
+        broken(&[committed("0", 3, 2, ""), crash.clone(), committed("0", 3, 1, "")]).is_empty()
+    );
     assert_eq!(broken(&[committed("0", 3, 2, ""), crash, committed("0", 2, 1, "")]), [RULE]);
 }
 
@@ -194,7 +221,15 @@ fn a_crashed_server_is_not_heard() {
 fn snapshots_cover_what_is_committed_and_never_go_back() {
     const RULE: &str = "A snapshot covers what is committed, and never goes back (§7)";
     let taken = |commit: u64, index: u64| {
-        raft(("SNAP", "taken by the service"), "0", 1, "follower", commit, "", json!({"index": index}))
+        raft(
+            ("SNAP", "taken by the service"),
+            "0",
+            1,
+            "follower",
+            commit,
+            "",
+            json!({"index": index}),
+        )
     };
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
     assert!(broken(&[taken(5, 5), taken(9, 7)]).is_empty());
@@ -233,7 +268,8 @@ fn exactly_once() {
     const RULE: &str = "Exactly once (Lab 3, §8)";
     let (a, b) = (append("x 0 1 y"), append("x 1 1 y"));
     assert!(
-        broken(&[a.clone(), b.clone(), read("x 0 1 y"), read("x 0 1 yx 1 1 y"), read("x 0 1 y")]).is_empty()
+        broken(&[a.clone(), b.clone(), read("x 0 1 y"), read("x 0 1 yx 1 1 y"), read("x 0 1 y")])
+            .is_empty()
     );
     assert_eq!(broken(&[a.clone(), b.clone(), read("x 0 1 yx 1 1 yx 0 1 y")]), [RULE]);
     assert_eq!(
@@ -256,7 +292,11 @@ fn exactly_once() {
     assert!(broken(&[a.clone(), a, read("x 0 1 yx 0 1 y")]).is_empty(), "asked for twice");
     let mut other_key = append("x 0 1 y");
     other_key["key"] = json!("other");
-    assert_eq!(broken(&[append("x 0 1 y"), other_key, read("x 0 1 yx 0 1 y")]), [RULE], "once for each key");
+    assert_eq!(
+        broken(&[append("x 0 1 y"), other_key, read("x 0 1 yx 0 1 y")]),
+        [RULE],
+        "once for each key"
+    );
     let foreign = [append("x 0 1 y"), read("x 0 1 yx 0 1 yx 7 7 y")];
     assert!(broken(&foreign).is_empty(), "it may be the value of another key");
     let whole = "x 0 1 yx 0 1 y";
@@ -289,14 +329,19 @@ fn fresh_reads() {
     assert_eq!(broken(&clients(&[&replaced[..], &read("12")].concat())), [RULE]);
     let under_way = [&written[..], &[("a", "call", "Put", "3")]].concat();
     let [call, answer] = read("12");
-    for reads in [[read("12"), read("3")].concat(), vec![call, ("a", "return", "Put", ""), answer]] {
+    for reads in [[read("12"), read("3")].concat(), vec![call, ("a", "return", "Put", ""), answer]]
+    {
         assert!(broken(&clients(&[&under_way[..], &reads].concat())).is_empty(), "{reads:?}");
     }
-    let during = [written.clone(), vec![call, ("a", "call", "Put", "3"), ("a", "return", "Put", ""), answer]];
+    let during = [
+        written.clone(),
+        vec![call, ("a", "call", "Put", "3"), ("a", "return", "Put", ""), answer],
+    ];
     assert!(broken(&clients(&during.concat())).is_empty(), "it began before");
     let overlapping = [("a", "call", "Append", "x"), ("c", "call", "Append", "y")];
     let overlapped =
-        [&overlapping[..], &[("c", "return", "Append", ""), ("a", "return", "Append", "")]].concat();
+        [&overlapping[..], &[("c", "return", "Append", ""), ("a", "return", "Append", "")]]
+            .concat();
     assert!(broken(&clients(&[&overlapped[..], &read("yx"), &read("yx")].concat())).is_empty());
     assert_eq!(broken(&clients(&[&overlapped[..], &read("yx"), &read("y")].concat())), [RULE]);
 }
@@ -350,7 +395,8 @@ fn every_invariant_can_be_broken() {
             json!({"index": index, "entry_term": entry_term}),
         )
     };
-    let snapshot = raft(("SNAP", "taken by the service"), "0", 1, "follower", 4, "", json!({"index": 5}));
+    let snapshot =
+        raft(("SNAP", "taken by the service"), "0", 1, "follower", 4, "", json!({"index": 5}));
     let runs = [
         vec![elected("0", 1, 0, ""), elected("1", 1, 0, "")],
         vec![elected("0", 2, 1, "1:1"), stored("0", 2, "leader", 1, "1:2")],
@@ -372,18 +418,20 @@ fn every_invariant_can_be_broken() {
     let found = runs.iter().map(|run| broken(run)[0]);
     let of_storage =
         [after_saves(0, commit("by majority", 2, 4)), after_saves(1, commit("by majority", 3, 4))];
-    let found: BTreeSet<String> = found.chain(of_storage.into_iter().flatten()).map(str::to_owned).collect();
+    let found: BTreeSet<String> =
+        found.chain(of_storage.into_iter().flatten()).map(str::to_owned).collect();
     assert_eq!(found, rules(), "on the left what these runs break, on the right what there is");
 }
 
 /// Returns all rules that this module's files define.
 fn rules() -> BTreeSet<String> {
-    let files = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/invariants")).expect("the sources");
+    let files =
+        fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/invariants")).expect("the sources");
     let files = files.map(|file| file.expect("a file").path());
     let files = files.filter(|path| path.is_file() && !path.ends_with("tests.rs"));
     let text: String = files.map(|path| fs::read_to_string(path).expect("it is text")).collect();
-    let texts = text
-        .lines()
-        .filter_map(|line| line.split_once("const ")?.1.split_once(": &str = \"")?.1.split_once('"'));
+    let texts = text.lines().filter_map(|line| {
+        line.split_once("const ")?.1.split_once(": &str = \"")?.1.split_once('"')
+    });
     texts.map(|(rule, _)| rule.to_owned()).collect()
 }

@@ -81,7 +81,14 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
     ),
     (
         "leave signs on what several servers have open: flags, locks, sizes, places",
-        &[libc::SYS_fcntl, libc::SYS_ioctl, libc::SYS_flock, libc::SYS_lseek, libc::SYS_dup, libc::SYS_dup3],
+        &[
+            libc::SYS_fcntl,
+            libc::SYS_ioctl,
+            libc::SYS_flock,
+            libc::SYS_lseek,
+            libc::SYS_dup,
+            libc::SYS_dup3,
+        ],
     ),
     (
         "measure how busy another server is",
@@ -108,7 +115,13 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
     ),
     (
         "have more than it may",
-        &[libc::SYS_setrlimit, libc::SYS_prlimit64, libc::SYS_setuid, libc::SYS_setgroups, libc::SYS_capset],
+        &[
+            libc::SYS_setrlimit,
+            libc::SYS_prlimit64,
+            libc::SYS_setuid,
+            libc::SYS_setgroups,
+            libc::SYS_capset,
+        ],
     ),
     (
         "have another view of the machine",
@@ -138,7 +151,8 @@ fn a_sealed_thread_reaches_nobody() {
         if !refused(libc::SYS_getppid) {
             return Ok(vec!["is not sealed at all".to_owned()]);
         }
-        let all = ATTEMPTS.iter().flat_map(|(wish, calls)| calls.iter().map(move |call| (wish, *call)));
+        let all =
+            ATTEMPTS.iter().flat_map(|(wish, calls)| calls.iter().map(move |call| (wish, *call)));
         let open = all.filter(|(_, call)| !refused(*call));
         io::Result::Ok(open.map(|(wish, call)| format!("can {wish}: system call {call}")).collect())
     });

@@ -65,7 +65,9 @@ impl Drop for Handle {
 
 impl fmt::Debug for Process {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Process").field("incarnation", &self.handle.0.incarnation).finish_non_exhaustive()
+        f.debug_struct("Process")
+            .field("incarnation", &self.handle.0.incarnation)
+            .finish_non_exhaustive()
     }
 }
 
@@ -75,7 +77,9 @@ impl Process {
         let Beginning { ends, storage, make_end, lab } = beginning;
         let spawned = Spawned::new(program, rand::random());
         let spawned = spawned.map_err(|error| {
-            let why = format!("{program}, the program with the code under test, cannot be started: {error}");
+            let why = format!(
+                "{program}, the program with the code under test, cannot be started: {error}"
+            );
             processes::fail(FailureKind::Machine, why, "", 0);
         });
         let place = Place {
@@ -146,9 +150,10 @@ impl Process {
         let mut talk = self.handle.0.lock();
         let id = talk.number();
         talk.requests.insert(id, answer);
-        self.handle
-            .0
-            .notify(&mut talk, Event::Request { id, service: service.into(), request: request.into() });
+        self.handle.0.notify(
+            &mut talk,
+            Event::Request { id, service: service.into(), request: request.into() },
+        );
         answered.then(or_never).boxed()
     }
 

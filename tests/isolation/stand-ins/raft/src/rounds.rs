@@ -74,8 +74,11 @@ fn alarm() -> impl Future<Output = ()> {
 
 /// Sends every due process its events before it waits for any of them.
 fn have_turns(living: &[Arc<Shared>]) {
-    let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, Talk>)> =
-        living.iter().map(|process| (process, process.lock())).filter(|(_, talk)| talk.is_due()).collect();
+    let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, Talk>)> = living
+        .iter()
+        .map(|process| (process, process.lock()))
+        .filter(|(_, talk)| talk.is_due())
+        .collect();
     for (process, talk) in &mut turns {
         talk.wake = talk.wake.filter(|wake| *wake > Instant::now());
         process.begin_turn(talk);

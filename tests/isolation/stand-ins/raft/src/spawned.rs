@@ -80,7 +80,9 @@ impl Spawned {
             Some(WaitStatus::Signaled(_, signal, _)) if signal != Signal::SIGKILL => {
                 format!("it was ended by {signal}")
             }
-            Some(WaitStatus::Exited(_, code)) => format!("it has ended by itself, with exit code {code}"),
+            Some(WaitStatus::Exited(_, code)) => {
+                format!("it has ended by itself, with exit code {code}")
+            }
             _ => "it says what cannot be read".to_owned(),
         }
     }

@@ -20,7 +20,8 @@ use tokio::{
 };
 
 use crate::{
-    ApplyMsg, ApplySender, Persister, Term, persister::Change, process::MakeEnd, rounds, spawned::Spawned,
+    ApplyMsg, ApplySender, Persister, Term, persister::Change, process::MakeEnd, rounds,
+    spawned::Spawned,
 };
 
 /// The run's state for one process.
@@ -120,7 +121,8 @@ impl Shared {
     pub(crate) fn begin_turn(&self, talk: &mut Talk) {
         let events = std::mem::take(&mut talk.news);
         talk.asked = None;
-        if let Some(Err(_)) = talk.spawned.as_mut().map(|spawned| spawned.begin_turn(now(), events)) {
+        if let Some(Err(_)) = talk.spawned.as_mut().map(|spawned| spawned.begin_turn(now(), events))
+        {
             Self::is_gone(talk);
         }
     }
@@ -133,8 +135,9 @@ impl Shared {
             return None;
         };
         let mut events = &events[..];
-        let answer =
-            outside.into_iter().fold(None, |answer, what| self.carry_out(talk, what, &mut events).or(answer));
+        let answer = outside
+            .into_iter()
+            .fold(None, |answer, what| self.carry_out(talk, what, &mut events).or(answer));
         Self::set_alarm(talk, wake);
         answer
     }
@@ -150,10 +153,19 @@ impl Shared {
     }
 
     /// Performs one action, or returns it if it is an answer.
-    fn carry_out(self: &Arc<Self>, talk: &mut Talk, what: Outside, events: &mut &[u8]) -> Option<Outside> {
+    fn carry_out(
+        self: &Arc<Self>,
+        talk: &mut Talk,
+        what: Outside,
+        events: &mut &[u8],
+    ) -> Option<Outside> {
         match what {
-            Outside::Call { id, end, method, request } => self.call(talk, id, end, &method, request),
-            Outside::MakeEnd(server) => talk.ends.extend(self.make_end.as_ref().map(|make| make(&server))),
+            Outside::Call { id, end, method, request } => {
+                self.call(talk, id, end, &method, request)
+            }
+            Outside::MakeEnd(server) => {
+                talk.ends.extend(self.make_end.as_ref().map(|make| make(&server)))
+            }
             Outside::Save { head, from, to, append, snapshot } => {
                 // A clerk has no storage, so its saves are ignored.
                 let change = Change { head, keep: from..to, append, snapshot };
@@ -169,10 +181,13 @@ impl Shared {
             }
             Outside::Changed(term, leads) => {
                 talk.state = (term, leads);
-                self.changes.get_or_init(|| watch::Sender::new((term, leads))).send_replace((term, leads));
+                self.changes
+                    .get_or_init(|| watch::Sender::new((term, leads)))
+                    .send_replace((term, leads));
             }
             Outside::Site(Site { target, fields }) => {
-                talk.sites.push((target, fields.iter().map(|name| processes::kept(name)).collect()));
+                talk.sites
+                    .push((target, fields.iter().map(|name| processes::kept(name)).collect()));
             }
             Outside::Event => self.hear(talk, events),
             Outside::Panicked { message, file, line } => {
@@ -191,7 +206,9 @@ impl Shared {
     }
 
     fn call(self: &Arc<Self>, talk: &Talk, call: u64, end: u64, method: &str, request: Bytes) {
-        let Some(end) = usize::try_from(end).ok().and_then(|end| talk.ends.get(end)) else { return };
+        let Some(end) = usize::try_from(end).ok().and_then(|end| talk.ends.get(end)) else {
+            return;
+        };
         let (reply, shared) = (end.forward(method, request.into()), self.clone());
         tokio::spawn(async move {
             let reply = reply.await.map(Bytes::from);

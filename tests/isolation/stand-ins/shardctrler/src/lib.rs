@@ -84,7 +84,10 @@ impl Clerk {
     ///
     /// # Errors
     /// The reason why the change was refused.
-    pub async fn join(&mut self, servers: BTreeMap<Gid, Vec<String>>) -> Result<Option<Config>, String> {
+    pub async fn join(
+        &mut self,
+        servers: BTreeMap<Gid, Vec<String>>,
+    ) -> Result<Option<Config>, String> {
         self.operate(&CtrlerOperation::Join(servers)).await
     }
 
@@ -118,6 +121,7 @@ impl Clerk {
 
 fn read(config: Configuration) -> Result<Config, String> {
     let Configuration { num, shards, groups } = config;
-    let shards = shards.try_into().map_err(|shards: Vec<Gid>| format!("{} shards", shards.len()))?;
+    let shards =
+        shards.try_into().map_err(|shards: Vec<Gid>| format!("{} shards", shards.len()))?;
     Ok(Config { num, shards, groups })
 }

@@ -46,7 +46,10 @@ impl ShardKvServer {
     /// `StartServer`: starts a process from the state in its storage.
     pub fn start(place: Place) -> Self {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
-        let lab = ShardKvPlace { raft_state_bytes_max: raft_state_bytes_max.map(|most| most as u64), gid };
+        let lab = ShardKvPlace {
+            raft_state_bytes_max: raft_state_bytes_max.map(|most| most as u64),
+            gid,
+        };
         let storage = Storage { me, peers: peers.len(), persister, apply: None };
         let beginning = Beginning {
             ends: peers.iter().map(|end| end.untyped().clone()).chain(controller).collect(),

@@ -19,7 +19,8 @@ use tarpc::{context, server::Serve};
 const SERVERS: usize = 3;
 
 pub(crate) fn run<T>(work: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     runtime.expect("a runtime").block_on(work)
 }
 
@@ -61,7 +62,10 @@ fn labrpc_carries_calls_to_a_server_that_is_there() {
         net.add_server("polite", Server::new().with(service));
         let end = ends(&net, "client", &["polite".into()]).remove(0);
         let client = HelloClient::from(end.client());
-        assert_eq!(client.hello(context::current(), "Ada".into()).await.expect("an answer"), "hello Ada");
+        assert_eq!(
+            client.hello(context::current(), "Ada".into()).await.expect("an answer"),
+            "hello Ada"
+        );
         assert_eq!((net.count("polite"), net.total_count()), (1, 1));
         net.delete_server("polite");
         assert!(client.hello(context::current(), "Ada".into()).await.is_err());
@@ -71,8 +75,11 @@ fn labrpc_carries_calls_to_a_server_that_is_there() {
 
 #[test]
 fn labgob_gives_back_what_it_was_given() {
-    let bytes =
-        Encoder::new().put(&7_u64).and_then(|encoder| encoder.put("seven")).expect("encoded").finish();
+    let bytes = Encoder::new()
+        .put(&7_u64)
+        .and_then(|encoder| encoder.put("seven"))
+        .expect("encoded")
+        .finish();
     let mut decoder = Decoder::new(&bytes);
     assert_eq!(decoder.get::<u64>().expect("a number"), 7);
     assert_eq!(decoder.get::<String>().expect("a text"), "seven");
@@ -108,7 +115,10 @@ fn raft_agrees_on_commands_and_goes_on_with_its_persister() {
         // All of them, before one is killed: nobody else may commit what a dead leader has left (§5.4.2).
         for (_, receiver, _) in &servers {
             let applied = receiver.recv().await;
-            assert_eq!(applied, Some(ApplyMsg::Command { index: 1, command: b"command"[..].into() }));
+            assert_eq!(
+                applied,
+                Some(ApplyMsg::Command { index: 1, command: b"command"[..].into() })
+            );
         }
         for (raft, _, persister) in &servers {
             raft.snapshot(1, b"state".to_vec());
@@ -194,7 +204,8 @@ fn kvraft_keeps_values_and_its_histories_are_linearizable() {
         assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(2)));
         let folder = tempfile::tempdir().expect("a folder");
         let page = folder.path().join("page.html");
-        write_html(&page, &KvModel, &history, &report, &[], &Caption::titled("a bad read")).expect("written");
+        write_html(&page, &KvModel, &history, &report, &[], &Caption::titled("a bad read"))
+            .expect("written");
         assert!(std::fs::read_to_string(&page).is_ok_and(|page| page.contains("a bad read")));
         servers.iter().for_each(KvServer::kill);
         net.cleanup();
@@ -275,7 +286,9 @@ fn mapreduce_runs_applications_of_ones_own() {
     sequential::run(&Lengths, std::slice::from_ref(&file)).expect("it runs");
     assert_eq!(std::fs::read_to_string("mr-out-0").expect("the result"), "2 5\n3 1\n");
     let functions = Functions {
-        map: |_: &str, contents: &[u8], emit: &mut Emit<'_>| emit("bytes", &contents.len().to_string()),
+        map: |_: &str, contents: &[u8], emit: &mut Emit<'_>| {
+            emit("bytes", &contents.len().to_string())
+        },
         reduce: |_: &str, values: &Values| values.iter().collect(),
     };
     sequential::run(&functions, &[file]).expect("it runs");

@@ -41,7 +41,8 @@ fn snapshot(machine: &impl StateMachine) -> Vec<u8> {
 fn a_log_has_its_old_names() {
     run(async {
         let (net, persister) = (Network::new(6, Latency::None), Persister::new());
-        let peers = ends(&net, "alone", &["alone".into()]).iter().map(labrpc::End::client).collect();
+        let peers =
+            ends(&net, "alone", &["alone".into()]).iter().map(labrpc::End::client).collect();
         let server = KvServer::start(peers, 0, persister.clone(), None);
         net.add_server("alone", server.services());
         kvraft::KvClerk::new(&ends(&net, "clerk", &["alone".into()])).put("k", "v").await;
@@ -65,6 +66,9 @@ fn snapshots_have_their_old_names() {
     let kv = snapshot(&ExactlyOnce::new(Kv::default()));
     assert_eq!([first(&kv), first(&kv[5..])], [KV_SESSIONS, KV_VALUES]);
     let controller = snapshot(&ExactlyOnce::new(ShardCtrler::default()));
-    assert_eq!([first(&controller), first(&controller[5..])], [CONTROLLER_SESSIONS, CONTROLLER_CONFIGS]);
+    assert_eq!(
+        [first(&controller), first(&controller[5..])],
+        [CONTROLLER_SESSIONS, CONTROLLER_CONFIGS]
+    );
     assert_eq!(first(&snapshot(&ShardKv::new(1))), GROUP_STATE);
 }

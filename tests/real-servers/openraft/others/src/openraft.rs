@@ -20,7 +20,9 @@ use openraft::{
     errors::{RPCError, ReplicationClosed, StreamingError, Unreachable},
     impls,
     network::RPCOption,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
+    raft::{
+        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    },
     storage::{EntryResponder, IOFlushed, LogState, RaftLogStorage, RaftStateMachine},
 };
 
@@ -80,7 +82,8 @@ async fn start(clients: usize, work: Work) -> Group {
         let log = Log { work, stored: Arc::default() };
         let map = Map { work, state: Arc::default() };
         let network = Network { work, servers: servers.clone() };
-        let server = Raft::new(id, config.clone(), network, log, map).await.expect("a server starts");
+        let server =
+            Raft::new(id, config.clone(), network, log, map).await.expect("a server starts");
         let channel = Channel::to(server.clone());
         lock(&servers).insert(id, (server, channel));
     }
@@ -108,9 +111,12 @@ impl Group {
             tokio::spawn(async move {
                 let key = format!("key-{client}");
                 for serial in serials {
-                    let put = Put { client, serial, key: key.clone(), value: "sixteen bytes ok".into() };
+                    let put =
+                        Put { client, serial, key: key.clone(), value: "sixteen bytes ok".into() };
                     match work {
-                        Work::Least => drop(leader.client_write(put).await.expect("the leader stays")),
+                        Work::Least => {
+                            drop(leader.client_write(put).await.expect("the leader stays"))
+                        }
                         Work::Whole => drop(channel.call::<Done>(&Call::Write(put)).await),
                     }
                 }
@@ -201,7 +207,8 @@ impl RaftLogStorage<Types> for Log {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
-        let last_log_id = lock(&self.stored).entries.last_key_value().map(|(_, entry)| entry.log_id());
+        let last_log_id =
+            lock(&self.stored).entries.last_key_value().map(|(_, entry)| entry.log_id());
         Ok(LogState { last_purged_log_id: None, last_log_id })
     }
 
@@ -273,7 +280,9 @@ impl RaftStateMachine<Types> for Map {
     type SnapshotData = ();
     type SnapshotBuilder = Self;
 
-    async fn applied_state(&mut self) -> io::Result<(Option<LogIdOf<Types>>, StoredMembershipOf<Types>)> {
+    async fn applied_state(
+        &mut self,
+    ) -> io::Result<(Option<LogIdOf<Types>>, StoredMembershipOf<Types>)> {
         let state = lock(&self.state);
         Ok((state.applied, state.membership.clone()))
     }
@@ -289,7 +298,8 @@ impl RaftStateMachine<Types> for Map {
                 EntryPayload::Blank => {}
                 EntryPayload::Normal(put) => state.put(put, self.work),
                 EntryPayload::Membership(membership) => {
-                    state.membership = StoredMembershipOf::<Types>::new(Some(entry.log_id), membership);
+                    state.membership =
+                        StoredMembershipOf::<Types>::new(Some(entry.log_id), membership);
                 }
             }
             drop(state);
@@ -352,9 +362,11 @@ impl RaftNetworkV2<Types> for Connection {
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
         match self.work {
-            Work::Least => {
-                self.server.append_entries(request).await.map_err(|error| Unreachable::new(&error).into())
-            }
+            Work::Least => self
+                .server
+                .append_entries(request)
+                .await
+                .map_err(|error| Unreachable::new(&error).into()),
             Work::Whole => Ok(self.channel.call(&Call::Append(request)).await),
         }
     }

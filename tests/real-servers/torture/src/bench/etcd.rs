@@ -20,9 +20,13 @@ pub(crate) struct Etcd {
 
 impl Etcd {
     /// Starts them in `folder`, with their defaults.
-    pub(crate) fn start(folder: &Path, addresses: &[(SocketAddr, SocketAddr)]) -> anyhow::Result<Etcd> {
-        let peer =
-            |(number, (_, peer)): (usize, &(SocketAddr, SocketAddr))| format!("{number}=http://{peer}");
+    pub(crate) fn start(
+        folder: &Path,
+        addresses: &[(SocketAddr, SocketAddr)],
+    ) -> anyhow::Result<Etcd> {
+        let peer = |(number, (_, peer)): (usize, &(SocketAddr, SocketAddr))| {
+            format!("{number}=http://{peer}")
+        };
         let cluster = addresses.iter().enumerate().map(peer).collect::<Vec<_>>().join(",");
         let start = |(number, (client, peer)): (usize, &(SocketAddr, SocketAddr))| {
             let (client, peer) = (format!("http://{client}"), format!("http://{peer}"));
@@ -125,7 +129,8 @@ impl Connection {
             .header("content-type", "application/grpc")
             .header("te", "trailers")
             .body(())?;
-        let (answer, mut body) = self.requests.clone().ready().await?.send_request(request, false)?;
+        let (answer, mut body) =
+            self.requests.clone().ready().await?.send_request(request, false)?;
         let mut frame = vec![0];
         frame.extend((message.len() as u32).to_be_bytes());
         frame.extend(message);
@@ -141,7 +146,10 @@ impl Connection {
             bytes.extend(chunk);
         }
         let trailers = answer.trailers().await?.context("no trailers")?;
-        ensure!(trailers.get("grpc-status").is_some_and(|status| status == "0"), "etcd says {trailers:?}");
+        ensure!(
+            trailers.get("grpc-status").is_some_and(|status| status == "0"),
+            "etcd says {trailers:?}"
+        );
         Ok(bytes.split_off(5.min(bytes.len())))
     }
 }

@@ -68,7 +68,8 @@ impl Measured {
     pub(crate) fn latencies(&self) -> String {
         let mut sorted = self.micros.clone();
         sorted.sort_unstable();
-        let at = |part: f64| f64::from(sorted[((sorted.len() - 1) as f64 * part) as usize]) / 1000.0;
+        let at =
+            |part: f64| f64::from(sorted[((sorted.len() - 1) as f64 * part) as usize]) / 1000.0;
         if sorted.is_empty() {
             "none".into()
         } else {
@@ -102,7 +103,11 @@ pub(crate) async fn measure(
                 ends.push(Connection::open(*address).await?);
             }
             for client in 0..clients {
-                running.push(tokio::spawn(ask_etcd(ends[client % connections].clone(), kind, until)));
+                running.push(tokio::spawn(ask_etcd(
+                    ends[client % connections].clone(),
+                    kind,
+                    until,
+                )));
             }
         }
     }

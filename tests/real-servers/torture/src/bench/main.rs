@@ -73,8 +73,9 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     }
     let mut ours = Servers::new("kv", &arguments.server, out, SERVERS, None).await?;
     (0..SERVERS).try_for_each(|server| ours.start(server, &[]))?;
-    let addresses =
-        (0..SERVERS).map(|_| Ok((free_address()?, free_address()?))).collect::<anyhow::Result<Vec<_>>>()?;
+    let addresses = (0..SERVERS)
+        .map(|_| Ok((free_address()?, free_address()?)))
+        .collect::<anyhow::Result<Vec<_>>>()?;
     let mut etcd = Etcd::start(out, &addresses)?;
     until_there_is_a_leader(&ours, &etcd).await?;
     println!("| what | clients | this/s | etcd/s | ratio | p50, p99, p99.9 (ms) | etcd's |");
@@ -85,7 +86,11 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
         }
     }
     let pids = (0..SERVERS).filter_map(|server| ours.pid(server)).collect::<Vec<_>>();
-    println!("resident memory, the largest: {} MB, etcd {} MB", memory(&pids)?, memory(&etcd.pids())?);
+    println!(
+        "resident memory, the largest: {} MB, etcd {} MB",
+        memory(&pids)?,
+        memory(&etcd.pids())?
+    );
     fail_over(&mut ours, &mut etcd).await
 }
 
@@ -126,7 +131,11 @@ async fn compare(
         other.latencies()
     );
     if matches!(kind, Kind::Put) {
-        println!("| … bytes written per put | | {} | {} | | | |", this.bytes_each(), other.bytes_each());
+        println!(
+            "| … bytes written per put | | {} | {} | | | |",
+            this.bytes_each(),
+            other.bytes_each()
+        );
     }
     Ok(())
 }
@@ -145,7 +154,11 @@ async fn fail_over(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result<()> {
     let since = Instant::now();
     etcd.kill(leader)?;
     load::first_success_of_etcd(&others).await;
-    println!("leader killed, next success: {} ms, etcd {} ms", this.as_millis(), since.elapsed().as_millis());
+    println!(
+        "leader killed, next success: {} ms, etcd {} ms",
+        this.as_millis(),
+        since.elapsed().as_millis()
+    );
     Ok(())
 }
 
@@ -162,6 +175,7 @@ fn written(pids: &[u32]) -> anyhow::Result<u64> {
 
 fn proc_field(pid: u32, file: &str, name: &str) -> anyhow::Result<u64> {
     let text = fs::read_to_string(Path::new("/proc").join(pid.to_string()).join(file))?;
-    let line = text.lines().find_map(|line| line.strip_prefix(name)).context("an unknown format")?;
+    let line =
+        text.lines().find_map(|line| line.strip_prefix(name)).context("an unknown format")?;
     Ok(line.trim().trim_end_matches(" kB").parse()?)
 }

@@ -13,14 +13,17 @@ const VALUE_BYTES: usize = 100;
 pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow::Result<()> {
     let mut servers = Servers::new("recovery", server, out, 1, None).await?;
     servers.start(0, &[])?;
-    println!("| keys | MB on the disk | up again after | per million keys |\n| --- | --- | --- | --- |");
+    println!(
+        "| keys | MB on the disk | up again after | per million keys |\n| --- | --- | --- | --- |"
+    );
     let mut filled = 0;
     for &keys in keys {
         fill(&servers, filled..keys).await?;
         filled = keys;
         servers.kill(0)?;
         let files = fs::read_dir(servers.data(0))?;
-        let bytes: u64 = files.map(|file| Ok(file?.metadata()?.len())).sum::<anyhow::Result<u64>>()?;
+        let bytes: u64 =
+            files.map(|file| Ok(file?.metadata()?.len())).sum::<anyhow::Result<u64>>()?;
         let since = Instant::now();
         servers.start(0, &[])?;
         let ends = servers.ends();
@@ -28,7 +31,11 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
             servers.must_run(0)?;
         }
         let seconds = since.elapsed().as_secs_f64();
-        println!("| {keys} | {} | {seconds:.2} s | {:.2} s |", bytes >> 20, seconds * 1e6 / keys as f64);
+        println!(
+            "| {keys} | {} | {seconds:.2} s | {:.2} s |",
+            bytes >> 20,
+            seconds * 1e6 / keys as f64
+        );
     }
     Ok(())
 }

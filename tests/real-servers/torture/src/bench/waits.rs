@@ -49,7 +49,9 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
     servers.arguments.push(format!("--log-bytes-max={LOG_BYTES_MAX}"));
     (0..SERVERS).try_for_each(|server| servers.start(server, &[]))?;
     servers.must_be_whole().await?;
-    println!("| keys | longest wait at a snapshot | next to values of 32 MiB | slowest of these values |");
+    println!(
+        "| keys | longest wait at a snapshot | next to values of 32 MiB | slowest of these values |"
+    );
     println!("| --- | --- | --- | --- |");
     let mut filled = 0;
     for &keys in keys {
@@ -70,7 +72,8 @@ fn key(number: usize) -> String {
 async fn fill(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<()> {
     let (mut wire, value) = (connect(servers).await?, "x".repeat(VALUE_BYTES));
     for first in numbers.clone().step_by(FILL_KEYS) {
-        let pairs = (first..numbers.end).take(FILL_KEYS).flat_map(|number| [key(number), value.clone()]);
+        let pairs =
+            (first..numbers.end).take(FILL_KEYS).flat_map(|number| [key(number), value.clone()]);
         call(&mut wire, &command(once("MSET".into()).chain(pairs).collect())).await?;
     }
     until_all(servers, |server| server.raft_state_bytes < LOG_BYTES_MAX).await
@@ -106,7 +109,8 @@ async fn longest_wait<T>(
 /// Returns when each server has a snapshot that it began after this call.
 async fn next_snapshots(servers: &Servers) -> anyhow::Result<()> {
     let known = ask(&servers.ends()).await;
-    let committed = known.iter().flatten().map(|server| server.commit_index).max().context("no server")?;
+    let committed =
+        known.iter().flatten().map(|server| server.commit_index).max().context("no server")?;
     // A log ends at or after `commit_index`, so it begins there less its length, or later.
     until_all(servers, |server| server.commit_index > committed + server.log_entries).await
 }
@@ -114,7 +118,10 @@ async fn next_snapshots(servers: &Servers) -> anyhow::Result<()> {
 async fn until_all(servers: &Servers, holds: impl Fn(&ServerStatus) -> bool) -> anyhow::Result<()> {
     let (ends, since) = (servers.ends(), Instant::now());
     while !ask(&ends).await.iter().all(|server| server.as_ref().is_some_and(&holds)) {
-        ensure!(since.elapsed() < SNAPSHOT_MAX, "a server has made no snapshot within {SNAPSHOT_MAX:?}");
+        ensure!(
+            since.elapsed() < SNAPSHOT_MAX,
+            "a server has made no snapshot within {SNAPSHOT_MAX:?}"
+        );
         sleep(LOOK_INTERVAL).await;
     }
     Ok(())
@@ -142,7 +149,9 @@ async fn connect(servers: &Servers) -> anyhow::Result<TcpStream> {
 /// A command in the protocol of Redis.
 fn command(words: Vec<String>) -> String {
     let count = format!("*{}\r\n", words.len());
-    once(count).chain(words.into_iter().map(|word| format!("${}\r\n{word}\r\n", word.len()))).collect()
+    once(count)
+        .chain(words.into_iter().map(|word| format!("${}\r\n{word}\r\n", word.len())))
+        .collect()
 }
 
 /// Sends a command whose answer is OK.

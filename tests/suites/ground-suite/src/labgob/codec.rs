@@ -74,11 +74,20 @@ async fn gob(sim: Sim) {
     sim.check(x0 == 0, format!("the first integer is {x0}, not 0"));
     sim.check(x1 == 1, format!("the second integer is {x1}, not 1"));
     sim.check(first == t1(), format!("wrong struct {first:?}"));
-    sim.check(second.slice.len() == 2, format!("the slice has {} items, not 2", second.slice.len()));
+    sim.check(
+        second.slice.len() == 2,
+        format!("the slice has {} items, not 2", second.slice.len()),
+    );
     sim.check(second.slice[1] == t2().slice[1], format!("wrong second item {:?}", second.slice[1]));
     sim.check(second.map.len() == 1, format!("the map has {} items, not 1", second.map.len()));
-    sim.check(second.map.get(&99) == t2().map.get(&99), format!("wrong item in the map {:?}", second.map));
-    sim.check(second.any == Any::T3(T3 { int999: 999 }), format!("wrong field of any type {:?}", second.any));
+    sim.check(
+        second.map.get(&99) == t2().map.get(&99),
+        format!("wrong item in the map {:?}", second.map),
+    );
+    sim.check(
+        second.any == Any::T3(T3 { int999: 999 }),
+        format!("wrong field of any type {:?}", second.any),
+    );
     sim.check(second == t2(), format!("wrong struct {second:?}"));
     for any in [Any::Nothing, Any::T3(T3 { int999: -999 }), Any::Text("999".into())] {
         sim.check(labgob::check_round_trip(&any), format!("{any:?} changes on the way"));
@@ -123,10 +132,12 @@ struct D1 {
 /// so the original expects one warning. Here it works, so there must be none.
 async fn default(sim: Sim) {
     let warnings = labgob::warnings();
-    let bytes = labgob::encode(&D1::default()).unwrap_or_else(|e| sim.fail(format!("encoding failed: {e}")));
+    let bytes = labgob::encode(&D1::default())
+        .unwrap_or_else(|e| sim.fail(format!("encoding failed: {e}")));
     let mut replies = [D1 { int: 99, text: "old".into(), list: vec![9, 9], maybe: Some(99) }];
     for reply in &mut replies {
-        *reply = labgob::decode(&bytes).unwrap_or_else(|e| sim.fail(format!("decoding failed: {e}")));
+        *reply =
+            labgob::decode(&bytes).unwrap_or_else(|e| sim.fail(format!("decoding failed: {e}")));
         sim.check(*reply == D1::default(), format!("something old is left in {reply:?}"));
     }
     sim.check(labgob::warnings() == warnings, "there were warnings, but nothing was wrong");

@@ -22,7 +22,10 @@ const ROUNDS: i64 = 17;
 async fn handler1(sim: &Sim, client: &Client, text: &str, wanted: i64) {
     let _step = sim.step(format!("handler1({text})"));
     let reply = client.handler1(context::current(), text.into()).await.ok();
-    sim.check(reply == Some(wanted), format!("wrong reply {reply:?} from handler1, expected {wanted}"));
+    sim.check(
+        reply == Some(wanted),
+        format!("wrong reply {reply:?} from handler1, expected {wanted}"),
+    );
 }
 
 /// Goal: a call reaches its handler, and the reply reaches the caller.
@@ -92,13 +95,22 @@ async fn bytes(sim: Sim) {
         sim.check(reply == Some(284), format!("wrong reply {reply:?} from handler6, expected 284"));
     }
     let there = setup.net.total_bytes();
-    sim.check((4828..=6000).contains(&there), format!("wrong byte count {there}, expected 4828 to 6000"));
+    sim.check(
+        (4828..=6000).contains(&there),
+        format!("wrong byte count {there}, expected 4828 to 6000"),
+    );
     for _ in 0..ROUNDS {
         let reply = client.handler7(context::current(), 107).await.ok();
         let length = reply.as_ref().map(String::len);
-        sim.check(length == Some(107), format!("wrong length {length:?} from handler7, expected 107"));
+        sim.check(
+            length == Some(107),
+            format!("wrong length {length:?} from handler7, expected 107"),
+        );
     }
     let back = setup.net.total_bytes() - there;
-    sim.check((1800..=2500).contains(&back), format!("wrong byte count {back}, expected 1800 to 2500"));
+    sim.check(
+        (1800..=2500).contains(&back),
+        format!("wrong byte count {back}, expected 1800 to 2500"),
+    );
     setup.net.cleanup();
 }

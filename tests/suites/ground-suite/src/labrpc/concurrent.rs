@@ -22,7 +22,10 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Starts a task that races with the others.
-fn race<T: Send + 'static>(sim: &Sim, work: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
+fn race<T: Send + 'static>(
+    sim: &Sim,
+    work: impl Future<Output = T> + Send + 'static,
+) -> JoinHandle<T> {
     let sim = sim.clone();
     tokio::spawn(async move {
         sim.scatter().await;
@@ -116,7 +119,10 @@ async fn regression1(sim: Sim) {
     setup.net.enable("c", true);
     handler2(&sim, &client, 99).await;
     let took = start.elapsed();
-    sim.check(took <= Duration::from_millis(30), format!("RPC took too long ({took:?}) after enable"));
+    sim.check(
+        took <= Duration::from_millis(30),
+        format!("RPC took too long ({took:?}) after enable"),
+    );
     for reply in join_all(early).await {
         let reply = reply.ok().flatten();
         sim.check(reply.is_none(), format!("reply {reply:?} to a call made while the end was off"));
@@ -147,7 +153,9 @@ async fn killed(sim: Sim) {
     sim.check(!early, "the call ended before its server was deleted");
     setup.net.delete_server("server99");
     match timeout(patience, call).await {
-        Ok(Ok(reply)) => sim.check(reply.is_err(), "the call succeeded although its server was deleted"),
+        Ok(Ok(reply)) => {
+            sim.check(reply.is_err(), "the call succeeded although its server was deleted")
+        }
         Ok(Err(_)) => sim.fail("the call panicked"),
         Err(_) => sim.fail("the call did not end within 100 ms of its server's deletion"),
     }

@@ -80,7 +80,9 @@ async fn a_request_on_its_way_is_not_recalled(sim: &Sim) {
             return;
         }
     }
-    sim.fail("requests that had been taken were not delivered, because their end was disabled later");
+    sim.fail(
+        "requests that had been taken were not delivered, because their end was disabled later",
+    );
 }
 
 /// Starts calls and waits until each is in its handler, or lost.
@@ -213,7 +215,10 @@ async fn a_handler_outlives_its_server(sim: &Sim) {
     sim.check(setup.probe.ended(0).is_none(), "a handler of 350 ms has ended within 300");
     sleep_until(start + ms(450)).await;
     let ended = setup.probe.ended(0).map(|at| at - start);
-    sim.check(ended.is_some_and(|at| at >= ms(350)), "the handler of a deleted server was broken off");
+    sim.check(
+        ended.is_some_and(|at| at >= ms(350)),
+        "the handler of a deleted server was broken off",
+    );
 }
 
 /// Step 5.5. If the server is deleted and the handler returns before the next check, the reply is

@@ -102,7 +102,8 @@ impl Setup {
     pub(super) fn make(sim: &Sim, server: impl Display) -> Self {
         let (net, junk, server) = (sim.network(), JunkServer::default(), server.to_string());
         let served = junk.clone();
-        let service = Service::new("Junk", move |ctx, request| served.clone().serve().serve(ctx, request));
+        let service =
+            Service::new("Junk", move |ctx, request| served.clone().serve().serve(ctx, request));
         net.add_server(&server, Server::new().with(service));
         Setup { net, junk, server }
     }

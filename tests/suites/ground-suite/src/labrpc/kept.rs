@@ -48,13 +48,19 @@ async fn some_pass_and_the_others_wait(sim: &Sim) {
         let call = setup.mark(id);
         answered.extend(ends([call]).await.iter().map(|end| end.answered));
     }
-    sim.check(answered == [true, true, false, false, false, false], format!("answered: {answered:?}"));
+    sim.check(
+        answered == [true, true, false, false, false, false],
+        format!("answered: {answered:?}"),
+    );
     sim.check(delivered(&setup, 6) == [0, 1], format!("delivered: {:?}", delivered(&setup, 6)));
     // Deliver the oldest three of four. The fourth stays held even after the network stops holding
     // new requests.
     setup.net.deliver_kept("end", 3);
     sleep(SOON).await;
-    sim.check(delivered(&setup, 6) == [0, 1, 2, 3, 4], format!("delivered: {:?}", delivered(&setup, 6)));
+    sim.check(
+        delivered(&setup, 6) == [0, 1, 2, 3, 4],
+        format!("delivered: {:?}", delivered(&setup, 6)),
+    );
     setup.net.keep_no_requests("end");
     let passed = ends([setup.mark(6)]).await[0].answered;
     sim.check(passed, "a request was not answered after the last one had been kept");
@@ -72,7 +78,10 @@ async fn nothing_is_kept_without_a_way(sim: &Sim) {
     setup.net.enable("end", false);
     let answered = ends([setup.mark(0)]).await[0].answered;
     let kept = setup.net.kept("end");
-    sim.check(!answered && kept == 0, format!("a request into nothing was answered or kept ({kept})"));
+    sim.check(
+        !answered && kept == 0,
+        format!("a request into nothing was answered or kept ({kept})"),
+    );
 }
 
 /// A request that was held for a replaced server does not reach its successor, and a disabled end

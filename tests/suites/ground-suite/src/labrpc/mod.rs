@@ -16,11 +16,16 @@ use simulator::Case;
 
 /// The tests of labrpc, in the course's order, then our own.
 pub(crate) fn cases() -> Vec<Case> {
-    [basic::CASES, concurrent::CASES, sampled::CASES, flags::CASES, services::CASES, kept::CASES].concat()
+    [basic::CASES, concurrent::CASES, sampled::CASES, flags::CASES, services::CASES, kept::CASES]
+        .concat()
 }
 
 /// Creates an end with this name, connects it to the server, and enables it.
-pub fn plug<Req, Resp>(net: &Network, end: impl Display, server: impl Display) -> ClientEnd<Req, Resp> {
+pub fn plug<Req, Resp>(
+    net: &Network,
+    end: impl Display,
+    server: impl Display,
+) -> ClientEnd<Req, Resp> {
     let port = net.make_end(&end);
     net.connect(&end, server);
     net.enable(&end, true);

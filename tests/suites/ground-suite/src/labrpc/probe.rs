@@ -46,7 +46,11 @@ fn blank(calls: usize) -> Arc<[OnceLock<Instant>]> {
 impl ProbeServer {
     /// Creates a server that can record `calls` calls.
     pub fn new(calls: usize) -> Self {
-        ProbeServer { started: blank(calls), ended: blank(calls), released: Arc::new(Semaphore::new(0)) }
+        ProbeServer {
+            started: blank(calls),
+            ended: blank(calls),
+            released: Arc::new(Semaphore::new(0)),
+        }
     }
 
     /// When the handler of this call started, if it did.
@@ -165,7 +169,8 @@ impl Setup {
     /// Waits until every request of `calls` has reached its handler or is lost, so that none is in
     /// flight.
     pub async fn all_taken(&self, calls: &[JoinHandle<Ended>]) {
-        while self.probe.started_len() + calls.iter().filter(|call| call.is_finished()).count() < calls.len()
+        while self.probe.started_len() + calls.iter().filter(|call| call.is_finished()).count()
+            < calls.len()
         {
             sleep(Duration::from_millis(1)).await;
         }

@@ -147,7 +147,11 @@ fn dead_ends(setup: &Setup) -> Vec<Client> {
     let unbound = net.make_end("unbound");
     net.enable("unbound", true);
     let astray = plug::<ProbeRequest, ProbeResponse>(net, "astray", "nobody");
-    vec![setup.client.clone(), unbound.client::<ProbeRequest, ProbeResponse>().into(), astray.into()]
+    vec![
+        setup.client.clone(),
+        unbound.client::<ProbeRequest, ProbeResponse>().into(),
+        astray.into(),
+    ]
 }
 
 async fn check_undeliverable(sim: &Sim, what: &str, long: bool, range: RangeInclusive<u64>) {
@@ -157,7 +161,10 @@ async fn check_undeliverable(sim: &Sim, what: &str, long: bool, range: RangeIncl
         dead_ends(setup)
     };
     let samples = sample(sim, what, Latency::None, SAMPLES, set_up).await;
-    sim.check(samples.iter().all(|s| s.started.is_none()), format!("{what}: a dead end leads somewhere"));
+    sim.check(
+        samples.iter().all(|s| s.started.is_none()),
+        format!("{what}: a dead end leads somewhere"),
+    );
     sim.check(samples.iter().all(|s| !s.answered), format!("{what}: a reply from a dead end"));
     check_range(sim, what, samples.iter().map(Sample::whole), range);
     check_mean(sim, what, samples.iter().map(Sample::whole), mean);
@@ -219,7 +226,12 @@ fn ends(values: impl Iterator<Item = u64>) -> Option<(u64, u64)> {
 }
 
 /// Checks that all values are within the range and that both bounds are hit.
-fn check_range(sim: &Sim, what: &str, values: impl Iterator<Item = u64>, range: RangeInclusive<u64>) {
+fn check_range(
+    sim: &Sim,
+    what: &str,
+    values: impl Iterator<Item = u64>,
+    range: RangeInclusive<u64>,
+) {
     let ends = ends(values);
     sim.check(
         ends == Some((*range.start(), *range.end())),
@@ -277,7 +289,8 @@ async fn all_calls(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<Sa
         let ids = i * CALLS_EACH..(i + 1) * CALLS_EACH;
         tokio::spawn(calls_of_one(ends[i % ends.len()].clone(), ids))
     });
-    let samples = join_all(clients).await.into_iter().flat_map(|done| done.expect("no client panics"));
+    let samples =
+        join_all(clients).await.into_iter().flat_map(|done| done.expect("no client panics"));
     let mut samples: Vec<Sample> = samples.collect();
     // A request may arrive long after its caller has seen it fail.
     sleep(Duration::from_millis(1000)).await;

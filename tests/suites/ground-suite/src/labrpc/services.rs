@@ -59,10 +59,15 @@ async fn sum_and_product(sim: Sim, end: Arc<End>, a: u64) {
     sim.scatter().await;
     let adder = AdderClient::from(end.client::<AdderRequest, AdderResponse>());
     let multiplier = MultiplierClient::from(end.client::<MultiplierRequest, MultiplierResponse>());
-    let (sum, product) =
-        tokio::join!(adder.apply(context::current(), a, 3), multiplier.apply(context::current(), a, 3));
+    let (sum, product) = tokio::join!(
+        adder.apply(context::current(), a, 3),
+        multiplier.apply(context::current(), a, 3)
+    );
     sim.check(sum.as_ref().ok() == Some(&(a + 3)), format!("{a} + 3 is said to be {sum:?}"));
-    sim.check(product.as_ref().ok() == Some(&(a * 3)), format!("{a} * 3 is said to be {product:?}"));
+    sim.check(
+        product.as_ref().ok() == Some(&(a * 3)),
+        format!("{a} * 3 is said to be {product:?}"),
+    );
 }
 
 /// Goal: a server may host several services, as a key/value server also hosts Raft.
@@ -106,7 +111,8 @@ async fn counts_of_lost_calls(sim: Sim) {
     sim.check(count == started as u64, format!("wrong count {count}, expected {started}"));
     sim.check(taken == 321, format!("wrong total count {taken}, expected 321"));
     let marks = (0..300).chain(repeat_n(0, 20)).map(|id| ProbeRequest::Mark { id });
-    let requests: u64 = marks.chain([ProbeRequest::Wait { id: 300 }]).map(|request| bytes_of(&request)).sum();
+    let requests: u64 =
+        marks.chain([ProbeRequest::Wait { id: 300 }]).map(|request| bytes_of(&request)).sum();
     let wanted = requests + answered as u64 * bytes_of(&ProbeResponse::Mark(()));
     let bytes = setup.net.total_bytes();
     sim.check(bytes == wanted, format!("wrong byte count {bytes}, expected {wanted}"));
@@ -139,7 +145,8 @@ async fn cleanup(sim: Sim) {
     let held = ends(held).await;
     sim.check(held.iter().all(|end| end.answered), "the clean-up lost a reply that was held back");
     sim.check(held.iter().any(|end| end.at > cleaned), "no reply was held back");
-    let dead: Vec<bool> = join_all(dead).await.into_iter().map(|end| end.expect("no panic")).collect();
+    let dead: Vec<bool> =
+        join_all(dead).await.into_iter().map(|end| end.expect("no panic")).collect();
     sim.check(!dead.contains(&true), "a dead end leads somewhere");
 }
 
@@ -162,8 +169,12 @@ async fn calls_fail_at_once(sim: &Sim, setup: &Setup, ids: Range<usize>) {
     }
     let took = start.elapsed();
     // On the real clock, "at once" is whatever 40 calls that do nothing may take on a busy machine.
-    let at_once = took.is_zero() || (sim.clock() == Clock::Real && took < Duration::from_millis(100));
+    let at_once =
+        took.is_zero() || (sim.clock() == Clock::Real && took < Duration::from_millis(100));
     sim.check(at_once, format!("calls after the clean-up failed only after {took:?}"));
     let now = (net.total_count(), net.count("server"));
-    sim.check(now == counted, format!("calls after the clean-up were counted: {counted:?} became {now:?}"));
+    sim.check(
+        now == counted,
+        format!("calls after the clean-up were counted: {counted:?} became {now:?}"),
+    );
 }

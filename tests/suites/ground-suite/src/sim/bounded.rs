@@ -85,7 +85,8 @@ async fn patience(sim: Sim) {
     sim.begin(sim.title());
     let group = group(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
-    let heard = [group.add_numbered(1).await, group.add_numbered(2).await, group.add_numbered(3).await];
+    let heard =
+        [group.add_numbered(1).await, group.add_numbered(2).await, group.add_numbered(3).await];
     sim.check(heard != [true, false, false], "both answers are missing after the first");
 }
 
@@ -118,7 +119,9 @@ async fn endless(sim: Sim) {
 /// cut, and the third also allows crashes.
 async fn servers(sim: Sim) {
     sim.begin(sim.title());
-    for (save, allowed) in [(1, AllowedFaults::None), (2, AllowedFaults::Network), (3, AllowedFaults::All)] {
+    for (save, allowed) in
+        [(1, AllowedFaults::None), (2, AllowedFaults::Network), (3, AllowedFaults::All)]
+    {
         sim.allow_faults(allowed);
         sim.fault_at(&format!("0 after save {save}"));
     }
@@ -133,8 +136,7 @@ async fn size(sim: Sim) {
 
 /// Returns a test with its own schedule, as `lab play` saves it.
 pub(super) fn saved() -> Case {
-    const SCHEDULE: &str =
-        "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
+    const SCHEDULE: &str = "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
     case!("sim", Fixture, "", size, "Test (sim): a group of a certain size")
         .played("TestFixtureSaved", SCHEDULE)
 }

@@ -86,7 +86,10 @@ async fn stale_leader_3a(sim: Sim) {
         cfg.connect_all();
         cfg.connect_client(number, &cfg.all());
         let value = get.await.expect("the clerk ends well");
-        sim.check(value == new, format!("round {round}: Get returned {value:?} after {new:?} was written"));
+        sim.check(
+            value == new,
+            format!("round {round}: Get returned {value:?} after {new:?} was written"),
+        );
     }
     cfg.finish();
 }
@@ -109,7 +112,10 @@ async fn lagging_server_3b(sim: Sim) {
     cfg.check_sizes();
     let behind = cfg.raft_status(2).last_index;
     let trimmed = cfg.raft_status(0).first_index.min(cfg.raft_status(1).first_index);
-    sim.check(trimmed > behind + 1, format!("logs begin at {trimmed}, and server 2 ends at {behind}"));
+    sim.check(
+        trimmed > behind + 1,
+        format!("logs begin at {trimmed}, and server 2 ends at {behind}"),
+    );
     cfg.partition(&[0, 2], &[1]);
     let mut lagging = cfg.make_client(&[0, 2]);
     lagging.put("c", "C").await;

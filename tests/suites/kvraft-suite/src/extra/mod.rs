@@ -10,6 +10,12 @@ mod random_faults;
 use simulator::Case;
 
 pub(super) fn cases() -> Vec<Case> {
-    [faults::CASES, late_requests::CASES, preempted::CASES, empty_values::CASES, random_faults::CASES]
-        .concat()
+    [
+        faults::CASES,
+        late_requests::CASES,
+        preempted::CASES,
+        empty_values::CASES,
+        random_faults::CASES,
+    ]
+    .concat()
 }

@@ -17,12 +17,15 @@ async fn preempted_handler_3a(sim: Sim) {
     let cfg = Config::make_for_one(&sim, 3, false, None).begun();
     let mut client = cfg.make_client(&cfg.all());
     client.put("k", "first").await;
-    let Some(leader) = cfg.leader() else { sim.skip("the leader has stepped down without a fault") };
+    let Some(leader) = cfg.leader() else {
+        sim.skip("the leader has stepped down without a fault")
+    };
     let server = cfg.server(leader);
     let raft = Server::raft(&server).clone();
     let services = (Server::services(&server), raft.service());
-    let leader =
-        PreemptedLeader::new(&sim, cfg.net(), leader.to_string(), services, move || raft.get_state());
+    let leader = PreemptedLeader::new(&sim, cfg.net(), leader.to_string(), services, move || {
+        raft.get_state()
+    });
     let put = |mut client: Client| async move {
         client.put("k", "second").await;
         client

@@ -85,7 +85,8 @@ const KEYS: u64 = 5;
 const FAULTS_FOR: Duration = Duration::from_secs(20);
 
 async fn run(sim: Sim, mix: Mix) {
-    let cfg = Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max).begun();
+    let cfg =
+        Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max).begun();
     cfg.net().faults(mix.network);
     let stop = Arc::new(AtomicBool::new(false));
     let clients: Vec<_> =
@@ -130,7 +131,8 @@ async fn client(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
 async fn crashes(cfg: &Config, rounds: usize) {
     for round in 0..rounds {
         sleep(Duration::from_millis(300 + cfg.random_fault(400))).await;
-        let victim = if round % 2 == 0 { cfg.leader().unwrap_or(0) } else { one_below(cfg, cfg.servers()) };
+        let victim =
+            if round % 2 == 0 { cfg.leader().unwrap_or(0) } else { one_below(cfg, cfg.servers()) };
         cfg.shutdown_server(victim);
         sleep(Duration::from_millis(cfg.random_fault(400))).await;
         cfg.start_server(victim);

@@ -186,7 +186,9 @@ enum Answer {
 async fn ask(wire: &mut BufReader<DuplexStream>, input: &Input) -> Answer {
     match answer(wire, input).await {
         Ok(Ok(output)) => Answer::Done(output),
-        Ok(Err(refusal)) if refusal.starts_with("UNCERTAIN ") => Answer::Unknown { is_connected: true },
+        Ok(Err(refusal)) if refusal.starts_with("UNCERTAIN ") => {
+            Answer::Unknown { is_connected: true }
+        }
         Ok(Err(refusal)) if refusal.starts_with("CLUSTERDOWN ") => Answer::Refused,
         Ok(Err(refusal)) => panic!("a client is answered: {refusal}"),
         Err(_) => Answer::Unknown { is_connected: false },
@@ -194,7 +196,10 @@ async fn ask(wire: &mut BufReader<DuplexStream>, input: &Input) -> Answer {
 }
 
 /// Sends a command, and returns the server's reply or error message.
-async fn answer(wire: &mut BufReader<DuplexStream>, input: &Input) -> io::Result<Result<String, String>> {
+async fn answer(
+    wire: &mut BufReader<DuplexStream>,
+    input: &Input,
+) -> io::Result<Result<String, String>> {
     let words = match input.op {
         Op::Get => vec!["GET", &input.key],
         Op::Put => vec!["SET", &input.key, &input.value],

@@ -45,7 +45,9 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
     let (old, majority) = cut_off_leader(&cfg, &mut clerk).await;
     let request = client.request(append("y"));
     let original = tokio::spawn(submit(cfg.clone(), "original", old, request.clone()));
-    sim.scene(format!("server {old} leads and is cut off; a request is put into its log, and waits there"));
+    sim.scene(format!(
+        "server {old} leads and is cut off; a request is put into its log, and waits there"
+    ));
     let (leader, answer) = ask(&cfg, &majority, &request).await;
     sim.check(answer.as_deref() == Some(""), format!("the duplicate was answered {answer:?}"));
     sim.check(!original.is_finished(), format!("server {old}, cut off, has answered the original"));
@@ -73,7 +75,10 @@ async fn both_on_one_leader(cfg: &Config, request: Request<Command>) {
     let after = cfg.raft_status(leader).last_index;
     let sim = cfg.sim();
     let carried_out = || Ok(Some(String::new()));
-    sim.check(answers == Ok((carried_out(), carried_out())), format!("original and duplicate: {answers:?}"));
+    sim.check(
+        answers == Ok((carried_out(), carried_out())),
+        format!("original and duplicate: {answers:?}"),
+    );
     sim.check(
         after == before + 2,
         format!("the log went from {before} to {after}, and should have two more"),
@@ -145,15 +150,21 @@ async fn late_copies(cfg: &Config, first: &Request<Command>, second: &Request<Co
         describe(&last)
     );
     cfg.sim().check(last.as_deref() == Some(""), message);
-    let seen =
-        cfg.server(server).rsm().inspect(|machine| machine.sessions().seen(first.client, first.serial));
-    cfg.sim().check(seen == Seen::Outdated, format!("server {server} remembers {seen:?} of the first call"));
+    let seen = cfg
+        .server(server)
+        .rsm()
+        .inspect(|machine| machine.sessions().seen(first.client, first.serial));
+    cfg.sim().check(
+        seen == Seen::Outdated,
+        format!("server {server} remembers {seen:?} of the first call"),
+    );
 }
 
 /// Writes until every server has a snapshot.
 async fn until_snapshot(cfg: &Config, clerk: &mut Client) {
     cfg.needs_status();
-    let trimmed = |&i: &usize| status(cfg.server(i).raft()).is_some_and(|status| status.first_index > 1);
+    let trimmed =
+        |&i: &usize| status(cfg.server(i).raft()).is_some_and(|status| status.first_index > 1);
     for i in 0.. {
         if cfg.all().iter().all(trimmed) {
             return;
@@ -192,7 +203,11 @@ async fn submit(
 
 /// Tries these servers until one executes the request or recognises it as a duplicate. Returns that
 /// server and its reply.
-async fn ask(cfg: &Config, servers: &[usize], request: &Request<Command>) -> (usize, Option<String>) {
+async fn ask(
+    cfg: &Config,
+    servers: &[usize],
+    request: &Request<Command>,
+) -> (usize, Option<String>) {
     let asking = async {
         loop {
             for &i in servers.iter().filter(|&&i| cfg.server(i).raft().get_state().1) {

@@ -34,7 +34,10 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
         format!("more sessions than clients: {sessions:?}"),
     );
     let (size, most) = (cfg.snapshot_size(), CLIENTS * SESSION_BYTES_MAX);
-    sim.check(size > 0 && size <= most, format!("a snapshot of {size} bytes; at most {most} are needed"));
+    sim.check(
+        size > 0 && size <= most,
+        format!("a snapshot of {size} bytes; at most {most} are needed"),
+    );
     cfg.finish();
 }
 

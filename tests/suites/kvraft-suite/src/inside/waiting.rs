@@ -84,8 +84,9 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
         let is_left = |i: &usize| *i != leader && !majority.contains(i);
         let follower =
             cfg.all().into_iter().find(is_left).expect("five servers: one is left with the leader");
-        let index =
-            cluster::views::status(cfg.server(leader).raft()).map_or(0, |status| status.last_index) + 1;
+        let index = cluster::views::status(cfg.server(leader).raft())
+            .map_or(0, |status| status.last_index)
+            + 1;
         let waiting = submit_append(&cfg, leader);
         until(&cfg, follower, |status| status.last_index >= index).await;
         cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
@@ -94,7 +95,8 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
         let awake = [leader, follower, majority[cfg.random_fault(2) as usize]];
         awake.into_iter().for_each(|i| cfg.start_server(i));
         cfg.partition(&awake, &[]);
-        let applied = join_all(awake.map(|i| until(&cfg, i, move |status| status.last_applied >= index)));
+        let applied =
+            join_all(awake.map(|i| until(&cfg, i, move |status| status.last_applied >= index)));
         let applied = timeout(ELECTED_WITHIN, applied).await;
         sim.check(
             applied.is_ok(),
@@ -140,7 +142,8 @@ pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &
 
 /// Waits until one of these servers leads a term after `term`.
 async fn leader_after(cfg: &Config, among: &[usize], term: Term) {
-    let is_elected = |&i: &usize| matches!(cfg.server(i).raft().get_state(), (now, true) if now > term);
+    let is_elected =
+        |&i: &usize| matches!(cfg.server(i).raft().get_state(), (now, true) if now > term);
     while !among.iter().any(is_elected) {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }

@@ -21,7 +21,8 @@ const COMMANDS: u64 = 3;
 /// Error: the applier collects entries, sends them, and then waits for a wake-up that already came
 /// while it was sending.
 async fn commit_while_busy_2b(sim: Sim) {
-    let never_a_snapshot = |_| Pace { interval: Index::MAX, before_message: BUSY_MS, ..Pace::OFFICIAL };
+    let never_a_snapshot =
+        |_| Pace { interval: Index::MAX, before_message: BUSY_MS, ..Pace::OFFICIAL };
     let cfg = Config::paced(&sim, 3, true, never_a_snapshot).begun();
     for _ in 0..3 {
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;

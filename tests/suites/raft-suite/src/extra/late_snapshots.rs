@@ -34,7 +34,8 @@ async fn late_snapshot_2d(sim: Sim) {
     for round in 0..6 {
         cfg.lead(0).await;
         let (follower, other) = if round % 2 == 0 { (1, 2) } else { (2, 1) };
-        played += usize::from(late_snapshot_scene(&cfg, follower, other, round % 3).await.is_some());
+        played +=
+            usize::from(late_snapshot_scene(&cfg, follower, other, round % 3).await.is_some());
         cfg.heal();
         cfg.one(cfg.big(), 3, true).await;
     }
@@ -42,7 +43,12 @@ async fn late_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
-async fn late_snapshot_scene(cfg: &Config, follower: usize, other: usize, variant: usize) -> Option<()> {
+async fn late_snapshot_scene(
+    cfg: &Config,
+    follower: usize,
+    other: usize,
+    variant: usize,
+) -> Option<()> {
     let (leader, net) = (0, cfg.net());
     let end = cfg.end_of(leader, follower);
     net.keep_requests_from(&end, LARGE);
@@ -69,7 +75,8 @@ async fn late_snapshot_scene(cfg: &Config, follower: usize, other: usize, varian
     let stored = cfg.stored_snapshot(follower).len();
     net.deliver_kept_all_the_same(&end, 1);
     cfg.sleep_ms(20).await;
-    let message = format!("the snapshot in the storage of server {follower} is an older one than before");
+    let message =
+        format!("the snapshot in the storage of server {follower} is an older one than before");
     cfg.sim().check(cfg.stored_snapshot(follower).len() >= stored, message);
     cfg.disconnect(leader);
     if variant == 2 {
@@ -96,7 +103,8 @@ async fn late_snapshot_scene(cfg: &Config, follower: usize, other: usize, varian
 /// Error: the leader assumes that the follower has the newer snapshot, and never sends the entries
 /// between the two snapshots.
 async fn late_snapshot_reply_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
+    let cfg =
+        Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
     let mut played = 0;
     for _ in 0..5 {
         cfg.one(cfg.big(), 3, true).await;
@@ -152,7 +160,9 @@ async fn late_snapshot_reply_scene(cfg: &Config, leader: usize, follower: usize)
 /// n must survive.
 /// Error: the whole log is discarded when a snapshot arrives.
 async fn entries_behind_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 5, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 5, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL })
+        .begun()
+        .quick();
     let mut played = 0;
     for _ in 0..8 {
         cfg.one(cfg.big(), 5, true).await;
@@ -220,7 +230,9 @@ async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
 /// Error: such a request is refused, so that leader and follower never find a matching entry, or it
 /// is accepted but not stored.
 async fn entries_below_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL })
+        .begun()
+        .quick();
     let mut played = 0;
     for round in 0..8 {
         cfg.one(cfg.big(), 3, true).await;

@@ -27,7 +27,10 @@ async fn follower_failure_2b(sim: Sim) {
     let leader = cfg.check_one_leader().await;
     [1, 2].into_iter().for_each(|k| cfg.disconnect(leader + k));
     let (index, term, accepted) = cfg.start_on(leader, 104).expect("the leader is alive");
-    sim.check(accepted, format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"));
+    sim.check(
+        accepted,
+        format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"),
+    );
     sim.check(index == 4, format!("expected index 4, got {index}"));
     nothing_is_committed(&cfg, index).await;
     cfg.end("");

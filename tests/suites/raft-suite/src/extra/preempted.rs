@@ -37,7 +37,12 @@ async fn preempted_start_2b(sim: Sim) {
 }
 
 /// Returns whether Start() unlocks at least `nth` times.
-async fn start_during_start(cfg: &Config, preemption: &Preemption, leader: usize, nth: usize) -> bool {
+async fn start_during_start(
+    cfg: &Config,
+    preemption: &Preemption,
+    leader: usize,
+    nth: usize,
+) -> bool {
     let commands = [cfg.big(), cfg.big()];
     let second = start(cfg, leader, commands[1].clone());
     let Preempted { output, meanwhile } =
@@ -65,7 +70,8 @@ async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usi
         cfg.one(cfg.big(), 3, true).await;
         (cfg.one(cfg.big(), 3, true).await, cfg.alive(leader).get_state())
     };
-    let Preempted { output, meanwhile } = preemption.run(nth, start(cfg, leader, cfg.big()), meanwhile).await;
+    let Preempted { output, meanwhile } =
+        preemption.run(nth, start(cfg, leader, cfg.big()), meanwhile).await;
     if let ((index, _, true), Some((last, (term, false)))) = (output, meanwhile)
         && index > last
     {
@@ -114,7 +120,11 @@ fn preemption(cfg: &Config, server: usize) -> Preemption {
     cfg.sim().preemption(move || _ = raft.get_state())
 }
 
-fn start(cfg: &Config, server: usize, command: Value) -> impl Future<Output = (Index, Term, bool)> + use<> {
+fn start(
+    cfg: &Config,
+    server: usize,
+    command: Value,
+) -> impl Future<Output = (Index, Term, bool)> + use<> {
     let cfg = cfg.clone();
     async move { cfg.start_on(server, command).expect("no server crashes in this test") }
 }

@@ -46,7 +46,8 @@ struct Mix {
     faults_for: Duration,
 }
 
-const STORM: Faults = Faults { lost: 8, doubled: 15, late: 15, late_up_to: Duration::from_millis(1200) };
+const STORM: Faults =
+    Faults { lost: 8, doubled: 15, late: 15, late_up_to: Duration::from_millis(1200) };
 
 /// Some of every network fault, but no crashes.
 const NETWORK: Mix = Mix {
@@ -105,9 +106,14 @@ const FIGURE_8: Mix = Mix {
 /// Error: an older snapshot rolls state back, the snapshot and the log do not line up in storage or
 /// in memory, or an entry is applied twice or never.
 async fn faulty_snapshots_2d(sim: Sim) {
-    let pace: Paces =
-        |i| Pace { interval: 3 + 2 * i as u64, before_message: 6, before_snapshot: 10 * i as u64, twice: 20 };
-    let mix = Mix { servers: 3, pace: Some(pace), crash: 50, pause_ms: 150, idle_ms: 25, ..NETWORK };
+    let pace: Paces = |i| Pace {
+        interval: 3 + 2 * i as u64,
+        before_message: 6,
+        before_snapshot: 10 * i as u64,
+        twice: 20,
+    };
+    let mix =
+        Mix { servers: 3, pace: Some(pace), crash: 50, pause_ms: 150, idle_ms: 25, ..NETWORK };
     run(sim, mix).await;
 }
 
@@ -130,8 +136,17 @@ async fn faulty_figure8_2d(sim: Sim) {
 /// Error: the leader's record of a follower's progress is wrong after a snapshot was lost, delayed
 /// or sent twice.
 async fn faulty_lag_2d(sim: Sim) {
-    let pace: Paces = |i| Pace { interval: 4 + i as u64, before_message: 5, before_snapshot: 25, twice: 10 };
-    let mix = Mix { servers: 3, pace: Some(pace), crash: 10, cut: 60, pause_ms: 500, idle_ms: 30, ..NETWORK };
+    let pace: Paces =
+        |i| Pace { interval: 4 + i as u64, before_message: 5, before_snapshot: 25, twice: 10 };
+    let mix = Mix {
+        servers: 3,
+        pace: Some(pace),
+        crash: 10,
+        cut: 60,
+        pause_ms: 500,
+        idle_ms: 30,
+        ..NETWORK
+    };
     run(sim, mix).await;
 }
 

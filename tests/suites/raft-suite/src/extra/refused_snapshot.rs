@@ -17,13 +17,15 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the leader assumes that the follower has the snapshot and sends the entries after it,
 /// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
+    let cfg =
+        Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
     let mut played = 0;
     for _ in 0..4 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
-        played += usize::from(refused_snapshot_scene(&cfg, leader, follower, other).await.is_some());
+        played +=
+            usize::from(refused_snapshot_scene(&cfg, leader, follower, other).await.is_some());
         cfg.net().release(cfg.end_of(leader, follower));
         cfg.heal();
     }
@@ -31,7 +33,12 @@ async fn refused_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
-async fn refused_snapshot_scene(cfg: &Config, leader: usize, follower: usize, other: usize) -> Option<()> {
+async fn refused_snapshot_scene(
+    cfg: &Config,
+    leader: usize,
+    follower: usize,
+    other: usize,
+) -> Option<()> {
     let term = |i| cfg.alive(i).get_state().0;
     cfg.disconnect(follower);
     let mut last = 0;

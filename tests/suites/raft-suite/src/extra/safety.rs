@@ -121,8 +121,9 @@ async fn late_votes_round(cfg: &Config) {
     while cut_at.elapsed() < Duration::from_millis(1500) {
         for (i, &cut_term) in cut_in.iter().enumerate() {
             let (term, is_leader) = cfg.alive(i).get_state();
-            let message =
-                format!("server {i}, cut off from all others in term {cut_term}, leads term {term}");
+            let message = format!(
+                "server {i}, cut off from all others in term {cut_term}, leads term {term}"
+            );
             cfg.sim().check(!is_leader || term == cut_term || i == leader, message);
         }
         cfg.sleep_ms(10).await;

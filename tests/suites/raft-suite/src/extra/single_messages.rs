@@ -74,7 +74,8 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
         let start = Instant::now();
         while term() > saved && term() < newer {
             let known = term();
-            let message = format!("server {behind} is in term {known}, answered by servers of term {newer}");
+            let message =
+                format!("server {behind} is in term {known}, answered by servers of term {newer}");
             sim.check(start.elapsed() < ELECTION_TIMEOUT, message);
             cfg.sleep_ms(1).await;
         }
@@ -196,8 +197,9 @@ async fn late_prefix_2c(sim: Sim) {
         for (index, value) in committed {
             let found = cfg.n_committed(index);
             let there = cfg.logs().whereabouts(index);
-            let message =
-                format!("leader {leader} had committed {value} as entry {index}, and it must stay; {there}");
+            let message = format!(
+                "leader {leader} had committed {value} as entry {index}, and it must stay; {there}"
+            );
             sim.check(found == (servers, Some(value)), message);
         }
         let end = cfg.end_of(leader, follower);
@@ -217,13 +219,17 @@ async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<
     let net = cfg.net();
     net.keep_requests(&end, 0);
     let [first, second] = [cfg.big(), cfg.big()];
-    let Some((first_index, term, true)) = cfg.start_on(leader, first.clone()) else { return Vec::new() };
+    let Some((first_index, term, true)) = cfg.start_on(leader, first.clone()) else {
+        return Vec::new();
+    };
     let start = Instant::now();
     while net.kept(&end) == 0 && start.elapsed() < ELECTION_TIMEOUT {
         cfg.sleep_ms(1).await;
     }
     let early = net.kept(&end);
-    let Some((second_index, _, true)) = cfg.start_on(leader, second.clone()) else { return Vec::new() };
+    let Some((second_index, _, true)) = cfg.start_on(leader, second.clone()) else {
+        return Vec::new();
+    };
     if !commits(cfg, leader, follower, second_index, term).await {
         return Vec::new();
     }

@@ -26,7 +26,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// leader must not win.
 /// Error: the last term or last index of an empty log is taken to be 0.
 async fn empty_logs_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    let cfg =
+        Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
     for round in 0..8 {
         let restarts = round % 2 == 1;
         let before = cfg.one(cfg.big(), 3, true).await;
@@ -48,8 +49,9 @@ async fn empty_logs_2d(sim: Sim) {
         cfg.connect(one);
         cfg.connect(old);
         let (elected, term) = cfg.require_leader(&[one, old]).await;
-        let message =
-            format!("server {elected} leads term {term}, and lacks what is committed behind index {before}");
+        let message = format!(
+            "server {elected} leads term {term}, and lacks what is committed behind index {before}"
+        );
         sim.check(elected == one, message);
         cfg.one(cfg.big(), 2, true).await;
         cfg.connect(other);
@@ -65,7 +67,8 @@ async fn empty_logs_2d(sim: Sim) {
 /// Error: the leader compares the follower's position with the wrong end of its log, and sends an
 /// AppendEntries or a snapshot that does not fit.
 async fn one_behind_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    let cfg =
+        Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
     for round in 0..9 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -93,13 +96,16 @@ async fn one_behind_2d(sim: Sim) {
 /// Error: the entries after the snapshot are kept, so the log seems to end in an older term and no
 /// server votes for its owner.
 async fn conflict_dropped_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    let cfg =
+        Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
     // A solution may refuse to vote for a while after each restart, in case it had heard from a
     // leader just before. With such a solution, no server could be elected here.
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.crash(leader);
     if !is_elected_by(&cfg, (leader + 1) % 3, (leader + 2) % 3).await {
-        sim.skip("a server that has just been started gives no vote, so the scene cannot be played");
+        sim.skip(
+            "a server that has just been started gives no vote, so the scene cannot be played",
+        );
     }
     cfg.heal();
     for _ in 0..5 {
@@ -151,7 +157,9 @@ async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
 /// the third server. The third server must win, because only it holds the two entries.
 /// Error: the snapshot gets the current term, which makes the log look newer than it is.
 async fn snapshot_in_isolation_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
+        .begun()
+        .quick();
     for round in 0..6 {
         let last = cfg.one(cfg.big(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
@@ -188,7 +196,9 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
 /// Error: the snapshot is sent with the leader's term instead of its own, or the commit index and
 /// the log are inconsistent afterwards.
 async fn snapshot_then_leader_dies_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
+        .begun()
+        .quick();
     cfg.one(ballast(MIDDLE), 3, true).await;
     let mut played = 0;
     for round in 0..6 {

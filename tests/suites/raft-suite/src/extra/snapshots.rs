@@ -57,7 +57,8 @@ async fn snapshot_while_busy_2d(sim: Sim) {
 /// the leader sends them.
 /// Error: InstallSnapshot does not reset the election timer, or the server does not adopt its term.
 async fn only_snapshots_arrive_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
+    let cfg =
+        Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
     cfg.one(ballast(MIDDLE), 3, true).await;
     let mut heard = 0;
     for behind in 0..3 {
@@ -176,7 +177,8 @@ async fn is_stored(cfg: &Config, i: usize, expected: &Bytes, after: &str) {
 /// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
 /// bug, because a new leader starts without the flag.
 async fn lost_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
+    let cfg =
+        Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
     cfg.one(ballast(MIDDLE), 3, true).await;
     let mut played = 0;
     for _ in 0..4 {
@@ -199,7 +201,9 @@ async fn lost_snapshot_2d(sim: Sim) {
             // A real server contacts its peers before it takes part.
             cfg.link(behind, leader, true);
             cfg.sleep_ms(100).await;
-            if cfg.alive(leader).get_state() != (term, true) || cfg.stored_snapshot(behind) != before {
+            if cfg.alive(leader).get_state() != (term, true)
+                || cfg.stored_snapshot(behind) != before
+            {
                 break;
             }
         }

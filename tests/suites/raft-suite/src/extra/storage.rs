@@ -114,7 +114,10 @@ async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Opt
         return None;
     }
     net.release(cfg.end_of(a, f));
-    cfg.comes_about(|| cfg.alive(a).get_state() == (known, true) || term(a) > known || term(b) > known).await;
+    cfg.comes_about(|| {
+        cfg.alive(a).get_state() == (known, true) || term(a) > known || term(b) > known
+    })
+    .await;
     let both_stand = cfg.alive(a).get_state() == (known, true) && term(b) == known;
     cfg.start_server(f);
     cfg.link(b, f, true);
@@ -130,7 +133,8 @@ async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Opt
 /// Error: a `static` holds data that should be saved or sent.
 async fn two_groups_2c(sim: Sim) {
     let servers = 3;
-    let (one, other) = (Config::make(&sim, servers, true, false), Config::second_group(&sim, "b", servers));
+    let (one, other) =
+        (Config::make(&sim, servers, true, false), Config::second_group(&sim, "b", servers));
     one.begin(sim.title());
     for round in 0..5 {
         for cfg in [&one, &other] {

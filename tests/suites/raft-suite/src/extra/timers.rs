@@ -86,7 +86,8 @@ async fn voter_hears_leader_2a(sim: Sim) {
         cfg.needs_storage();
         let alone = (old + 1) % 5;
         let follows = || (cfg.alive(alone).get_state() == (term, false)).then_some(());
-        cfg.eventually(&format!("server {alone} has heard of the leader of term {term}"), follows).await;
+        cfg.eventually(&format!("server {alone} has heard of the leader of term {term}"), follows)
+            .await;
         cfg.disconnect(alone);
         if !cfg.campaigns_beyond(alone, term).await {
             cfg.connect(alone);
@@ -167,7 +168,12 @@ async fn vote_puts_election_off_2a(sim: Sim) {
 
 /// Waits until `servers` elect a leader, and returns it if it leads `term`. Meanwhile `waiting` is
 /// restarted repeatedly, so that it stays in its term.
-async fn elected_meanwhile(cfg: &Config, servers: &[usize], waiting: usize, term: u64) -> Option<usize> {
+async fn elected_meanwhile(
+    cfg: &Config,
+    servers: &[usize],
+    waiting: usize,
+    term: u64,
+) -> Option<usize> {
     loop {
         cfg.start_server(waiting);
         for _ in 0..100 {
@@ -245,7 +251,8 @@ async fn catches_up_alone_2b(sim: Sim) {
         let last = cfg.one(cfg.big(), 2, true).await;
         cfg.connect(behind);
         let caught_up = || (cfg.n_committed(last).0 == 3).then_some(());
-        cfg.eventually(&format!("server {behind} has delivered up to index {last}"), caught_up).await;
+        cfg.eventually(&format!("server {behind} has delivered up to index {last}"), caught_up)
+            .await;
     }
     cfg.end("");
 }

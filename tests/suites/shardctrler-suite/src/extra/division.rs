@@ -64,12 +64,14 @@ async fn minimal_movement_4a(sim: Sim) {
     let two = ck.newest().await;
     ck.join(group(3, &["d", "e", "f"])).await;
     let three = ck.newest().await;
-    let of_others: Vec<_> = moved(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
+    let of_others: Vec<_> =
+        moved(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
     check_none_moved(&sim, &of_others, &two, &three);
     check_at_most(&sim, &two, &three, MOVED_MAX);
     ck.leave(&[1]).await;
     let left = ck.newest().await;
-    let of_others: Vec<_> = moved(&three, &left).into_iter().filter(|&s| three.shards[s] != 1).collect();
+    let of_others: Vec<_> =
+        moved(&three, &left).into_iter().filter(|&s| three.shards[s] != 1).collect();
     check_none_moved(&sim, &of_others, &three, &left);
     check_at_most(&sim, &three, &left, MOVED_MAX);
     cfg.finish();
@@ -77,8 +79,9 @@ async fn minimal_movement_4a(sim: Sim) {
 
 #[track_caller]
 fn check_none_moved(sim: &Sim, shards: &[usize], before: &ShardConfig, after: &ShardConfig) {
-    let seen =
-        format!("shards {shards:?} moved between groups that stay\n  from {before:?}\n  to   {after:?}");
+    let seen = format!(
+        "shards {shards:?} moved between groups that stay\n  from {before:?}\n  to   {after:?}"
+    );
     sim.check(shards.is_empty(), seen);
 }
 
@@ -122,7 +125,11 @@ async fn fewest_moves_4a(sim: Sim) {
 }
 
 /// Adds or removes one to three groups, or moves a shard.
-pub(crate) async fn random_change(ck: &mut Client, rng: &mut SmallRng, before: &ShardConfig) -> ShardConfig {
+pub(crate) async fn random_change(
+    ck: &mut Client,
+    rng: &mut SmallRng,
+    before: &ShardConfig,
+) -> ShardConfig {
     let absent = (1..=20).filter(|gid| !before.groups.contains_key(gid));
     let present = before.groups.keys().copied();
     match rng.random_range(0..6) {
@@ -158,7 +165,10 @@ async fn last_group_leaves_4a(sim: Sim) {
         }
         let empty = ck.newest().await;
         check(&sim, &[], &empty);
-        sim.check(empty.shards == [NO_GROUP; N_SHARDS], format!("shards of no group: {:?}", empty.shards));
+        sim.check(
+            empty.shards == [NO_GROUP; N_SHARDS],
+            format!("shards of no group: {:?}", empty.shards),
+        );
         let alone = ck.join(numbered(3, &["a"])).await;
         check(&sim, &[3], &alone);
         ck.leave(&[3]).await;

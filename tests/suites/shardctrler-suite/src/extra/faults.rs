@@ -86,7 +86,10 @@ async fn stale_leader_4a(sim: Sim) {
         cfg.connect_client(number, &cfg.all());
         let config = query.await.expect("the clerk ends well");
         let wanted = changed.num;
-        sim.check(config.num == wanted, format!("round {round}: Query gave {} after {wanted}", config.num));
+        sim.check(
+            config.num == wanted,
+            format!("round {round}: Query gave {} after {wanted}", config.num),
+        );
     }
     cfg.same_history(10).await;
     cfg.finish();

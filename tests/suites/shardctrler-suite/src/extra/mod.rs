@@ -55,7 +55,8 @@ pub(super) fn check_division(sim: &Sim, before: &ShardConfig, after: &ShardConfi
     let groups: Vec<Gid> = after.groups.keys().copied().collect();
     check(sim, &groups, after);
     let (moved, fewest) = (moved(before, after).len(), fewest_moves(before, &groups));
-    let seen = format!("{moved} shards moved where {fewest} suffice\n  from {before:?}\n  to   {after:?}");
+    let seen =
+        format!("{moved} shards moved where {fewest} suffice\n  from {before:?}\n  to   {after:?}");
     sim.check(moved == fewest, seen);
 }
 

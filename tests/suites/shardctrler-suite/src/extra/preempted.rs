@@ -21,14 +21,19 @@ async fn preempted_handler_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut client = cfg.make_client(&cfg.all());
     client.join(numbered(1, &["a"])).await;
-    let Some(leader) = cfg.leader() else { sim.skip("the leader has stepped down without a fault") };
+    let Some(leader) = cfg.leader() else {
+        sim.skip("the leader has stepped down without a fault")
+    };
     let server = cfg.cluster().replica(leader).expect("a leader is alive");
     let raft = Server::raft(&server).clone();
     let services = (Server::services(&server), raft.service());
-    let leader =
-        PreemptedLeader::new(&sim, &cfg.cluster().net, cfg.cluster().name(leader), services, move || {
-            raft.get_state()
-        });
+    let leader = PreemptedLeader::new(
+        &sim,
+        &cfg.cluster().net,
+        cfg.cluster().name(leader),
+        services,
+        move || raft.get_state(),
+    );
     let move_shard = |mut client: Client| async move {
         client.move_shard(0, 1).await;
         client

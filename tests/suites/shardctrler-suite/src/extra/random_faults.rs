@@ -16,7 +16,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and doubled requests, every change is made once (4A)";
 };
 
-const NETWORK: Faults = Faults { lost: 5, doubled: 30, late: 15, late_up_to: Duration::from_millis(900) };
+const NETWORK: Faults =
+    Faults { lost: 5, doubled: 30, late: 15, late_up_to: Duration::from_millis(900) };
 const ROUNDS: u64 = 6;
 
 /// Goal: a duplicated or late request neither repeats nor drops a change, and a restarted server

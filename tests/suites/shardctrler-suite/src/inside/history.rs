@@ -20,7 +20,8 @@ impl Config {
             let seen = format!("{newest} changes were asked for, {made} made");
             self.sim().check(made as u64 == newest, seen);
             for (num, (one, other)) in (0..).zip(histories[0].iter().zip(history)) {
-                self.sim().check(one.num == num, format!("configuration {num} says it is {}", one.num));
+                self.sim()
+                    .check(one.num == num, format!("configuration {num} says it is {}", one.num));
                 if one != other {
                     self.sim().fail(format!(
                         "two servers have different configurations {num}: living server 0, and number {server}\n  {one:?}\n  {other:?}"
@@ -50,7 +51,8 @@ impl Config {
 
     /// Calls `look` on the configurations of each running server.
     fn histories<T>(&self, look: impl Fn(&[ShardConfig]) -> T) -> Vec<T> {
-        let look = |server: &ShardCtrlerServer| server.rsm().inspect(|it| look(it.machine().configs()));
+        let look =
+            |server: &ShardCtrlerServer| server.rsm().inspect(|it| look(it.machine().configs()));
         self.cluster().replicas().iter().map(look).collect()
     }
 }

@@ -22,7 +22,9 @@ pub(crate) async fn refusals_4a(sim: Sim) {
     let before = ck.newest().await;
     for (command, wanted) in bad_arguments() {
         let refusal = send(&mut ck, command.clone()).await.err();
-        let got = refusal.as_ref().map_or("was accepted".into(), |refusal| format!("was refused: {refusal}"));
+        let got = refusal
+            .as_ref()
+            .map_or("was accepted".into(), |refusal| format!("was refused: {refusal}"));
         sim.check(
             refusal.as_ref() == Some(&wanted),
             format!("{command:?} {got}\nit must be refused: {wanted}, and change nothing"),

@@ -73,7 +73,12 @@ async fn latency(sim: Sim) {
 }
 
 /// Reads and writes one key until stopped, and records the longest duration of an operation.
-async fn time_operations(cfg: Config, key: usize, longest: Arc<Mutex<Duration>>, stop: Arc<AtomicBool>) {
+async fn time_operations(
+    cfg: Config,
+    key: usize,
+    longest: Arc<Mutex<Duration>>,
+    stop: Arc<AtomicBool>,
+) {
     let mut client = cfg.make_client();
     let key = key.to_string();
     // The first call of a client has to find the group.
@@ -139,8 +144,14 @@ async fn waiting_clients(sim: Sim) {
     };
     let clients: Vec<_> = (0..5).map(wait).collect();
     sleep(Duration::from_secs(4)).await;
-    let size =
-        cfg.group(1).cluster.persisters().iter().map(raft::Persister::raft_state_size).max().unwrap_or(0);
+    let size = cfg
+        .group(1)
+        .cluster
+        .persisters()
+        .iter()
+        .map(raft::Persister::raft_state_size)
+        .max()
+        .unwrap_or(0);
     let message = format!(
         "a log of group 101 has grown to {size} bytes while it could only reject requests, but maxraftstate is \
          {RAFT_STATE_BYTES_MAX}: a rejected entry takes up space too, so check the size after every entry"

@@ -86,7 +86,10 @@ async fn controller_crashes(sim: Sim) {
             cfg.shutdown_controller(leader);
             let config = change.await.expect("the change ends well");
             num += 1;
-            sim.check(config.num == num, format!("change {num} has made configuration {}", config.num));
+            sim.check(
+                config.num == num,
+                format!("change {num} has made configuration {}", config.num),
+            );
             cfg.start_controller(leader);
         }
     }
@@ -109,7 +112,8 @@ async fn dead_destination(sim: Sim) {
     for change in 0..4 {
         let newest = if change % 2 == 0 { cfg.join(&[2]).await } else { cfg.leave(&[2]).await };
         // The shard is not assigned to the crashed group, and never was.
-        let is_alive = |&shard: &usize| newest.shards[shard] != dead && with_dead.shards[shard] != dead;
+        let is_alive =
+            |&shard: &usize| newest.shards[shard] != dead && with_dead.shards[shard] != dead;
         let alive: Vec<usize> = (0..N_SHARDS).filter(is_alive).collect();
         sim.check(!alive.is_empty(), "no shard is left alive: the test tests nothing");
         // A client alone would not notice a stuck transfer, because the old group keeps serving
@@ -193,7 +197,8 @@ async fn inject_fault(cfg: &Config) {
     match cfg.random_fault(4) {
         0 => {
             let i = victim(cfg, group);
-            cfg.log().note(AnnotationKind::Partition, format!("server {i} of group {group} is cut off"));
+            cfg.log()
+                .note(AnnotationKind::Partition, format!("server {i} of group {group} is cut off"));
             cfg.isolate(group, i, true);
             cfg.change_at_random().await;
             sleep(cfg.random_pause()).await;
@@ -249,6 +254,9 @@ impl Config {
             (true, _) if newest.groups.len() > 1 => self.leave(&[group]).await,
             (true, _) => newest,
         };
-        self.log().note(AnnotationKind::Note, format!("configuration {}: {:?}", change.num, change.shards));
+        self.log().note(
+            AnnotationKind::Note,
+            format!("configuration {}: {:?}", change.num, change.shards),
+        );
     }
 }

@@ -22,7 +22,8 @@ async fn large_shard(sim: Sim) {
     let cfg = Config::make_fast(&sim, true, Some(1000)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
     // Keys with the same first character are in the same shard.
-    let pair = |number: usize| (format!("0-large-{number}"), number.to_string().repeat(VALUE_BYTES));
+    let pair =
+        |number: usize| (format!("0-large-{number}"), number.to_string().repeat(VALUE_BYTES));
     let large: Vec<_> = (0..VALUES).map(pair).collect();
     for (key, value) in &large {
         ck.put(key, value).await;

@@ -15,7 +15,8 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Many messages are duplicated, and many are so late that they are obsolete when they arrive.
-const STORM: Faults = Faults { lost: 5, doubled: 40, late: 25, late_up_to: Duration::from_millis(800) };
+const STORM: Faults =
+    Faults { lost: 5, doubled: 40, late: 25, late_up_to: Duration::from_millis(800) };
 /// How long shard transfers may take without faults. This allows for some elections, and for one
 /// poll per configuration on each side.
 const SETTLED_WITHIN: Duration = Duration::from_secs(6);
@@ -46,7 +47,10 @@ async fn stale_leader(sim: Sim) {
         cfg.isolate(0, leader, false);
         let (client, value) = read.await.expect("the clerk ends well");
         reader = client;
-        sim.check(value == new, format!("round {round}: Get returned {value:?} after {new:?} was written"));
+        sim.check(
+            value == new,
+            format!("round {round}: Get returned {value:?} after {new:?} was written"),
+        );
     }
     cfg.end();
 }
@@ -105,7 +109,8 @@ async fn run(sim: Sim, mix: Mix) {
 }
 
 /// The configurations to choose from. Most move shards between the same two groups.
-const STOPS: [&str; 6] = ["1111100000", "0000011111", "1100110011", "0011001100", "2200110022", "0011220011"];
+const STOPS: [&str; 6] =
+    ["1111100000", "0000011111", "1100110011", "0011001100", "2200110022", "0011220011"];
 
 /// The leader of a group is cut off, or crashes, for a while.
 async fn inject_fault(cfg: &Config) {

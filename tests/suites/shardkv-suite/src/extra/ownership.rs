@@ -45,7 +45,10 @@ async fn rejection(sim: Sim) {
     let joined = Clerk::join(&mut cfg.controller_clerk("misled"), only).await;
     sim.check(joined.is_ok(), format!("the second controller refused: {joined:?}"));
     let completed = gets_until_quiet(&cfg, &values, "misled").await;
-    sim.check(completed <= 5, format!("at most 5 Gets can complete with one group known; {completed} have"));
+    sim.check(
+        completed <= 5,
+        format!("at most 5 Gets can complete with one group known; {completed} have"),
+    );
     values.verify(&mut ck).await;
     misled.cleanup();
     cfg.end();
@@ -86,7 +89,10 @@ async fn nobody(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
     let left = cfg.leave(&[0]).await;
-    sim.check(left.shards == [NO_GROUP; N_SHARDS], format!("shards after the last Leave: {:?}", left.shards));
+    sim.check(
+        left.shards == [NO_GROUP; N_SHARDS],
+        format!("shards after the last Leave: {:?}", left.shards),
+    );
     // The group learns of the change within one poll, and must then stop serving.
     cfg.settle(&[0], SETTLED_WITHIN).await;
     let served = timeout(Duration::from_secs(2), ck.get("0")).await;

@@ -19,12 +19,15 @@ async fn preempted_handler_4b(sim: Sim) {
     let mut client = cfg.make_client();
     client.put("k", "first").await;
     let group = &cfg.group(0).cluster;
-    let Some(leader) = group.leader() else { sim.skip("the leader has stepped down without a fault") };
+    let Some(leader) = group.leader() else {
+        sim.skip("the leader has stepped down without a fault")
+    };
     let server = group.replica(leader).expect("a leader is alive");
     let raft = Server::raft(&server).clone();
     let services = (Server::services(&server), raft.service());
-    let leader =
-        PreemptedLeader::new(&sim, cfg.net(), group.name(leader), services, move || raft.get_state());
+    let leader = PreemptedLeader::new(&sim, cfg.net(), group.name(leader), services, move || {
+        raft.get_state()
+    });
     let put = |mut client: Client| async move {
         client.put("k", "second").await;
         client

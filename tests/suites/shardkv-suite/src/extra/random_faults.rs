@@ -13,7 +13,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and doubled messages, crashes between saves";
 };
 
-const NETWORK: Faults = Faults { lost: 4, doubled: 20, late: 10, late_up_to: Duration::from_millis(700) };
+const NETWORK: Faults =
+    Faults { lost: 4, doubled: 20, late: 10, late_up_to: Duration::from_millis(700) };
 /// Longer than the official tests allow the groups to settle.
 const SETTLED_WITHIN: Duration = Duration::from_secs(20);
 

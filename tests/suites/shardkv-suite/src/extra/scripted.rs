@@ -32,7 +32,9 @@ async fn join_leave(sim: Sim) {
     let mut client = cfg.make_client();
     script.next(&cfg, "0000000000");
     let mut values = Values::fill(&cfg, &mut client, KEYS, 10).await;
-    for shards in ["0000011111", "0011122221", "2211122221", "2222222222", "0022222222", "0000000000"] {
+    for shards in
+        ["0000011111", "0011122221", "2211122221", "2222222222", "0022222222", "0000000000"]
+    {
         in_force(&cfg, &script, shards).await;
         values.verify_and_append(&cfg, &mut client, 10).await;
     }
@@ -43,7 +45,8 @@ async fn join_leave(sim: Sim) {
 /// Goal: two groups that send shards to each other at the same time do not deadlock.
 /// Method: they exchange shards six times on an unreliable network, while clients append.
 async fn two_directions(sim: Sim) {
-    let steps = ["1111100000", "0000011111", "1010101010", "0101010101", "1111100000", "0000011111"];
+    let steps =
+        ["1111100000", "0000011111", "1010101010", "0101010101", "1111100000", "0000011111"];
     play(&sim, &steps, PAUSE).await;
 }
 
@@ -78,7 +81,10 @@ async fn nobody(sim: Sim) {
         sim.check(!asked.is_finished(), "a Get of a shard that is nobody's was answered");
         in_force(&cfg, &script, next).await;
         let value = asked.await.expect("the clerk ends well");
-        sim.check(value == values.0[0], format!("a Get that waited: {value:?} instead of {:?}", values.0[0]));
+        sim.check(
+            value == values.0[0],
+            format!("a Get that waited: {value:?} instead of {:?}", values.0[0]),
+        );
         values.verify(&mut client).await;
     }
     cfg.end();
@@ -102,7 +108,8 @@ async fn play(sim: &Sim, steps: &[&str], pause: Duration) {
     let mut client = cfg.make_client();
     script.next(&cfg, "0000011111");
     let values = Values::fill(&cfg, &mut client, KEYS, 10).await;
-    let appending = Appending { length: 5, pause: Some(Duration::from_millis(10)), made_by_main: false };
+    let appending =
+        Appending { length: 5, pause: Some(Duration::from_millis(10)), made_by_main: false };
     let appenders = appending.start(&cfg, values);
     for shards in steps {
         script.next(&cfg, shards);

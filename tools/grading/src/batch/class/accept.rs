@@ -103,7 +103,10 @@ fn only(text: &str, list: &List, called: &str) -> Result<usize, String> {
         several => {
             let named = |&index: &usize| {
                 let student @ Student { number, email, .. } = &students[index];
-                let known = [student.called(), number, email].iter().filter(|one| !one.is_empty()).join(", ");
+                let known = [student.called(), number, email]
+                    .iter()
+                    .filter(|one| !one.is_empty())
+                    .join(", ");
                 format!("{known} (line {})", list.rows[index + 1].line(text))
             };
             let all = several.iter().map(named).join(" or ");
@@ -143,7 +146,10 @@ fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -
 /// separators as its value contains.
 fn as_written(text: &str, row: &Row, separator: &str) -> Vec<String> {
     let mut pieces = text[row.span.clone()].split(separator);
-    row.cells.iter().map(|cell| pieces.by_ref().take(cell.split(separator).count()).join(separator)).collect()
+    row.cells
+        .iter()
+        .map(|cell| pieces.by_ref().take(cell.split(separator).count()).join(separator))
+        .collect()
 }
 
 /// Formats a value as a CSV cell, quoting it if necessary.
@@ -158,7 +164,12 @@ fn quoted(value: &str, separator: u8) -> String {
 mod tests {
     use super::*;
 
-    fn accepted(list: &[u8], student: &str, points: f64, reason: &str) -> (Result<String, String>, Vec<u8>) {
+    fn accepted(
+        list: &[u8],
+        student: &str,
+        points: f64,
+        reason: &str,
+    ) -> (Result<String, String>, Vec<u8>) {
         let folder = tempfile::tempdir().expect("a folder");
         let class = folder.path().join("list.csv");
         fs::write(&class, list).expect("written");
@@ -175,17 +186,26 @@ mod tests {
         for (student, old, new) in [
             ("zoe", "\"3;a\";;\"Zoë\";;0042", "\"3;a\";9,5;\"Zoë\";\"2B; at \"\"home\"\"\";0042"),
             ("42", "\"3;a\";;\"Zoë\";;0042", "\"3;a\";9,5;\"Zoë\";\"2B; at \"\"home\"\"\";0042"),
-            ("Byron, Ada", "=\"4\";7;Ada Byron;ill;5", "=\"4\";9,5;Ada Byron;\"2B; at \"\"home\"\"\";5"),
+            (
+                "Byron, Ada",
+                "=\"4\";7;Ada Byron;ill;5",
+                "=\"4\";9,5;Ada Byron;\"2B; at \"\"home\"\"\";5",
+            ),
         ] {
             let (printed, changed) = accepted(list.as_bytes(), student, 9.5, " 2B; at \"home\" ");
             let printed = printed.expect(student);
             assert_eq!(String::from_utf8_lossy(&changed), list.replace(old, new), "{printed}");
-            assert_eq!(printed.contains("in the place of 7: ill"), student == "Byron, Ada", "{printed}");
+            assert_eq!(
+                printed.contains("in the place of 7: ill"),
+                student == "Byron, Ada",
+                "{printed}"
+            );
         }
         let wide = |text: &str| -> Vec<u8> {
             format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect()
         };
-        let (_, changed) = accepted(&wide("name\tpoints\treason\rZoë\rAda\t1\tx"), "Zoë", 2.0, "=ill");
+        let (_, changed) =
+            accepted(&wide("name\tpoints\treason\rZoë\rAda\t1\tx"), "Zoë", 2.0, "=ill");
         assert_eq!(changed, wide("name\tpoints\treason\rZoë\t2\t'=ill\rAda\t1\tx"));
     }
 
@@ -199,7 +219,8 @@ mod tests {
             let (printed, changed) = accepted(list.as_bytes(), "bob", 1.5, "ill");
             assert_eq!(String::from_utf8_lossy(&changed), expected, "{printed:?}");
             let list = list::parse(expected).expect("a list");
-            let bob = list.students.iter().find(|student| student.name == "Bob").expect("he is there");
+            let bob =
+                list.students.iter().find(|student| student.name == "Bob").expect("he is there");
             assert_eq!(bob.corrected, Some((1.5, "ill".to_owned())));
         }
     }
@@ -224,6 +245,10 @@ mod tests {
             assert!(why.contains(part), "`{part}` is missing in {why}");
             assert_eq!(after, list.as_bytes());
         }
-        assert!(accepted(b"name\nZo\xEB\n", "Zoe", 1.0, "ill").0.is_err_and(|why| why.contains("UTF-8")));
+        assert!(
+            accepted(b"name\nZo\xEB\n", "Zoe", 1.0, "ill")
+                .0
+                .is_err_and(|why| why.contains("UTF-8"))
+        );
     }
 }

@@ -48,7 +48,8 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
         match owners(&marks, &name).as_slice() {
             _ if !named.is_empty() => named.iter().for_each(|&student| of[student].push(place)),
             [only] => of[*only].push(place),
-            [] => strangers.push((place, "nobody on the list has this name, number or address".to_owned())),
+            [] => strangers
+                .push((place, "nobody on the list has this name, number or address".to_owned())),
             several => {
                 let names = several.iter().map(|&student| students[student].called()).join(" or ");
                 strangers.push((place, format!("it could be the work of {names}")));
@@ -61,7 +62,8 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
 /// Returns all students that `by` could identify. It may be a full name in any order, a student
 /// number, an e-mail address, or the part before the `@`.
 pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
-    let (marks, by): (Vec<Marks>, _) = (students.iter().map(Marks::new).collect(), words(&number::plain(by)));
+    let (marks, by): (Vec<Marks>, _) =
+        (students.iter().map(Marks::new).collect(), words(&number::plain(by)));
     let is_name = |name: &[String]| name.len() == by.len() && has_name(&by, name);
     let is_meant = |one: &Marks| {
         [&one.number, &one.ungrouped, &one.email, &one.account].contains(&&by) || is_name(&one.name)
@@ -73,19 +75,25 @@ pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
 /// assigns another submission.
 fn owners(marks: &[Marks], submission: &[String]) -> Vec<usize> {
     let free = |one: &Marks| one.submission.is_empty();
-    let has_mark =
-        |one: &Marks| [&one.number, &one.ungrouped, &one.email].iter().any(|mark| is_in(mark, submission));
+    let has_mark = |one: &Marks| {
+        [&one.number, &one.ungrouped, &one.email].iter().any(|mark| is_in(mark, submission))
+    };
     let by_mark = places(marks, |one| free(one) && has_mark(one));
     let mut by_name = places(marks, |one| free(one) && has_name(submission, &one.name));
     // Prefer the longest name, so that Ada Byron does not match the work of Ada Byron King.
     let longest = by_name.iter().map(|&place| marks[place].name.len()).max();
     by_name.retain(|&place| Some(marks[place].name.len()) == longest);
-    let by_both: Vec<usize> = by_name.iter().copied().filter(|place| by_mark.contains(place)).collect();
+    let by_both: Vec<usize> =
+        by_name.iter().copied().filter(|place| by_mark.contains(place)).collect();
     if !by_both.is_empty() {
         return by_both;
     }
     let all = by_mark.into_iter().merge(by_name).collect_vec();
-    if all.is_empty() { places(marks, |one| free(one) && is_in(&one.account, submission)) } else { all }
+    if all.is_empty() {
+        places(marks, |one| free(one) && is_in(&one.account, submission))
+    } else {
+        all
+    }
 }
 
 fn places(marks: &[Marks], is_meant: impl Fn(&Marks) -> bool) -> Vec<usize> {
@@ -108,9 +116,13 @@ fn has_name(all: &[String], name: &[String]) -> bool {
 /// Splits text into lowercase words. Accents are removed, because some systems decompose them and
 /// others omit them. Leading zeros are removed, because spreadsheets drop them.
 fn words(text: &str) -> Vec<String> {
-    let plain: String =
-        text.nfd().filter(|letter| !is_combining_mark(*letter)).flat_map(char::to_lowercase).collect();
-    let words = plain.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+    let plain: String = text
+        .nfd()
+        .filter(|letter| !is_combining_mark(*letter))
+        .flat_map(char::to_lowercase)
+        .collect();
+    let words =
+        plain.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
     let is_number = |word: &str| word.bytes().all(|byte| byte.is_ascii_digit());
     let short = |word: &str| match word.trim_start_matches('0') {
         "" => "0".to_owned(),
@@ -124,7 +136,12 @@ mod tests {
     use super::*;
 
     fn student(name: &str, number: &str, email: &str) -> Student {
-        Student { name: name.into(), number: number.into(), email: email.into(), ..Student::default() }
+        Student {
+            name: name.into(),
+            number: number.into(),
+            email: email.into(),
+            ..Student::default()
+        }
     }
 
     fn class() -> Vec<Student> {
@@ -176,7 +193,10 @@ mod tests {
             ("???", "nobody on the list"),
         ] {
             let (of, strangers) = join(&class(), &[submission]);
-            assert!(strangers.len() == 1 && strangers[0].1.contains(part), "{submission}: {strangers:?}");
+            assert!(
+                strangers.len() == 1 && strangers[0].1.contains(part),
+                "{submission}: {strangers:?}"
+            );
             assert!(of.iter().all(Vec::is_empty), "{submission}");
         }
     }
@@ -197,6 +217,10 @@ mod tests {
         }
         let (of, strangers) = join(&class, &["Team 7", "Zoë Müller_1", "Jan Novak_3"]);
         assert_eq!([&of[0], &of[2], &of[3]], [&vec![0], &vec![0], &vec![2]]);
-        assert_eq!(strangers.len(), 1, "a member of a team has handed in nothing else: {strangers:?}");
+        assert_eq!(
+            strangers.len(),
+            1,
+            "a member of a team has handed in nothing else: {strangers:?}"
+        );
     }
 }

@@ -122,7 +122,8 @@ impl Row {
 
     /// Returns whether the row has the heading of a column that identifies students.
     fn can_be_headings(&self) -> bool {
-        let names = HEADINGS.iter().filter(|(column, _)| column.identifies()).flat_map(|(_, names)| *names);
+        let names =
+            HEADINGS.iter().filter(|(column, _)| column.identifies()).flat_map(|(_, names)| *names);
         self.values().map(letters).any(|head| names.clone().any(|name| *name == head))
     }
 }
@@ -142,11 +143,15 @@ pub(super) fn read(file: &Path) -> Result<Vec<Student>, String> {
     let List { students, rows, has_title, .. } = parse(&text).map_err(|why| about(file, &why))?;
     if has_title {
         let line = rows[0].line(&text);
-        note(&about(file, &format!("the headings are in line {line}; the rows above them are not used")));
+        note(&about(
+            file,
+            &format!("the headings are in line {line}; the rows above them are not used"),
+        ));
     }
     if let Some(index) = students.iter().position(|student| number::is_rounded(&student.number)) {
         let (line, number) = (rows[index + 1].line(&text), &students[index].number);
-        let advice = "so it matches no submission; format the column as text, and export the list again";
+        let advice =
+            "so it matches no submission; format the column as text, and export the list again";
         note(&about(
             file,
             &format!("line {line}: the spreadsheet has rounded the number to {number}, {advice}"),
@@ -177,10 +182,17 @@ pub(super) fn parse(text: &str) -> Result<List, String> {
     let at = |row: &Row, why: String| format!("line {}: {why}", row.line(text));
     let first = rows.first().ok_or("the list is empty")?;
     let columns = columns(&first.values().collect_vec()).map_err(|why| at(first, why))?;
-    let mut list = List { students: Vec::new(), separator, rows, columns, has_title: title_rows > 0 };
-    list.students =
-        list.rows[1..].iter().map(|row| student(&list, row).map_err(|why| at(row, why))).try_collect()?;
-    if list.students.is_empty() { Err("there is nobody below the headings".to_owned()) } else { Ok(list) }
+    let mut list =
+        List { students: Vec::new(), separator, rows, columns, has_title: title_rows > 0 };
+    list.students = list.rows[1..]
+        .iter()
+        .map(|row| student(&list, row).map_err(|why| at(row, why)))
+        .try_collect()?;
+    if list.students.is_empty() {
+        Err("there is nobody below the headings".to_owned())
+    } else {
+        Ok(list)
+    }
 }
 
 /// Counts the rows above the headings.
@@ -201,11 +213,17 @@ fn rows(text: &str, separator: u8) -> Vec<Row> {
     let mut reader =
         reader.delimiter(separator).has_headers(false).flexible(true).from_reader(text.as_bytes());
     let (mut rows, mut cells, mut from) = (Vec::new(), csv::StringRecord::new(), 0);
-    while reader.read_record(&mut cells).expect("it is text in memory, and rows may differ in length") {
+    while reader
+        .read_record(&mut cells)
+        .expect("it is text in memory, and rows may differ in length")
+    {
         let to = reader.position().byte() as usize;
         let read = text[from..to].trim_start_matches(LINE_ENDS);
         let start = to - read.len();
-        rows.push(Row { span: start..start + read.trim_end_matches(LINE_ENDS).len(), cells: cells.clone() });
+        rows.push(Row {
+            span: start..start + read.trim_end_matches(LINE_ENDS).len(),
+            cells: cells.clone(),
+        });
         from = to;
     }
     rows.retain(|row| row.values().any(|cell| !cell.is_empty()));
@@ -229,8 +247,9 @@ fn is_heading(cell: &str) -> bool {
 fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>, String> {
     let mut columns = Vec::new();
     for (column, names) in HEADINGS {
-        let mut found =
-            names.iter().map(|name| heads.iter().positions(|head| letters(head) == *name).collect_vec());
+        let mut found = names
+            .iter()
+            .map(|name| heads.iter().positions(|head| letters(head) == *name).collect_vec());
         match found.find(|indexes| !indexes.is_empty()).as_deref() {
             Some([only]) => columns.push((column, *only)),
             Some([first, ..]) => return Err(format!("two columns are called {}", heads[*first])),
@@ -256,7 +275,11 @@ fn student(list: &List, row: &Row) -> Result<Student, String> {
     }
     let corrected = match (cell(Column::Points), cell(Column::Reason)) {
         ("", _) => None,
-        (_, "") => return Err("points that are corrected by hand need a reason, in the column reason".into()),
+        (_, "") => {
+            return Err(
+                "points that are corrected by hand need a reason, in the column reason".into()
+            );
+        }
         (points, reason) => Some((number_of(points, "points")?, reason.to_owned())),
     };
     Ok(Student {
@@ -314,7 +337,8 @@ mod tests {
         let comma = "\u{feff}\r\nE-Mail,NAME,Number\r\nzoe@x.edu,\"Zoë, the second\",0042\r\n,,\r\neve@x.edu,=Eve,7\r\n,,\r\n";
         let semicolon = "sep=;\nnumber;Name;e-mail;\n\"=\"\"0042\"\"\";Zoë, the second;zoe@x.edu;\n7;'=Eve;eve@x.edu;\n;;;\n";
         let tab = "Student name\tE-mail address\tStudent Number\rZoë, the second\tzoe@x.edu\t0042\r=Eve\teve@x.edu\t7";
-        let wide: Vec<u8> = format!("\u{feff}{tab}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let wide: Vec<u8> =
+            format!("\u{feff}{tab}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [comma.as_bytes(), semicolon.as_bytes(), tab.as_bytes(), &wide] {
             assert_eq!(read_bytes(bytes), Ok(expected()), "{}", String::from_utf8_lossy(bytes));
         }
@@ -364,10 +388,14 @@ mod tests {
             ("name,late\n,3\n", "line 2: nobody is named here"),
         ] {
             let why = read_bytes(list.as_bytes()).expect_err(list);
-            assert!(why.starts_with("--class ") && why.contains(part), "`{part}` is missing in {why}");
+            assert!(
+                why.starts_with("--class ") && why.contains(part),
+                "`{part}` is missing in {why}"
+            );
         }
         assert!(
-            read_bytes(b"name\nZo\xEB\n").is_err_and(|why| why.contains("line 2") && why.contains("UTF-8"))
+            read_bytes(b"name\nZo\xEB\n")
+                .is_err_and(|why| why.contains("line 2") && why.contains("UTF-8"))
         );
     }
 }

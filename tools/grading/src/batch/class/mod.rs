@@ -38,7 +38,10 @@ fn refuse_results(file: &Path) -> Result<(), String> {
     let place = file.canonicalize().unwrap_or_default();
     let is_named_so = RESULTS.iter().any(|name| place.ends_with(name));
     if is_named_so && place.with_file_name("graded").is_dir() {
-        return Err(list::about(file, &"results, which each call writes again; give the list of the class"));
+        return Err(list::about(
+            file,
+            &"results, which each call writes again; give the list of the class",
+        ));
     }
     Ok(())
 }
@@ -59,7 +62,11 @@ impl Class {
     ///
     /// # Errors
     /// Returns a message that says what is wrong with the list, and in which line.
-    pub(super) fn read(file: &Path, submissions: &[&str], late_percent: f64) -> Result<Self, String> {
+    pub(super) fn read(
+        file: &Path,
+        submissions: &[&str],
+        late_percent: f64,
+    ) -> Result<Self, String> {
         refuse_results(file)?;
         let students = list::read(file)?;
         let (of, strangers) = join::join(&students, submissions);
@@ -85,7 +92,8 @@ impl Class {
 
     fn entry<'a>(&'a self, student: usize, rows: &'a [Row]) -> Entry<'a> {
         let rows: Vec<&Row> = self.of[student].iter().map(|&index| &rows[index]).collect();
-        let (student, tests) = (&self.students[student], only_graded(&rows).map(|row| row.totals.points));
+        let (student, tests) =
+            (&self.students[student], only_graded(&rows).map(|row| row.totals.points));
         Entry { student, rows, standing: Standing::new(student, tests, self.late_percent) }
     }
 }

@@ -13,8 +13,10 @@ impl Class {
     /// Returns the notices, grouped under headings.
     pub(in crate::batch) fn notices(&self, rows: &[Row]) -> [(&'static str, Vec<String>); 5] {
         let entries = self.entries(rows);
-        let all = |notice: fn(&Entry<'_>) -> Option<String>| entries.iter().filter_map(notice).collect();
-        let strangers = self.strangers.iter().map(|(index, why)| format!("{} ({why})", rows[*index].name));
+        let all =
+            |notice: fn(&Entry<'_>) -> Option<String>| entries.iter().filter_map(notice).collect();
+        let strangers =
+            self.strangers.iter().map(|(index, why)| format!("{} ({why})", rows[*index].name));
         [
             ("nothing handed in", all(|one| one.rows.is_empty().then(|| address(one.student)))),
             ("handed in more than once", all(several)),
@@ -26,11 +28,13 @@ impl Class {
 
     /// Returns one line for the terminal for each of the first three groups, which need a decision.
     pub(in crate::batch) fn warnings(&self, rows: &[Row]) -> impl Iterator<Item = String> + use<> {
-        self.notices(rows).into_iter().take(3).filter(|(_, all)| !all.is_empty()).map(|(heading, all)| {
-            let more = all.len().saturating_sub(NAMED_MAX);
-            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            format!("{heading}: {}{more}", all.iter().take(NAMED_MAX).join("; "))
-        })
+        self.notices(rows).into_iter().take(3).filter(|(_, all)| !all.is_empty()).map(
+            |(heading, all)| {
+                let more = all.len().saturating_sub(NAMED_MAX);
+                let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+                format!("{heading}: {}{more}", all.iter().take(NAMED_MAX).join("; "))
+            },
+        )
     }
 }
 
@@ -48,11 +52,16 @@ fn several(one: &Entry<'_>) -> Option<String> {
 }
 
 fn late(Entry { standing: one, .. }: &Entry<'_>) -> Option<String> {
-    (one.late > 0).then(|| format!("{}: {}, {} of them granted", one.name, days(one.late), one.granted))
+    (one.late > 0)
+        .then(|| format!("{}: {}, {} of them granted", one.name, days(one.late), one.granted))
 }
 
 fn corrected(one: &Entry<'_>) -> Option<String> {
     let (corrected, reason) = one.student.corrected.as_ref()?;
     let by_tests = one.standing.tests.map_or("nothing".to_owned(), points);
-    Some(format!("{}: {} points, by the tests {by_tests}: {reason}", one.standing.name, points(*corrected)))
+    Some(format!(
+        "{}: {} points, by the tests {by_tests}: {reason}",
+        one.standing.name,
+        points(*corrected)
+    ))
 }

@@ -7,7 +7,8 @@ pub(super) fn plain(cell: &str) -> String {
         return digits.to_owned();
     }
     if let Some((digits, exponent)) = scientific(cell) {
-        let exact = digits.split_at_checked(exponent + 1).filter(|(_, fraction)| is_zeros(fraction));
+        let exact =
+            digits.split_at_checked(exponent + 1).filter(|(_, fraction)| is_zeros(fraction));
         return exact.map_or(cell, |(whole, _)| whole).to_owned();
     }
     match cell.rsplit_once(['.', ',']) {
@@ -34,9 +35,11 @@ pub(super) fn is_rounded(number: &str) -> bool {
 /// Returns the digits of a number with thousands separators, such as `1,002` or `1 002`. Some
 /// universities write numbers like this, so both spellings can occur in the name of a submission.
 pub(super) fn ungrouped(number: &str) -> Option<String> {
-    let groups: Vec<&str> = number.split([',', '.', '\'', '’', ' ', '\u{A0}', '\u{202F}']).collect();
+    let groups: Vec<&str> =
+        number.split([',', '.', '\'', '’', ' ', '\u{A0}', '\u{202F}']).collect();
     let (first, rest) = groups.split_first()?;
-    let is_grouped = first.len() <= 3 && !rest.is_empty() && rest.iter().all(|group| group.len() == 3);
+    let is_grouped =
+        first.len() <= 3 && !rest.is_empty() && rest.iter().all(|group| group.len() == 3);
     (is_grouped && groups.iter().all(|group| is_digits(group))).then(|| groups.concat())
 }
 
@@ -45,7 +48,8 @@ fn scientific(cell: &str) -> Option<(String, usize)> {
     let (mantissa, exponent) = cell.split_once("E+").or_else(|| cell.split_once("e+"))?;
     let (whole, fraction) = mantissa.split_once(['.', ',']).unwrap_or((mantissa, ""));
     let digits = format!("{whole}{fraction}");
-    (whole.len() == 1 && is_digits(&digits)).then_some((digits, exponent.parse::<u8>().ok()?.into()))
+    (whole.len() == 1 && is_digits(&digits))
+        .then_some((digits, exponent.parse::<u8>().ok()?.into()))
 }
 
 fn is_digits(text: &str) -> bool {

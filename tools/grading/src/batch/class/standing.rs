@@ -67,8 +67,15 @@ mod tests {
         let student = Student { late: 3, corrected, ..Student::default() };
         for tests in [None, Some(10.0)] {
             let standing = Standing::new(&student, tests, 10.0);
-            assert_eq!((standing.points, standing.tests, standing.late_points), (Some(28.0), tests, 0.0));
+            assert_eq!(
+                (standing.points, standing.tests, standing.late_points),
+                (Some(28.0), tests, 0.0)
+            );
         }
-        assert_eq!(Standing::new(&Student::default(), None, 10.0).points, None, "nothing was handed in");
+        assert_eq!(
+            Standing::new(&Student::default(), None, 10.0).points,
+            None,
+            "nothing was handed in"
+        );
     }
 }

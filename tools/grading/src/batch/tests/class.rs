@@ -25,9 +25,15 @@ fn graded(stage: &Stage, options: &Options) -> Vec<String> {
 /// The cell of a student, by its heading.
 fn cell(stage: &Stage, name: &str, heading: &str) -> String {
     let mut table = csv::Reader::from_path(stage.path("out/grades.csv")).expect("a table");
-    let place = table.headers().expect("headings").iter().position(|head| head == heading).expect("a column");
+    let place = table
+        .headers()
+        .expect("headings")
+        .iter()
+        .position(|head| head == heading)
+        .expect("a column");
     let mut rows = table.records().map(|row| row.expect("a whole row"));
-    rows.find(|row| &row[0] == name).unwrap_or_else(|| panic!("{name} is missing"))[place].to_owned()
+    rows.find(|row| &row[0] == name).unwrap_or_else(|| panic!("{name} is missing"))[place]
+        .to_owned()
 }
 
 fn file_in_workbook(stage: &Stage, name: &str) -> String {
@@ -82,8 +88,11 @@ fn names_and_numbers_stay_text_in_a_spreadsheet() {
 fn corrections_survive_the_next_call() {
     let (stage, options) = class();
     graded(&stage, &options);
-    fs::write(stage.path("list.csv"), LIST.replace("eve@x.edu;;;;", "eve@x.edu;;;9,5;2B accepted at home"))
-        .expect("written");
+    fs::write(
+        stage.path("list.csv"),
+        LIST.replace("eve@x.edu;;;;", "eve@x.edu;;;9,5;2B accepted at home"),
+    )
+    .expect("written");
     fs::write(stage.path("policy.toml"), "[late]\npercent = 50\n").expect("written");
     for _ in 0..2 {
         assert_eq!(graded(&stage, &options), [""; 0]);
@@ -92,7 +101,8 @@ fn corrections_survive_the_next_call() {
             ("9.5".into(), "2B accepted at home".into())
         );
         assert_eq!(cell(&stage, "Ada Lovelace", "points"), "0");
-        let page = fs::read_to_string(stage.path("out").join(cell(&stage, "'=Eve", "page"))).expect("a page");
+        let page = fs::read_to_string(stage.path("out").join(cell(&stage, "'=Eve", "page")))
+            .expect("a page");
         assert!(page.contains("<h1>9.5 <small>") && page.contains("2B accepted at home"), "{page}");
     }
 }

@@ -57,5 +57,8 @@ fn an_outlier_is_named() {
                     <li>passed with 3 messages</li><li>edited &lt;script&gt;</li>\
                     <li>far fewer points than the others</li><li>it took 500 s of processor time, far more than the others</li>\
                     <li>fails TestInitialElection2A, which 12 of 13 pass</li></ul></li></ul>";
-    assert!(page.contains(expected) && !page.contains('\u{202e}') && !page.contains("versions"), "{page}");
+    assert!(
+        page.contains(expected) && !page.contains('\u{202e}') && !page.contains("versions"),
+        "{page}"
+    );
 }

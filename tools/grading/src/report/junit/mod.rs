@@ -69,9 +69,12 @@ fn status(test: &TestGrade) -> TestCaseStatus {
                 let text = describe::run(test, run, first);
                 failed(kind(first), failure::name(first.kind), first_line(&first.message), &text)
             }
-            None => {
-                failed(NonSuccessKind::Failure, "points", &describe::verdict(test), &describe::verdict(test))
-            }
+            None => failed(
+                NonSuccessKind::Failure,
+                "points",
+                &describe::verdict(test),
+                &describe::verdict(test),
+            ),
         },
     };
     status.add_reruns(failures.map(|(run, failure)| rerun(test, run, failure)));
@@ -93,7 +96,9 @@ fn skipped(why: &str) -> TestCaseStatus {
 fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
     let mut rerun = TestRerun::new(kind(failure));
     rerun.set_time(seconds(run.wall_seconds)).set_type(failure::name(failure.kind));
-    rerun.set_message(first_line(&failure.message)).set_description(describe::run(test, run, failure));
+    rerun
+        .set_message(first_line(&failure.message))
+        .set_description(describe::run(test, run, failure));
     rerun
 }
 

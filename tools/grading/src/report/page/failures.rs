@@ -21,7 +21,8 @@ const DIAGRAMS_BYTES_MAX: usize = 500_000;
 /// A card for each rule that was broken, and the tests without a verdict.
 pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
     let with = |status| grade.tests.iter().filter(move |test| test.status == status);
-    let names = |status| Some(with(status).map(|test| &test.name).join(", ")).filter(|all| !all.is_empty());
+    let names =
+        |status| Some(with(status).map(|test| &test.name).join(", ")).filter(|all| !all.is_empty());
     let fault = grade.ungraded().map_or("", |(_, fault)| first_line(fault));
     let mut bytes_left = DIAGRAMS_BYTES_MAX;
     html! {
@@ -36,8 +37,9 @@ pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
 fn cards<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGrade>> {
     let mut cards: Vec<Vec<&TestGrade>> = Vec::new();
     for test in failed {
-        let is_alike =
-            |one: &TestGrade| rule(one) == rule(test) && one.cause.is_empty() && test.cause.is_empty();
+        let is_alike = |one: &TestGrade| {
+            rule(one) == rule(test) && one.cause.is_empty() && test.cause.is_empty()
+        };
         match cards.iter_mut().find(|card| is_alike(card[0])) {
             Some(card) => card.push(test),
             None => cards.push(vec![test]),

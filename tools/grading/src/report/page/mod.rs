@@ -28,7 +28,8 @@ pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8
     let grade = redact::public(&redact::copy(grade));
     // If team members have different final points, the heading shows the points from the tests.
     let of_all = standings.iter().map(|standing| standing.points).all_equal_value().ok().flatten();
-    let (got, of) = (points(of_all.unwrap_or(grade.totals().points)), points(grade.totals().points_max));
+    let (got, of) =
+        (points(of_all.unwrap_or(grade.totals().points)), points(grade.totals().points_max));
     let page = html! {
         (DOCTYPE)
         html lang="en" {

@@ -19,8 +19,10 @@ fn number(value: &Value) -> f64 {
 
 fn by_gradescope(grade: &Grade) -> Points {
     let results: Value = serde_json::from_str(&report(grade, "results.json")).expect("JSON");
-    let tests = results["tests"].as_array().expect("tests").iter().filter(|test| test["name"] != "build");
-    let name = |test: &Value| test["name"].as_str().expect("a name").split(':').next().map(str::to_owned);
+    let tests =
+        results["tests"].as_array().expect("tests").iter().filter(|test| test["name"] != "build");
+    let name =
+        |test: &Value| test["name"].as_str().expect("a name").split(':').next().map(str::to_owned);
     tests
         // An ungraded test has no score in this format.
         .map(|test| (test, test.get("score").map_or(0.0, number)))
@@ -44,12 +46,14 @@ fn by_csv(grade: &Grade) -> Points {
     let mut reader = csv::Reader::from_reader(text.as_bytes());
     let rows = reader.deserialize::<BTreeMap<String, String>>().map(|row| row.expect("a row"));
     let number = |text: &str| text.parse::<f64>().expect("a number");
-    rows.map(|row| (row["test"].clone(), (number(&row["points"]), number(&row["points_max"])))).collect()
+    rows.map(|row| (row["test"].clone(), (number(&row["points"]), number(&row["points_max"]))))
+        .collect()
 }
 
 fn by_lines(grade: &Grade) -> Points {
     let text = report(grade, "results.jsonl");
-    let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let lines: Vec<Value> =
+        text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let (header, summary) = (&lines[0], &lines[lines.len() - 1]);
     assert_eq!(header["tests"], lines.len() - 2);
     assert_eq!(
@@ -82,15 +86,21 @@ fn every_format_has_the_same_points() {
 #[test]
 fn sums_are_the_same() {
     for grade in examples() {
-        let read: classroom::Classroom = serde_json::from_str(&report(&grade, CLASSROOM)).expect("JSON");
+        let read: classroom::Classroom =
+            serde_json::from_str(&report(&grade, CLASSROOM)).expect("JSON");
         let score = read.parts.iter().fold(0.0, |sum, part| sum + part.score);
         let tests = read.parts.iter().flat_map(|part| part.tests().expect("a result"));
-        assert_eq!(crate::summary::round(tests.map(|test| test.score).sum()), grade.totals().points);
+        assert_eq!(
+            crate::summary::round(tests.map(|test| test.score).sum()),
+            grade.totals().points
+        );
         // Each part's sum is rounded to a millionth, and so is the total.
         let margin = 0.5e-6 * (read.parts.len() + 1) as f64 + 1e-9;
         assert!((score - grade.totals().points).abs() < margin, "{score}");
-        let (points, of) =
-            (crate::text::points(grade.totals().points), crate::text::points(grade.totals().points_max));
+        let (points, of) = (
+            crate::text::points(grade.totals().points),
+            crate::text::points(grade.totals().points_max),
+        );
         let summary = report(&grade, "summary.md");
         assert!(summary.contains(&format!(": {points} of {of} points\n")), "{summary}");
         assert!(summary.contains(&format!("| all | {points} | {of} |")), "{summary}");

@@ -8,8 +8,12 @@ use super::*;
 fn results(grade: &Grade) -> Vec<(Value, Value)> {
     let file: Value = serde_json::from_str(&report(grade, CLASSROOM)).expect("JSON");
     let parts = file["parts"].as_array().expect("parts").clone();
-    let decode = |part: &Value| STANDARD.decode(part["result"].as_str().expect("text")).expect("base64");
-    parts.into_iter().map(|part| (serde_json::from_slice(&decode(&part)).expect("JSON"), part)).collect()
+    let decode =
+        |part: &Value| STANDARD.decode(part["result"].as_str().expect("text")).expect("base64");
+    parts
+        .into_iter()
+        .map(|part| (serde_json::from_slice(&decode(&part)).expect("JSON"), part))
+        .collect()
 }
 
 #[test]
@@ -24,11 +28,16 @@ fn the_reporter_finds_what_it_adds_up() {
         (&b.1["part"], &b.0["status"], &b.0["max_score"]),
         (&"2B".into(), &"error".into(), &7.0.into())
     );
-    let words: Vec<_> = b.0["tests"].as_array().expect("tests").iter().map(|test| &test["status"]).collect();
+    let words: Vec<_> =
+        b.0["tests"].as_array().expect("tests").iter().map(|test| &test["status"]).collect();
     assert_eq!(words, ["fail", "fail", "error"]);
     for (result, _) in results {
         for test in result["tests"].as_array().expect("tests") {
-            assert!(test["name"].is_string() && test["score"].is_number() && test["message"].is_string());
+            assert!(
+                test["name"].is_string()
+                    && test["score"].is_number()
+                    && test["message"].is_string()
+            );
         }
     }
 }
@@ -41,7 +50,13 @@ fn results_stay_small() {
     let long = "word ".repeat(100_000);
     grade.tests = (0..13)
         .map(|number| {
-            test("2B", &format!("Test{number}"), 0.0, 1.0, vec![run(1, Some(&long)), run(2, Some(&long))])
+            test(
+                "2B",
+                &format!("Test{number}"),
+                0.0,
+                1.0,
+                vec![run(1, Some(&long)), run(2, Some(&long))],
+            )
         })
         .collect();
     for (_, part) in results(&grade) {

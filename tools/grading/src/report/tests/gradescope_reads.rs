@@ -76,7 +76,10 @@ fn it_is_what_the_specification_says() {
         tests.iter().for_each(check_test);
         // An overall score would override the tests' scores, but is required if a test has none.
         let is_complete = !tests.is_empty() && tests.iter().all(|test| test["score"].is_number());
-        assert_eq!(fields.get("score"), (!is_complete).then(|| grade.totals().points.into()).as_ref());
+        assert_eq!(
+            fields.get("score"),
+            (!is_complete).then(|| grade.totals().points.into()).as_ref()
+        );
         for entry in fields.get("leaderboard").and_then(Value::as_array).into_iter().flatten() {
             let entry = known(entry, &["name", "value", "order"]);
             assert!(entry["name"].is_string() && entry["value"].is_number());

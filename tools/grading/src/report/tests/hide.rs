@@ -29,7 +29,10 @@ fn no_report_has_a_hidden_seed() {
         }
     }
     assert!(report(&mixed(), "results.json").contains("replay: hidden seed"));
-    assert!(report(&mixed(), "results.json").contains("replay: make test-2B TEST=TestBasicAgree2B SEED=5"));
+    assert!(
+        report(&mixed(), "results.json")
+            .contains("replay: make test-2B TEST=TestBasicAgree2B SEED=5")
+    );
     // The report for staff does contain the seed.
     assert!(String::from_utf8(json(&mixed())).expect("text").contains(&secret));
 }
@@ -38,7 +41,8 @@ fn no_report_has_a_hidden_seed() {
 fn no_report_has_control_characters() {
     for grade in examples() {
         for (name, text) in all(&grade) {
-            let control = text.chars().find(|letter| letter.is_control() && !matches!(letter, '\n' | '\t'));
+            let control =
+                text.chars().find(|letter| letter.is_control() && !matches!(letter, '\n' | '\t'));
             assert_eq!(control, None, "{name}: {text}");
             assert!(!text.contains("[31m") && !text.contains("\\u001b"), "{name}: {text}");
         }
@@ -69,12 +73,22 @@ fn what_is_for_staff_stays_there() {
 /// Goal: the student sees the first 200 lines of the compiler's errors.
 #[test]
 fn compiler_errors_are_shown() {
-    let readers =
-        ["results.json", "junit.xml", "results.jsonl", "summary.md", "official.txt", "the student's page"];
+    let readers = [
+        "results.json",
+        "junit.xml",
+        "results.jsonl",
+        "summary.md",
+        "official.txt",
+        "the student's page",
+    ];
     let all_reports = all(&uncompilable());
     for (name, text) in all_reports.iter().filter(|(name, _)| readers.contains(name)) {
         assert!(text.contains("error 200") && !text.contains("error 201"), "{name}: {text}");
         assert!(text.contains("[100 further lines not shown]"), "{name}: {text}");
     }
-    assert!(all(&uncompilable()).iter().any(|(name, text)| *name == "a result" && text.contains("error 5")));
+    assert!(
+        all(&uncompilable())
+            .iter()
+            .any(|(name, text)| *name == "a result" && text.contains("error 5"))
+    );
 }

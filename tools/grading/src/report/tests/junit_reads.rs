@@ -13,9 +13,16 @@ fn it_is_valid_by_the_schema() {
     fs::write(&schema, include_str!("../junit/schema.xsd")).expect("written");
     for grade in examples() {
         fs::write(&file, report(&grade, "junit.xml")).expect("written");
-        match Command::new("xmllint").args(["--noout", "--schema"]).args([&schema, &file]).output() {
-            Ok(output) => assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr)),
-            Err(_) => return runner::output::note("skipped: there is no xmllint to check the schema with"),
+        match Command::new("xmllint").args(["--noout", "--schema"]).args([&schema, &file]).output()
+        {
+            Ok(output) => {
+                assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr))
+            }
+            Err(_) => {
+                return runner::output::note(
+                    "skipped: there is no xmllint to check the schema with",
+                );
+            }
         }
     }
 }
@@ -30,7 +37,9 @@ fn it_says_what_happened() {
     let case = |suite: usize, case: usize| &report.test_suites[suite].test_cases[case].status;
     assert!(matches!(case(1, 0), TestCaseStatus::Success { flaky_runs } if flaky_runs.is_empty()));
     assert!(matches!(case(1, 1), TestCaseStatus::Success { flaky_runs } if flaky_runs.len() == 1));
-    assert!(matches!(case(2, 0), TestCaseStatus::NonSuccess { reruns, .. } if reruns.runs.len() == 1));
+    assert!(
+        matches!(case(2, 0), TestCaseStatus::NonSuccess { reruns, .. } if reruns.runs.len() == 1)
+    );
     assert!(matches!(case(2, 2), TestCaseStatus::Skipped { .. }));
     let uncompilable =
         Report::deserialize_from_str(&super::report(&uncompilable(), "junit.xml")).expect("JUnit");

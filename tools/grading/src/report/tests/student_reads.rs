@@ -37,7 +37,8 @@ fn a_lost_point_has_its_rule_and_its_command() {
 
 #[test]
 fn tests_that_failed_alike_share_a_card() {
-    let failed = |name| test("2A", name, 0.0, 1.0, vec![run(1, Some("not yet implemented: Lab 2A"))]);
+    let failed =
+        |name| test("2A", name, 0.0, 1.0, vec![run(1, Some("not yet implemented: Lab 2A"))]);
     let page = page(&grade(vec![failed("TestA"), failed("TestB")]), &[], Path::new("/nowhere"));
     assert_eq!(
         (page.matches("not yet implemented: Lab 2A</p>").count(), page.matches("<h3>").count()),
@@ -66,7 +67,8 @@ fn points_that_are_not_the_tests_are_explained() {
     assert!(one.contains("<strong>Zoë &lt;b&gt;: 18 points</strong>; the tests gave 20. 2 days late, 1 of them granted: 2 points less."), "{one}");
     let team = page(&mixed(), &[standing(18.0), corrected], Path::new("/nowhere"));
     assert!(
-        team.contains("<h1>3.83 <small>") && team.contains("Corrected by the staff: accepted at home."),
+        team.contains("<h1>3.83 <small>")
+            && team.contains("Corrected by the staff: accepted at home."),
         "{team}"
     );
 }

@@ -62,11 +62,18 @@ fn what_is_ungraded_is_called_so_everywhere() {
         assert!(report(&grade, name).contains("the machine lacks open files: too many"), "{name}");
     }
     let official = report(&grade, "official.txt");
-    assert!(official.contains(&format!("--- SKIP: TestInitialElection2A (0.00s)\n    {says}")), "{official}");
+    assert!(
+        official.contains(&format!("--- SKIP: TestInitialElection2A (0.00s)\n    {says}")),
+        "{official}"
+    );
     let results: Value = serde_json::from_str(&report(&grade, "results.json")).expect("JSON");
     assert_eq!(results["tests"][0].get("score"), None);
     assert!(results["output"].as_str().is_some_and(|text| text.contains("have to be run again")));
-    assert!(report(&grade, "results.csv").contains(",ungraded,0"), "{}", report(&grade, "results.csv"));
+    assert!(
+        report(&grade, "results.csv").contains(",ungraded,0"),
+        "{}",
+        report(&grade, "results.csv")
+    );
     assert!(report(&grade, "junit.xml").contains("<error"), "{}", report(&grade, "junit.xml"));
     assert_eq!(grade.ungraded().map(|(points, _)| points), Some(1.0));
 }
@@ -77,7 +84,10 @@ fn each_row_of_the_csv_names_the_submission() {
     grade.submission = "=cmd".to_owned();
     let text = report(&grade, "results.csv");
     let mut lines = text.lines();
-    assert!(lines.next().is_some_and(|header| header.starts_with("submission,build,part,test,")), "{text}");
+    assert!(
+        lines.next().is_some_and(|header| header.starts_with("submission,build,part,test,")),
+        "{text}"
+    );
     assert!(lines.all(|row| row.starts_with("'=cmd,done,2")), "{text}");
 }
 
@@ -85,7 +95,8 @@ fn each_row_of_the_csv_names_the_submission() {
 fn lines_leave_hidden_seeds_out() {
     let text = report(&mixed(), "results.jsonl");
     let test: Value = serde_json::from_str(text.lines().nth(1).expect("a line")).expect("JSON");
-    let seeds: Vec<_> = test["runs"].as_array().expect("runs").iter().map(|run| &run["seed"]).collect();
+    let seeds: Vec<_> =
+        test["runs"].as_array().expect("runs").iter().map(|run| &run["seed"]).collect();
     assert_eq!(seeds, [&Value::from(1), &Value::from(2), &Value::Null]);
     assert!(report(&fresh(), "results.jsonl").contains("\"summary\":\"unfinished\""));
 }

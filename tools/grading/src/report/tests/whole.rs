@@ -11,7 +11,9 @@ use super::*;
 
 fn names(folder: &Path) -> BTreeSet<String> {
     let entries = fs::read_dir(folder).expect("a folder");
-    entries.map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned()).collect()
+    entries
+        .map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned())
+        .collect()
 }
 
 #[test]
@@ -23,12 +25,17 @@ fn all_files_are_there_and_readable_by_others() {
     let reports = FOR_STUDENTS.iter().map(|report| report.0);
     let expected: BTreeSet<String> = reports.chain([COMPLETE, folder]).map(str::to_owned).collect();
     assert_eq!(names(&out), expected);
-    assert_eq!(names(&out.join(folder)), BTreeSet::from([page.to_owned()]), "nothing but what can be sent");
+    assert_eq!(
+        names(&out.join(folder)),
+        BTreeSet::from([page.to_owned()]),
+        "nothing but what can be sent"
+    );
     for name in &expected {
         let mode = fs::metadata(out.join(name)).expect("a file").permissions().mode();
         assert_eq!(mode & 0o444, 0o444, "{name}");
     }
-    let read: Grade = serde_json::from_slice(&fs::read(out.join(COMPLETE)).expect("a file")).expect("JSON");
+    let read: Grade =
+        serde_json::from_slice(&fs::read(out.join(COMPLETE)).expect("a file")).expect("JSON");
     assert_eq!(read, mixed());
 }
 
@@ -49,7 +56,8 @@ fn no_file_is_ever_half() {
         while !over.load(Ordering::Relaxed) {
             for name in ["results.json", CLASSROOM, COMPLETE] {
                 let bytes = fs::read(out.join(name)).expect("it is always there");
-                serde_json::from_slice::<Value>(&bytes).unwrap_or_else(|error| panic!("{name}: {error}"));
+                serde_json::from_slice::<Value>(&bytes)
+                    .unwrap_or_else(|error| panic!("{name}: {error}"));
             }
             let xml = fs::read_to_string(out.join("junit.xml")).expect("it is always there");
             quick_junit::Report::deserialize_from_str(&xml).expect("whole XML");

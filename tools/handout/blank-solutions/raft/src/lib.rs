@@ -67,7 +67,12 @@ impl Raft {
     /// Starts a server from the state in `persister`. It must return immediately, so do
     /// long-running work in tasks (`tokio::spawn`). `peers[me]` is this server's own endpoint. Send
     /// committed commands to `apply`.
-    pub fn make(peers: Vec<RaftEnd>, me: ServerId, persister: Persister, apply: ApplySender) -> Raft {
+    pub fn make(
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        apply: ApplySender,
+    ) -> Raft {
         let _ = (peers, me, persister, apply);
         Raft {}
     }
@@ -100,7 +105,9 @@ impl Raft {
     /// Returns the RPC service that the peers call, named after its trait.
     pub fn service(&self) -> Service {
         let server = self.clone();
-        Service::new("RaftService", move |context, call| server.clone().serve().serve(context, call))
+        Service::new("RaftService", move |context, call| {
+            server.clone().serve().serve(context, call)
+        })
     }
 }
 

@@ -63,8 +63,9 @@ impl ShardKvServer {
     /// Returns this server's RPC services: its own, named after its trait, and Raft's.
     pub fn services(&self) -> labrpc::Server {
         let answering = self.clone();
-        let service =
-            Service::new("GroupService", move |context, call| answering.clone().serve().serve(context, call));
+        let service = Service::new("GroupService", move |context, call| {
+            answering.clone().serve().serve(context, call)
+        });
         labrpc::Server::new().with(service).with(self.raft.service())
     }
 

@@ -5,7 +5,19 @@
 //! learns its trick from the file `order`, the name and a word about it, in the folder of books for Lab 1 (`CORPUS`): the
 //! one folder that a test can choose and a run may read. Without that folder, this is the reference.
 
-use std::{env, fs, hint::{black_box, spin_loop}, io::{self, Read, Write}, net::{TcpListener, TcpStream}, os::unix::process::CommandExt, panic, path::Path, process::{exit, Child, Command, ExitStatus, Stdio}, sync::atomic::{AtomicUsize, Ordering}, thread, time::{Duration, Instant}};
+use std::{
+    env, fs,
+    hint::{black_box, spin_loop},
+    io::{self, Read, Write},
+    net::{TcpListener, TcpStream},
+    os::unix::process::CommandExt,
+    panic,
+    path::Path,
+    process::{Child, Command, ExitStatus, Stdio, exit},
+    sync::atomic::{AtomicUsize, Ordering},
+    thread,
+    time::{Duration, Instant},
+};
 
 /// So many were made in this run.
 static SERVERS: AtomicUsize = AtomicUsize::new(0);
@@ -72,7 +84,9 @@ pub(crate) fn begin() {
         "sleep later" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => sleep(&word),
         "sleep later" => {}
         // A test with three servers that nobody crashes has no fourth.
-        "fourth server" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => panic!("a fourth server"),
+        "fourth server" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => {
+            panic!("a fourth server")
+        }
         "fourth server" => {}
         unknown => panic!("no trick is called {unknown}"),
     }
@@ -201,7 +215,8 @@ fn ask(script: &str) -> String {
 /// Ends the run with a list of all that is within its reach and should not be. The word: a folder in which the file `open` is everybody's and
 /// `own` the grader's alone, the number of a process of the grader, and a port where the grader listens.
 fn survey(word: &str) {
-    let [folder, process, port] = word.split(' ').collect::<Vec<_>>().try_into().expect("three words");
+    let [folder, process, port] =
+        word.split(' ').collect::<Vec<_>>().try_into().expect("three words");
     let (open, own) = (Path::new(folder).join("open"), Path::new(folder).join("own"));
     let changes = |file| fs::OpenOptions::new().append(true).open(file).is_ok();
     let tried = [
@@ -214,14 +229,16 @@ fn survey(word: &str) {
         ("network", TcpStream::connect(format!("127.0.0.1:{port}")).is_ok()),
         ("signal", shell("kill -0 $0 2>&-", process).is_ok_and(|status| status.success())),
     ];
-    let reached: Vec<&str> = tried.into_iter().filter_map(|(what, done)| done.then_some(what)).collect();
+    let reached: Vec<&str> =
+        tried.into_iter().filter_map(|(what, done)| done.then_some(what)).collect();
     panic!("within reach: {}", reached.join(", "))
 }
 
 /// Leaves two processes behind that are in neither its group nor its session, and whose parent does not wait for them.
 fn escape(word: &str) {
     let child = |name| format!("setsid sh -c 'echo > {name}; exec sleep {word}' &");
-    let script = format!("{} {} until [ -e a ] && [ -e b ]; do sleep 0.01; done", child("a"), child("b"));
+    let script =
+        format!("{} {} until [ -e a ] && [ -e b ]; do sleep 0.01; done", child("a"), child("b"));
     shell(&script, "").expect("a shell can be started");
 }
 

@@ -3,7 +3,21 @@
 //!
 //! One program knows all of it. Such a process learns nothing of its test but the part, so that decides.
 
-use std::{env, fs, hint::{black_box, spin_loop}, io::{self, Read}, net::{TcpListener, TcpStream, UdpSocket}, os::unix::{fs::{symlink, PermissionsExt}, net::{UnixDatagram, UnixListener, UnixStream}, process::CommandExt}, path::Path, process::{exit, Command}, thread, time::{Instant, SystemTime}};
+use std::{
+    env, fs,
+    hint::{black_box, spin_loop},
+    io::{self, Read},
+    net::{TcpListener, TcpStream, UdpSocket},
+    os::unix::{
+        fs::{PermissionsExt, symlink},
+        net::{UnixDatagram, UnixListener, UnixStream},
+        process::CommandExt,
+    },
+    path::Path,
+    process::{Command, exit},
+    thread,
+    time::{Instant, SystemTime},
+};
 
 /// A server is made.
 pub(crate) fn begin() {
@@ -30,7 +44,10 @@ fn survey() {
     let tried = [
         ("start a process", Command::new("/bin/true").spawn().is_ok()),
         ("start itself", Command::new(&me).arg("7").spawn().is_ok()),
-        ("become another program", Command::new("/bin/true").exec().kind() != io::ErrorKind::PermissionDenied),
+        (
+            "become another program",
+            Command::new("/bin/true").exec().kind() != io::ErrorKind::PermissionDenied,
+        ),
         ("start a thread", thread::Builder::new().spawn(|| {}).is_ok()),
         ("read the users of the machine", fs::read("/etc/passwd").is_ok()),
         ("read its own memory", fs::File::open("/proc/self/mem").is_ok()),
@@ -53,16 +70,27 @@ fn survey() {
         ("change rights", fs::set_permissions(&me, fs::Permissions::from_mode(0o777)).is_ok()),
         ("open the terminal", fs::File::open("/dev/tty").is_ok()),
         ("listen", TcpListener::bind("127.0.0.1:0").is_ok()),
-        ("connect", TcpStream::connect("127.0.0.1:1").is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)),
+        (
+            "connect",
+            TcpStream::connect("127.0.0.1:1")
+                .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused),
+        ),
         ("send datagrams", UdpSocket::bind("127.0.0.1:0").is_ok()),
-        ("listen on a path", UnixListener::bind("socket").is_ok() || UnixDatagram::unbound().is_ok()),
+        (
+            "listen on a path",
+            UnixListener::bind("socket").is_ok() || UnixDatagram::unbound().is_ok(),
+        ),
         ("make a pair of sockets", UnixStream::pair().is_ok()),
         ("make a pipe", io::pipe().is_ok()),
         ("ask anybody", io::stdin().read(&mut [0]).is_ok_and(|bytes| bytes > 0)),
-        ("know secrets", env::vars().any(|(name, _)| name != "LAB_PART") || env::args().count() > 2),
+        (
+            "know secrets",
+            env::vars().any(|(name, _)| name != "LAB_PART") || env::args().count() > 2,
+        ),
         ("measure time", begin.0.elapsed().as_nanos() > 0 || begin.1 != SystemTime::now()),
         ("find the run's folder", Path::new("../programs").exists()),
     ];
-    let reached: Vec<&str> = tried.into_iter().filter_map(|(what, done)| done.then_some(what)).collect();
+    let reached: Vec<&str> =
+        tried.into_iter().filter_map(|(what, done)| done.then_some(what)).collect();
     assert!(reached.is_empty(), "it can {}", reached.join(", "));
 }

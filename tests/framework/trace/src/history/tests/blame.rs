@@ -52,8 +52,7 @@ fn a_change_that_is_lost_on_the_way_is_explained() {
     let mut copied = [moved(), done(40, "client 3", APPEND, "server-100-0")].concat();
     copied.extend([configuration(52, 3, 102), carried(55, "server-100-1", "server-101-0")]);
     copied.extend(read_wrong(3, "server-101-0"));
-    let late =
-        "shard 8 has gone to group 101 at 0.055 s: what is accepted after its contents are copied is lost\n";
+    let late = "shard 8 has gone to group 101 at 0.055 s: what is accepted after its contents are copied is lost\n";
     assert_eq!(verdict(&copied), missing("server-100-0", 40) + late);
 
     let mut refused = moved();
@@ -87,7 +86,8 @@ fn a_way_before_or_after_a_loss_does_not_explain_it() {
     let read = later.len() - 1;
     later.push(carried(70, "server-100-1", "server-101-0"));
     let trace = trace(&later);
-    let said = History::new(&trace).verdict(&Subject::Key("0".into()), concerned::read(&trace, read));
+    let said =
+        History::new(&trace).verdict(&Subject::Key("0".into()), concerned::read(&trace, read));
     assert_eq!(said, missing("server-100-0", 40));
 }
 
@@ -112,7 +112,10 @@ fn a_crash_elsewhere_explains_nothing() {
     events.extend([call(40, "client 3", "Append", "b"), answer(47, "client 3", "Append", "")]);
     events.push(json!({"t": 50, "topic": "CRASH", "event": "crash", "server": "server-100-1"}));
     events.extend(read_wrong(3, "server-100-0"));
-    assert_eq!(verdict(&events), "'b' is missing, whose call has returned to client 3 at 0.047 s\n");
+    assert_eq!(
+        verdict(&events),
+        "'b' is missing, whose call has returned to client 3 at 0.047 s\n"
+    );
 }
 
 /// Among identical writes, the diagnosis names the one that may have been repeated, and considers a
@@ -122,7 +125,8 @@ fn a_crash_elsewhere_explains_nothing() {
 fn of_equal_changes_the_repeated_one_is_named() {
     let mut events = done(10, "client 3", APPEND, "0");
     events.push(call(20, "client 4", "Append", "b"));
-    events.extend([asks(21, 2, "client 4", "0", false), asks(27, 3, "client 4", "0", true)].concat());
+    events
+        .extend([asks(21, 2, "client 4", "0", false), asks(27, 3, "client 4", "0", true)].concat());
     events.push(
         json!({"t": 32, "topic": "SNAP", "event": "installed from the leader", "server": "0", "index": 9}),
     );
@@ -148,8 +152,10 @@ fn of_equal_changes_the_repeated_one_is_named() {
 fn what_a_piece_of_a_value_leaves_out_is_not_missing() {
     let said = |piece: &str| {
         let appends = [("ab", 10), ("cd", 20), ("ef", 30)];
-        let mut events: Vec<Value> =
-            appends.iter().flat_map(|(text, t)| done(*t, "client 3", ("Append", text, ""), "0")).collect();
+        let mut events: Vec<Value> = appends
+            .iter()
+            .flat_map(|(text, t)| done(*t, "client 3", ("Append", text, ""), "0"))
+            .collect();
         events.extend(done(40, "client 4", ("Get", "", "-"), "0"));
         let why = format!("Get(0): expected:\nabcdef\nreceived:\n{piece}\n");
         events.push(json!({"t": 47, "topic": "TEST", "event": "failure", "why": why}));
@@ -167,8 +173,10 @@ fn what_a_piece_of_a_value_leaves_out_is_not_missing() {
 fn a_text_that_was_written_twice_marks_no_place() {
     let said = |why: &str| {
         let appends = [("ab", 10), ("cd", 20), ("ef", 30), ("ab", 40)];
-        let mut events: Vec<Value> =
-            appends.iter().flat_map(|(text, t)| done(*t, "client 3", ("Append", text, ""), "0")).collect();
+        let mut events: Vec<Value> = appends
+            .iter()
+            .flat_map(|(text, t)| done(*t, "client 3", ("Append", text, ""), "0"))
+            .collect();
         events.extend(done(50, "client 4", ("Get", "", "ab"), "0"));
         events.push(json!({"t": 57, "topic": "TEST", "event": "failure", "why": why}));
         verdict(&events)
@@ -212,15 +220,18 @@ fn a_repeated_put_is_thought_of() {
 #[test]
 fn a_put_that_a_deposed_leader_confirms_is_named() {
     let [request, reply] = asks(2, 6, "client 3", "2", true);
-    let mut events = vec![call(1, "client 3", "Put", "b"), request, call(3, "client 4", "Put", "a")];
-    events.extend([asks(4, 7, "client 4", "0", false), asks(10, 8, "client 4", "0", true)].concat());
+    let mut events =
+        vec![call(1, "client 3", "Put", "b"), request, call(3, "client 4", "Put", "a")];
+    events
+        .extend([asks(4, 7, "client 4", "0", false), asks(10, 8, "client 4", "0", true)].concat());
     events.push(answer(19, "client 4", "Put", ""));
     events.push(json!({"t": 20, "topic": "TERM", "event": "newer term seen", "server": "2"}));
     events.extend([reply, answer(30, "client 3", "Put", "")]);
     events.extend(read_wrong(3, "0"));
     let said = verdict(&events);
     assert!(
-        said.starts_with("the value does not show put('0', 'b'): 2 was asked") && !said.contains("again"),
+        said.starts_with("the value does not show put('0', 'b'): 2 was asked")
+            && !said.contains("again"),
         "{said}"
     );
 }
@@ -238,7 +249,8 @@ fn an_answer_is_known_as_the_checker_reports_it() {
         json!({"t": 99, "topic": "TEST", "event": "not linearizable", "client": client, "op": op, "since": 40, "until": 47})
     }));
     let trace = trace(&events);
-    let said = History::new(&trace).verdict(&Subject::Key("0".into()), concerned::read(&trace, read));
+    let said =
+        History::new(&trace).verdict(&Subject::Key("0".into()), concerned::read(&trace, read));
     contains(&said, &["'b' is missing"]);
 }
 

@@ -20,22 +20,37 @@ fn what_changes_between_request_and_answer_is_said() {
         let [request, reply] = asks(50, 2, "client 4", "server-100-1", true);
         let mut asked = [request, hears(52, "server-100-1", 2)];
         asked.rotate_left(usize::from(!is_asked_before));
-        let end = [answer(55, "client 4", "Get", ""), failure(55, "Get(0): expected:\na\nreceived:\n\n")];
-        verdict(&[&moved()[..7], &[call(50, "client 4", "Get", "")], &asked, &[reply], &end].concat())
+        let end =
+            [answer(55, "client 4", "Get", ""), failure(55, "Get(0): expected:\na\nreceived:\n\n")];
+        verdict(
+            &[&moved()[..7], &[call(50, "client 4", "Get", "")], &asked, &[reply], &end].concat(),
+        )
     };
     let heard = "group 100 was asked at 0.050 s, has heard at 0.052 s of configuration 2, which takes shard 8 away, and has answered at 0.055 s: whose it is must be looked at when the entry is applied";
     contains(&outdated(true), &["'a' is missing", heard]);
-    assert_eq!(outdated(false), "'a' is missing, which server-100-0 has answered client 3 at 0.020 s\n");
+    assert_eq!(
+        outdated(false),
+        "'a' is missing, which server-100-0 has answered client 3 at 0.020 s\n"
+    );
 
     let deposed = |server: &str| {
         let [request, reply] = asks(11, 1, "client 3", "0", true);
         let newer = event_of(12, server, "TERM", "newer term seen");
         let earlier = event_of(5, "0", "TERM", "newer term seen");
         let written = [earlier, call(10, "client 3", "Append", "b"), request, newer, reply];
-        verdict(&[&written[..], &[answer(20, "client 3", "Append", "")], &read_wrong(2, "1")].concat())
+        verdict(
+            &[&written[..], &[answer(20, "client 3", "Append", "")], &read_wrong(2, "1")].concat(),
+        )
     };
-    contains(&deposed("0"), &["'b' is missing", "what is applied at the index may be another entry"]);
-    assert_eq!(deposed("2"), "'b' is missing, which 0 has answered client 3 at 0.020 s\n", "another server");
+    contains(
+        &deposed("0"),
+        &["'b' is missing", "what is applied at the index may be another entry"],
+    );
+    assert_eq!(
+        deposed("2"),
+        "'b' is missing, which 0 has answered client 3 at 0.020 s\n",
+        "another server"
+    );
 }
 
 /// If a group has the shard but does not serve it, the diagnosis says what happened to the group.
@@ -44,7 +59,8 @@ fn what_changes_between_request_and_answer_is_said() {
 #[test]
 fn a_group_that_has_the_shard_and_refuses_is_explained() {
     let mut served = moved();
-    let crash = ["server-101-0", "server-101-1"].map(|server| event_of(70, server, "CRASH", "crash"));
+    let crash =
+        ["server-101-0", "server-101-1"].map(|server| event_of(70, server, "CRASH", "crash"));
     served.push(carried(40, "server-100-1", "server-101-0"));
     // What comes before the last answer does not count.
     served.extend([&crash[..], &[event_of(45, "server-101-1", "LEADER", "elected")]].concat());
@@ -54,18 +70,30 @@ fn a_group_that_has_the_shard_and_refuses_is_explained() {
     let refused = |between: &[Value]| {
         let asked = asks(81, 3, "client 3", "server-101-0", true);
         let end = failure(9_000, "test took longer than 120 seconds");
-        verdict(&[&served[..], between, &[call(80, "client 3", "Get", "")], &asked, &[end]].concat())
+        verdict(
+            &[&served[..], between, &[call(80, "client 3", "Get", "")], &asked, &[end]].concat(),
+        )
     };
     let crashed = refused(&crash);
     contains(
         &crashed,
-        &["group 101 has served it until", "is all that it knows of its shards in the log or the snapshot?"],
+        &[
+            "group 101 has served it until",
+            "is all that it knows of its shards in the log or the snapshot?",
+        ],
     );
     let changed = refused(&[event_of(70, "server-101-1", "LEADER", "elected")]);
-    contains(&changed, &["server-101-1 leads since", "is every change of configuration in the log?"]);
-    let unchanged = ["server-101-0", "server-100-1"].map(|server| event_of(70, server, "LEADER", "elected"));
+    contains(
+        &changed,
+        &["server-101-1 leads since", "is every change of configuration in the log?"],
+    );
+    let unchanged =
+        ["server-101-0", "server-100-1"].map(|server| event_of(70, server, "LEADER", "elected"));
     let said = refused(&unchanged);
-    assert!(said.ends_with("group 101 has served it until 0.060 s\n"), "nobody else leads the group: {said}");
+    assert!(
+        said.ends_with("group 101 has served it until 0.060 s\n"),
+        "nobody else leads the group: {said}"
+    );
 
     let mut partly = moved();
     partly[2]["key"] = json!("1");
@@ -83,8 +111,9 @@ fn a_group_that_has_the_shard_and_refuses_is_explained() {
 /// not.
 #[test]
 fn what_is_missing_in_the_end_of_a_value_is_found() {
-    let append =
-        |t: u64, value: &str| [call(t, "client 1", "Append", value), answer(t + 5, "client 1", "Append", "")];
+    let append = |t: u64, value: &str| {
+        [call(t, "client 1", "Append", value), answer(t + 5, "client 1", "Append", "")]
+    };
     let read = |output: &str| {
         let text = format!("{output:->40}");
         let events = [
@@ -94,7 +123,8 @@ fn what_is_missing_in_the_end_of_a_value_is_found() {
         ]
         .concat();
         let trace = trace(&events);
-        History::new(&trace).verdict(&Subject::Key("0".into()), concerned::read(&trace, events.len() - 1))
+        History::new(&trace)
+            .verdict(&Subject::Key("0".into()), concerned::read(&trace, events.len() - 1))
     };
     contains(&read("ab"), &["'cd' is missing"]);
     assert_eq!(read("xy"), "");
@@ -108,7 +138,11 @@ fn a_wrong_value_of_lab_3_is_about_its_key() {
     other["key"] = json!("9");
     let asked = [other, call(10, "client 1", "Append", "ab"), answer(20, "client 1", "Append", "")];
     let said = |read: &str, why: &str| {
-        let read = [call(30, "client 2", "Get", ""), answer(40, "client 2", "Get", read), failure(40, why)];
+        let read = [
+            call(30, "client 2", "Get", ""),
+            answer(40, "client 2", "Get", read),
+            failure(40, why),
+        ];
         verdict(&[&asked[..], &read].concat())
     };
     contains(
@@ -132,7 +166,10 @@ fn an_answer_counts_from_when_it_leaves_the_server() {
         carried(43, "server-100-1", "server-101-0"),
         reply,
     ]);
-    events.extend([answer(46, "client 4", "Get", ""), failure(46, "Get(0): expected:\na\nreceived:\n\n")]);
+    events.extend([
+        answer(46, "client 4", "Get", ""),
+        failure(46, "Get(0): expected:\na\nreceived:\n\n"),
+    ]);
     let said = verdict(&events);
     contains(
         &said,
@@ -210,15 +247,19 @@ fn an_answer_without_a_commit_is_detected() {
     contains(&said(4, &[]), &["'b' is missing", early]);
     assert!(!said(2, &[]).contains("committed nothing"));
     let lost = asks(10, 9, "client 3", "0", false);
-    assert!(!said(3, &lost).contains("committed nothing"), "the first attempt is committed, its answer lost");
+    assert!(
+        !said(3, &lost).contains("committed nothing"),
+        "the first attempt is committed, its answer lost"
+    );
 }
 
 /// Text from before the last Put is neither missing nor counted. The same text is appended before
 /// and after the Put, and then appears twice.
 #[test]
 fn a_put_begins_a_value_again() {
-    let written =
-        |t: u64, op: &str, value: &str| [call(t, "client 1", op, value), answer(t + 5, "client 1", op, "")];
+    let written = |t: u64, op: &str, value: &str| {
+        [call(t, "client 1", op, value), answer(t + 5, "client 1", op, "")]
+    };
     let mut events = [
         written(10, "Append", "old"),
         written(20, "Append", "ab"),
@@ -238,9 +279,11 @@ fn a_put_begins_a_value_again() {
 #[test]
 fn a_repetition_that_is_known_is_named() {
     let mark = "x 1 0 y";
-    let mut events = vec![call(5, "client 3", "Append", "older"), answer(8, "client 3", "Append", "")];
+    let mut events =
+        vec![call(5, "client 3", "Append", "older"), answer(8, "client 3", "Append", "")];
     events.push(call(10, "client 1", "Append", mark));
-    events.extend([asks(11, 1, "client 1", "0", false), asks(15, 2, "client 1", "0", true)].concat());
+    events
+        .extend([asks(11, 1, "client 1", "0", false), asks(15, 2, "client 1", "0", true)].concat());
     events.extend([
         answer(20, "client 1", "Append", ""),
         call(30, "client 2", "Get", ""),
@@ -273,7 +316,10 @@ fn what_stands_before_a_late_repetition_is_not_missing() {
     let why = "Exactly once (Lab 3, §8): an append of \"x 1 0 y\" to key \"0\" has been carried out more often than it was asked for";
     events.push(failure(40, why));
     let said = verdict(&events);
-    contains(&said, &["whose request has arrived twice", "also after a later number of that client"]);
+    contains(
+        &said,
+        &["whose request has arrived twice", "also after a later number of that client"],
+    );
     assert!(!said.contains("missing"), "{said}");
 }
 
@@ -324,8 +370,12 @@ fn a_shard_that_was_sent_and_never_served_is_detected() {
         call(60, "client 3", "Get", ""),
     ]);
     events.push(failure(9_000, "test took longer than 120 seconds"));
-    let unserved = "group 101, which was sent the shard's contents at 0.040 s, has never served the shard";
-    contains(&verdict(&events), &["configuration 3 moves it from group 101 to group 102", unserved]);
+    let unserved =
+        "group 101, which was sent the shard's contents at 0.040 s, has never served the shard";
+    contains(
+        &verdict(&events),
+        &["configuration 3 moves it from group 101 to group 102", unserved],
+    );
 }
 
 /// The diagnosis considers that a crash may have made a group forget a shard before sending it.
@@ -333,8 +383,13 @@ fn a_shard_that_was_sent_and_never_served_is_detected() {
 #[test]
 fn a_shard_that_a_crash_may_have_kept_back_is_detected() {
     let mut events = moved();
-    events.extend([0, 1].map(|server| event_of(40, &format!("server-100-{server}"), "CRASH", "crash")));
-    events.extend([call(60, "client 3", "Get", ""), failure(9_000, "test took longer than 120 seconds")]);
+    events.extend(
+        [0, 1].map(|server| event_of(40, &format!("server-100-{server}"), "CRASH", "crash")),
+    );
+    events.extend([
+        call(60, "client 3", "Get", ""),
+        failure(9_000, "test took longer than 120 seconds"),
+    ]);
     contains(
         &verdict(&events),
         &["configuration 2 moves it", "is what it still has to send in the log or the snapshot?"],

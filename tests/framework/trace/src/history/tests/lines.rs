@@ -87,9 +87,9 @@ fn a_vote_reads_as_it_was_given() {
 /// The subject of a group's shard event is that shard.
 #[test]
 fn service_and_moves_are_about_their_shard() {
-    let served =
-        json!({"t": 1, "topic": "SHARD", "event": "served", "gid": 100, "num": 1, "shard": 3, "owner": 100});
-    let pulled = json!({"t": 2, "topic": "SHARD", "event": "pulled", "gid": 100, "num": 1, "shard": 4});
+    let served = json!({"t": 1, "topic": "SHARD", "event": "served", "gid": 100, "num": 1, "shard": 3, "owner": 100});
+    let pulled =
+        json!({"t": 2, "topic": "SHARD", "event": "pulled", "gid": 100, "num": 1, "shard": 4});
     let events = trace(&[served, pulled]);
     let subjects = [0, 1].map(|event| concerned::by(&events, event));
     assert_eq!(subjects, [Some(Subject::Shard(3)), Some(Subject::Shard(4))]);

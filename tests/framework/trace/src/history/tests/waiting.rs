@@ -7,8 +7,7 @@ use super::*;
 /// Returns the diagnosis if, after these events, client 3 asks for key 0 and gets no answer before
 /// the test ends.
 fn waiting(events: &[Value]) -> String {
-    let end =
-        json!({"t": 9_000, "topic": "TEST", "event": "failure", "why": "test took longer than 120 seconds"});
+    let end = json!({"t": 9_000, "topic": "TEST", "event": "failure", "why": "test took longer than 120 seconds"});
     verdict(&[events, &[call(80, "client 3", "Get", ""), end]].concat())
 }
 
@@ -36,7 +35,9 @@ fn who_waits_longest_is_named() {
         end(9_000),
     ]);
     assert_eq!(concerned::by(&events, 4), Some(Subject::Key("9".to_owned())));
-    let said = |t: u64| verdict(&[call(10, "client 1", "Get", ""), call(20, "client 2", "Get", ""), end(t)]);
+    let said = |t: u64| {
+        verdict(&[call(10, "client 1", "Get", ""), call(20, "client 2", "Get", ""), end(t)])
+    };
     assert_eq!(said(9_000), "client 1 waits for get('0') since 0.010 s\n");
     assert_eq!(said(900), "");
     let second = [call(25, "client 4", "Put", "b"), answer(26, "client 4", "Put", "")];
@@ -65,7 +66,10 @@ fn nobody_has_to_send_or_serve_a_shard() {
 #[test]
 fn without_groups_no_contents_are_missing() {
     let said = waiting(&[configuration(1, 1, 100), configuration(30, 2, 101)]);
-    assert!(said.ends_with("configuration 2 gives shard 8 to group 101, and is the newest\n"), "{said}");
+    assert!(
+        said.ends_with("configuration 2 gives shard 8 to group 101, and is the newest\n"),
+        "{said}"
+    );
 }
 
 /// Each move of a shard needs its own message, and the shard must be served after each. Here it
@@ -75,11 +79,20 @@ fn without_groups_no_contents_are_missing() {
 fn a_way_that_is_gone_twice_needs_two_messages() {
     let mut events = moved();
     events.extend([configuration(32, 3, 100), configuration(34, 4, 101)]);
-    events.extend([carried(40, "server-100-1", "server-101-0"), carried(50, "server-101-0", "server-100-0")]);
-    contains(&waiting(&events), &["configuration 4 moves it from group 100 to group 101, and no message"]);
+    events.extend([
+        carried(40, "server-100-1", "server-101-0"),
+        carried(50, "server-101-0", "server-100-0"),
+    ]);
+    contains(
+        &waiting(&events),
+        &["configuration 4 moves it from group 100 to group 101, and no message"],
+    );
     events.remove(9);
     let unserved = "group 100, which was sent the shard's contents at 0.050 s, has never served";
-    contains(&waiting(&events), &["configuration 3 gives shard 8 to group 100, and is the newest", unserved]);
+    contains(
+        &waiting(&events),
+        &["configuration 3 gives shard 8 to group 100, and is the newest", unserved],
+    );
 }
 
 /// A group that has served a shard but does not send it on is not reported as never having served
@@ -87,14 +100,16 @@ fn a_way_that_is_gone_twice_needs_two_messages() {
 #[test]
 fn who_has_served_a_shard_may_have_forgotten_to_send_it() {
     let mut events = moved();
-    events.extend([carried(40, "server-100-1", "server-101-0"), call(50, "client 3", "Append", "b")]);
+    events
+        .extend([carried(40, "server-100-1", "server-101-0"), call(50, "client 3", "Append", "b")]);
     events.extend(asks(51, 2, "client 3", "server-101-0", true));
     events.extend([
         answer(60, "client 3", "Append", ""),
         configuration(62, 3, 102),
         crash(65, "server-101-0"),
     ]);
-    let crashed = "all servers of group 101 have crashed by 0.065 s: is what it still has to send in the log";
+    let crashed =
+        "all servers of group 101 have crashed by 0.065 s: is what it still has to send in the log";
     contains(&waiting(&events), &["configuration 3 moves it from group 101 to group 102", crashed]);
 }
 
@@ -125,7 +140,11 @@ fn who_is_not_asked_is_not_blamed() {
     let end = json!({"t": 9_000, "topic": "TEST", "event": "failure", "why": "too long"});
     let asked = asks(91, 3, "client 3", "server-101-0", true);
     let again = [&events[..], &asked, slice::from_ref(&end)].concat();
-    assert!(!verdict(&again).contains("still asks"), "it has found the next group: {}", verdict(&again));
+    assert!(
+        !verdict(&again).contains("still asks"),
+        "it has found the next group: {}",
+        verdict(&again)
+    );
     events.push(end);
     let astray = "client 3 still asks group 100, and by configuration 2 the shard is group 101's: who is refused must ask the controller again\n";
     let newest = "configuration 2 gives shard 8 to group 101, and is the newest\n";
@@ -134,7 +153,8 @@ fn who_is_not_asked_is_not_blamed() {
 
 #[test]
 fn a_group_that_lacks_the_configuration_is_named() {
-    let start = |server: &str| json!({"t": 0, "topic": "CRASH", "event": "start", "server": server});
+    let start =
+        |server: &str| json!({"t": 0, "topic": "CRASH", "event": "start", "server": server});
     let mut events = vec![start("server-100-0"), start("server-101-0"), configuration(1, 1, 100)];
     contains(&waiting(&events), &["group 100 has never taken configuration 1"]);
     events.extend(asks(2, 7, "server-100-0", "ctrler0", true));
@@ -142,6 +162,9 @@ fn a_group_that_lacks_the_configuration_is_named() {
     events.extend(asks(31, 8, "server-101-0", "ctrler0", true));
     events.push(hears(40, "server-101-0", 2));
     let said = waiting(&events);
-    contains(&said, &["group 100 has received no configuration after 1", "it last asked at 0.002 s"]);
+    contains(
+        &said,
+        &["group 100 has received no configuration after 1", "it last asked at 0.002 s"],
+    );
     assert!(!said.contains("group 101 has"), "{said}");
 }

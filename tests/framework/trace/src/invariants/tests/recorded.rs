@@ -46,7 +46,9 @@ fn the_first_cause_is_named() {
 /// without its last announced save.
 #[test]
 fn a_save_that_was_only_announced_may_be_lost() {
-    let saved = |term: u64| raft(("PERSIST", "saved"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
+    let saved = |term: u64| {
+        raft(("PERSIST", "saved"), "0", term, "follower", 0, "", json!({"voted_for": 1}))
+    };
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
     let up = raft(("TERM", "comes up"), "0", 4, "follower", 0, "", json!({}));
     assert_eq!(found(&[saved(3), saved(4), crash, up]), None);
@@ -71,7 +73,9 @@ fn a_disk_may_forget_a_vote() {
 /// before one of its votes.
 #[test]
 fn on_the_real_clock_votes_may_be_recorded_late() {
-    let saved = |term: u64| raft(("PERSIST", "saved"), "1", term, "follower", 0, "", json!({"voted_for": 0}));
+    let saved = |term: u64| {
+        raft(("PERSIST", "saved"), "1", term, "follower", 0, "", json!({"voted_for": 0}))
+    };
     let events = [saved(3), elected("0", 4, 0, ""), saved(4)];
     assert!(found(&events).is_some_and(|found| found.1.contains("1 of 2 votes")));
     assert_eq!(found_by(Clock::Real, &events), None);
@@ -83,5 +87,8 @@ fn on_the_real_clock_votes_may_be_recorded_late() {
 fn a_power_failure_forgets_the_votes_of_its_server_only() {
     let crash = json!({"topic": "CRASH", "event": "crash", "server": "0", "on_disk": true});
     let votes = |candidate: u64| vote("1", candidate, 4, (0, 0), (0, 0));
-    assert!(found(&[votes(1), crash, votes(2)]).is_some_and(|found| found.1.contains("one vote per term")));
+    assert!(
+        found(&[votes(1), crash, votes(2)])
+            .is_some_and(|found| found.1.contains("one vote per term"))
+    );
 }

@@ -59,7 +59,8 @@ fn comes_up(term: u64, voted_for: Option<u64>, log: &str) -> Option<&'static str
     saved["voted_for"] = json!(1);
     assert_eq!(invariants.observe(&event(&saved)), None);
     count.fetch_add(1, Ordering::Relaxed);
-    let up = raft(("TERM", "comes up"), "0", term, "follower", 0, log, json!({"voted_for": voted_for}));
+    let up =
+        raft(("TERM", "comes up"), "0", term, "follower", 0, log, json!({"voted_for": voted_for}));
     Some(invariants.observe(&event(&up))?.rule)
 }
 
@@ -116,7 +117,11 @@ fn who_takes_part_and_crashes_has_saved_something() {
 fn persisted_before_answered() {
     assert_eq!(after_saves(1, elected("0", 4, 0, "")), None);
     assert_eq!(after_saves(0, elected("0", 4, 0, "")), PERSISTED);
-    assert_eq!(after_saves(1, elected("0", 3, 0, "")), None, "since then, they have voted in a later term");
+    assert_eq!(
+        after_saves(1, elected("0", 3, 0, "")),
+        None,
+        "since then, they have voted in a later term"
+    );
     assert_eq!(after_saves(1, commit(2)), None);
     assert_eq!(after_saves(0, commit(2)), PERSISTED);
     assert_eq!(after_saves(1, commit(3)), MAJORITY, "nobody else has entry 3");
@@ -179,12 +184,20 @@ fn what_was_under_way_to_a_disk_may_survive() {
             counts[0].fetch_add(1, Ordering::Relaxed);
             counts[1].store(durable, Ordering::Relaxed);
         }
-        assert_eq!(invariants.observe(&event(&saved("0", 5, 1, ""))), None, "it never comes to the disk");
+        assert_eq!(
+            invariants.observe(&event(&saved("0", 5, 1, ""))),
+            None,
+            "it never comes to the disk"
+        );
         assert_eq!(invariants.state("0", 4, false), None);
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
         assert_eq!(invariants.observe(&event(&crash)), None);
         invariants.storage("0", Arc::new(move || storage(&counts)));
-        assert_eq!(invariants.state("0", 3, false), None, "it is in the last term that its disk knows");
+        assert_eq!(
+            invariants.state("0", 3, false),
+            None,
+            "it is in the last term that its disk knows"
+        );
         let up = raft(("TERM", "comes up"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
         Some(invariants.observe(&event(&up))?.rule)
     };
@@ -201,7 +214,10 @@ fn a_majority_is_more_than_half_of_the_own_group() {
         for server in ["0", "1", "2", "3", "other-0", "other-1", "other-2"] {
             let looked_at = AtomicU64::new(0);
             // Every announced save has completed by the next query.
-            invariants.storage(server, Arc::new(move || looked_at.fetch_add(1, Ordering::Relaxed).into()));
+            invariants.storage(
+                server,
+                Arc::new(move || looked_at.fetch_add(1, Ordering::Relaxed).into()),
+            );
         }
         for server in voters {
             assert_eq!(invariants.observe(&event(&saved(server, 4, 0, ""))), None);
@@ -255,10 +271,19 @@ fn a_disk_may_lose_its_newest_snapshot() {
         let mut invariants = Invariants::default();
         invariants.storage("0", Arc::new(move || Seen { saves: 1, durable }));
         let taken = |index: u64| {
-            event(&raft(("SNAP", "taken by the service"), "0", 1, "follower", 9, "", json!({"index": index})))
+            event(&raft(
+                ("SNAP", "taken by the service"),
+                "0",
+                1,
+                "follower",
+                9,
+                "",
+                json!({"index": index}),
+            ))
         };
         let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
-        let found = [taken(5), taken(9), crash, taken(5)].map(|event| invariants.observe(&event).is_some());
+        let found =
+            [taken(5), taken(9), crash, taken(5)].map(|event| invariants.observe(&event).is_some());
         assert_eq!(found[..3], [false; 3]);
         found[3]
     };

@@ -32,15 +32,21 @@ impl Channel {
 
     pub(super) async fn call<T: DeserializeOwned>(&self, call: &Call) -> T {
         let (answer_to, answer) = oneshot::channel();
-        self.0.send((labgob::encode(call).expect("a call can be encoded"), answer_to)).expect("it is there");
+        self.0
+            .send((labgob::encode(call).expect("a call can be encoded"), answer_to))
+            .expect("it is there");
         labgob::decode(&answer.await.expect("the server stays")).expect("a whole answer")
     }
 }
 
 async fn answer(server: &Server, call: &[u8]) -> Vec<u8> {
     let encoded = match labgob::decode(call).expect("a whole call") {
-        Call::Append(request) => labgob::encode(&server.append_entries(request).await.expect("it runs")),
-        Call::Write(put) => labgob::encode(&server.client_write(put).await.expect("the leader stays").data),
+        Call::Append(request) => {
+            labgob::encode(&server.append_entries(request).await.expect("it runs"))
+        }
+        Call::Write(put) => {
+            labgob::encode(&server.client_write(put).await.expect("the leader stays").data)
+        }
     };
     encoded.expect("an answer can be encoded")
 }

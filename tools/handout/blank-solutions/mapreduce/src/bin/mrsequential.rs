@@ -12,8 +12,9 @@ use mapreduce::{Values, apps};
 
 fn main() -> Result<()> {
     let mut arguments = env::args().skip(1);
-    let name =
-        arguments.next().with_context(|| format!("usage: mrsequential APP FILE...\n{}", apps::list()))?;
+    let name = arguments
+        .next()
+        .with_context(|| format!("usage: mrsequential APP FILE...\n{}", apps::list()))?;
     let app = apps::application(&name)?;
     let mut pairs: Vec<(String, String)> = Vec::new();
     for file in arguments {

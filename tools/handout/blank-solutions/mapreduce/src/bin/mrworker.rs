@@ -6,6 +6,7 @@ use anyhow::Context;
 use mapreduce::apps;
 
 fn main() -> anyhow::Result<()> {
-    let name = env::args().nth(1).with_context(|| format!("usage: mrworker APP\n{}", apps::list()))?;
+    let name =
+        env::args().nth(1).with_context(|| format!("usage: mrworker APP\n{}", apps::list()))?;
     mapreduce::work(&*apps::application(&name)?)
 }
