@@ -12,7 +12,7 @@ use crate::{
 pub(super) const REAL_FEATURES: &str = "torture/real,kvraft/read-index,shardkv/programs-tests";
 const TORTURE_FEATURES: &str = "--features=torture/real,kvraft/read-index";
 /// The default of `BASE` for `check-compat`; see docs/src/compatibility.md.
-const LATEST_RELEASE: &str = "c895a2b";
+const LATEST_RELEASE: &str = "1494174";
 
 pub(crate) fn cluster(request: &Request) -> Result {
     let names = ["kvserver", "ctrlerd", "shardserver", "kvctl"];
