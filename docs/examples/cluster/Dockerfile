@@ -1,4 +1,4 @@
-# The programs of Labs 3 and 4. Built from the root of the workspace; compose.yaml does it.
+# The servers of Labs 3 and 4. Build it from the workspace root, as compose.yaml does.
 FROM rust:1.95.0-slim AS build
 COPY . /labs
 WORKDIR /labs

@@ -1,6 +1,6 @@
 # Three servers of Lab 3 in containers: docker compose -f docs/examples/cluster/compose.yaml up
 # Then: redis-cli -p 6380 SET greeting hello
-# They trust whoever is in their network, and only this machine reaches their ports.
+# The servers trust every client on their network. Only this machine can reach their ports.
 x-server: &server
   build:
     context: ../../..

@@ -1,24 +1,25 @@
-# All submissions of a course on four machines. In a private repository of the staff: this workspace at its root, the submissions
-# in the folder submissions, one folder each, and policy.toml. Goes to .github/workflows/grade-all.yml.
+# Grades all submissions on four machines. Save it as .github/workflows/grade-all.yml in a private
+# staff repository. That repository has this workspace at its root, policy.toml, and a folder
+# `submissions` with one folder per submission.
 name: Grade all submissions
 on: workflow_dispatch
 permissions:
   contents: read
 env:
-  # Read by `lab grade`; the code under test cannot.
+  # `lab grade` reads this variable. The code under test cannot.
   LAB_HIDDEN_SEEDS: ${{ secrets.LAB_HIDDEN_SEEDS }}
 jobs:
   grade:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     strategy:
-      # One machine that fails must not end the others.
+      # If one machine fails, let the others continue.
       fail-fast: false
       matrix:
         shard: [1, 2, 3, 4]
     steps:
       - uses: actions/checkout@v5
-      # What was built fits this compiler.
+      # The cached build is valid only for this compiler.
       - id: version
         run: echo "key=lab-$(rustc -vV | sha256sum | cut -c -16)-${{ hashFiles('Cargo.lock') }}" >> "$GITHUB_OUTPUT"
       - uses: actions/cache/restore@v5
@@ -33,7 +34,7 @@ jobs:
       - run: >
           target/debug/lab grade-all submissions --out grades --cache cache
           --policy policy.toml --lab 2 --shard ${{ matrix.shard }}/4
-      # Also when a submission could not be graded.
+      # Upload the results even if a submission could not be graded.
       - uses: actions/cache/save@v5
         if: always() && steps.cache.outputs.cache-hit != 'true'
         with:
@@ -59,7 +60,7 @@ jobs:
           path: grades/graded
           merge-multiple: true
       - run: cargo build --locked --workspace --bins
-      # What is graded stays as it is; what is missing is graded here.
+      # Keeps the existing grades, and grades any submission that is missing.
       - run: target/debug/lab grade-all submissions --out grades --policy policy.toml --lab 2
       - uses: actions/upload-artifact@v6
         if: always()

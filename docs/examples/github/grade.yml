@@ -1,5 +1,6 @@
-# Points for each push: in the summary of the run, and on the page that the student gets. Goes into a handout, as .github/workflows/grade.yml.
-# It needs nothing but the student's repository, so it shows no solution and no hidden seed.
+# Grades every push, and shows the points in the run's summary and on the student's report page.
+# Save it as .github/workflows/grade.yml in a handout. It uses only the student's repository, so it
+# reveals no solution and no hidden seed.
 name: Grade
 on:
   - push
@@ -12,7 +13,7 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
-      # The third-party crates that were built fit this compiler and this lock file.
+      # The cached third-party crates are valid only for this compiler and this lock file.
       - id: version
         run: echo "key=lab-$(rustc -vV | cat - Cargo.lock | sha256sum | cut -c -16)" >> "$GITHUB_OUTPUT"
       - uses: actions/cache/restore@v5
@@ -24,7 +25,7 @@ jobs:
           key: ${{ steps.version.outputs.key }}
       - name: Grade
         run: make hand-in
-      # Also when points are missing.
+      # Run this step even if the submission did not get full marks.
       - uses: actions/cache/save@v5
         if: always() && steps.cache.outputs.cache-hit != 'true'
         with:

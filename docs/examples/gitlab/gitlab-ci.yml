@@ -1,6 +1,7 @@
-# All submissions of a course on four machines. In a private project of the staff: this workspace at its root, the submissions in
-# the folder submissions, one folder each, and policy.toml. Goes to .gitlab-ci.yml. LAB_HIDDEN_SEEDS is a masked variable that is not expanded: numbers with commas
-# between them.
+# Grades all submissions on four machines. Save it as .gitlab-ci.yml in a private staff project.
+# That project has this workspace at its root, policy.toml, and a folder `submissions` with one
+# folder per submission. Set LAB_HIDDEN_SEEDS to a comma-separated list of numbers, as a masked
+# variable without expansion.
 stages:
   - grade
   - summary
@@ -15,7 +16,7 @@ default:
       - .cargo-home
       - target
       - cache/
-    # Also when a submission could not be graded.
+    # Keep the results even if a submission could not be graded.
     when: always
   before_script:
     - cargo build --locked --workspace --bins
@@ -41,7 +42,7 @@ grade:
 summary:
   stage: summary
   when: always
-  # What is graded stays as it is; what is missing is graded here.
+  # Keeps the existing grades, and grades any submission that is missing.
   script:
     - target/debug/lab grade-all submissions --out grades --policy policy.toml --lab 2
   artifacts:

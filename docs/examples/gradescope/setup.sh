@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds the image of the autograder, once. The zip holds, at its root: setup.sh, run_autograder, policy.toml, and this
-# workspace in the folder labs. All that takes long happens here: what is left for a submission is to compile its own files.
+# Builds the autograder's image, once. The root of the zip file contains setup.sh, run_autograder,
+# policy.toml, and this workspace in the folder `labs`. All slow steps happen here, so that grading
+# a submission compiles only the student's files.
 set -euo pipefail
 
 root=${AUTOGRADER_ROOT:-/autograder}
@@ -17,5 +18,6 @@ cd "$labs"
 cargo fetch --locked
 cargo build --locked --workspace --bins
 
-# Grading the reference fills the cache for all submissions, and proves that this image can grade. The lab is that of the policy.
+# Grading the reference fills the build cache and proves that this image works. The policy selects
+# the lab.
 target/debug/lab grade --policy "$root/source/policy.toml" --cache "$root/cache" --out "$root/trial" --fail-under 100

@@ -1,5 +1,6 @@
-# A class on Kubernetes: each pod of an indexed job grades a share of it. The volume has `submissions` and `policy.toml`; the image is that of
-# docs/examples/container. When the job is complete, one more call makes the summary:
+# Grades a class on Kubernetes. Each pod of an indexed job grades a share of the submissions. The
+# volume contains `submissions` and `policy.toml`, and the image comes from docs/examples/container.
+# When the job is complete, merge the results:
 #   lab grade-all submissions --policy policy.toml --lab 2 --out grades/all --merge grades/0 --merge grades/1 …
 apiVersion: batch/v1
 kind: Job
@@ -9,7 +10,8 @@ spec:
   completionMode: Indexed
   completions: 8
   parallelism: 8
-  # A pod that dies costs its own share only: the next one goes on where it was. A share that cannot be graded does not end the others (Kubernetes 1.33 or later).
+  # If a pod dies, its replacement resumes its share. A share that fails does not stop the others
+  # (Kubernetes 1.33 or later).
   backoffLimitPerIndex: 2
   template:
     spec:
@@ -17,7 +19,8 @@ spec:
       containers:
         - name: grade
           image: labs
-          # Built on the nodes themselves, or loaded there. From a registry it has another name.
+          # This name is for an image that was built or loaded on the nodes. Change it if you use a
+          # registry.
           imagePullPolicy: IfNotPresent
           workingDir: /class
           command: [sh, -c]

@@ -1,6 +1,7 @@
 #!/bin/sh
-# A class of forty for Lab 2, to try the grading of one: mutants, other designs, handouts that nobody has touched, archives, what does
-# not compile, and attacks. Beside the built workspace `labs`, it makes the folder `submissions`.
+# Creates forty sample submissions for Lab 2, so that you can try grading a class. They include
+# mutants, other designs, untouched handouts, archives, code that does not compile, and attacks. It
+# creates the folder `submissions` next to the built workspace `labs`.
 set -eu
 lab=${LAB:-$PWD/labs/target/debug/lab}
 tests=$PWD/labs/tests
@@ -28,7 +29,8 @@ mkdir nothing
 mkdir words && echo 'I was ill.' > words/raft.txt
 cp -r "$reference" half-a-line && echo 'pub fn' >> half-a-line/raft/src/node.rs
 
-# Each server that is made does what the name says; see tools/staff/tests/grade/submission/mischief.rs.
+# Each server performs the named attack when it starts; see
+# tools/staff/tests/grade/submission/mischief.rs.
 for trick in exit forge silence loop hoard recurse flood bomb kill escape fill; do
     cp -r "$reference" "attack-$trick"
     sources=attack-$trick/raft/src

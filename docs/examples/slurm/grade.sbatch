@@ -1,18 +1,19 @@
 #!/bin/sh
-# A class on a cluster with Slurm: each task of the array grades a share of it. In a folder that all nodes see: `labs` (this workspace, built by
-# `cargo build --workspace --bins`), `submissions` and `policy.toml`.
+# Grades a class with Slurm. Each task of the array grades a share of the submissions. Run it in a
+# folder that all nodes can see, which contains `labs` (this workspace, built with `cargo build
+# --workspace --bins`), `submissions` and `policy.toml`.
 #
 #   sbatch grade.sbatch               # then, when all tasks have ended:
 #   labs/target/debug/lab grade-all submissions --policy policy.toml --lab 2 --out grades/all $(printf -- '--merge %s ' grades/[0-9]*)
 #
-# A task that was lost with its node: `sbatch --array=3 grade.sbatch`. What it had graded is left alone.
+# To repeat a task whose node failed, run `sbatch --array=3 grade.sbatch`. Existing grades are kept.
 #SBATCH --job-name=lab-grade
 #SBATCH --array=1-8
 #SBATCH --cpus-per-task=2
 #SBATCH --mem=4G
 #SBATCH --output=grade-%a.log
 set -eu
-# As many as the array above has when all of it is run.
+# The number of tasks in the full array above.
 shards=${SHARDS:-8}
 task=$SLURM_ARRAY_TASK_ID
 exec labs/target/debug/lab grade-all submissions --policy policy.toml --lab 2 --out "grades/$task" --shard "$task/$shards" \

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Slurm with two nodes on one machine, to try grade.sbatch before the class depends on it. As root of a machine that can be thrown away:
+# Sets up Slurm with two nodes on one machine, so that you can try grade.sbatch. Run it as root on a
+# disposable machine:
 #
 #   apt-get install slurm-wlm munge && ./one-machine.sh && sinfo
 set -eu

@@ -1,14 +1,15 @@
-//! `make check-zoo`: those who read traces, on traces of real failures. Not part of `cargo test`, for it builds the reference once more.
+//! `make check-zoo`: tests the trace tools on real failures. It is not part of `cargo test`,
+//! because it builds a second copy of the reference.
 //!
-//! Goal: for every kind of event that can be wrong by itself, `lab logs --first-bad` names the one that a known bug makes, and the page knows
-//! the moment of the failure. Method: `lab zoo` on some bugs of Raft, which records what fails and compares what `lab logs` says with
-//! what the bug's file declares; then a page of each trace.
+//! It runs `lab zoo` on some Raft mutants, which checks that `lab logs --first-bad` points at the
+//! event that each mutant declares. Then it checks that the diagram of each trace marks the
+//! failure.
 
 use std::{fs, path::Path, process::Command};
 
 use test_support::{Served, Stage, figure_8, folder, lab, text};
 
-/// A vote, an election, a commit, an entry; and one that breaks no invariant: only the test notices.
+/// Mutants with a wrong vote, election, commit and log entry, and one that violates no invariant.
 const BUGS: [&str; 5] = [
     "raft/two-votes-in-a-term",
     "raft/half-is-a-majority",
@@ -41,7 +42,7 @@ fn the_first_wrong_event_of_known_bugs_is_named() {
     a_missing_compiler_is_named(&root);
 }
 
-/// Goal: where there is no compiler, no mutant counts as undetected. Method: an empty PATH and home.
+/// If cargo cannot be started, the command says so and does not count the mutant as undetected.
 fn a_missing_compiler_is_named(root: &Path) {
     let empty = tempfile::tempdir().expect("a folder");
     let mut zoo = Command::new(folder().join("lab-staff"));
@@ -56,8 +57,8 @@ fn a_missing_compiler_is_named(root: &Path) {
     assert_eq!(output.status.code(), Some(5), "{said}");
 }
 
-/// Goal: a mistake is found without any test, and a schedule that somebody has written plays the paper's Figure 8 on it. Method: the bug that the figure is
-/// about, in the same copy of the workspace; the reference passes with the same schedule.
+/// Exploration alone finds the bug from the paper's Figure 8, and the hand-written schedule
+/// reproduces it. The reference passes with the same schedule.
 fn figure_8_is_found_and_played(root: &Path) {
     let mut search = Command::new(folder().join("lab-staff"));
     let output =
@@ -84,8 +85,8 @@ fn figure_8_is_found_and_played(root: &Path) {
     }
 }
 
-/// Goal: a student who plays Figure 8 by hand sees the error, fixes it, and sees that it has gone. Method: the same clicks as on the reference, on the copy with
-/// the bug. The reference's file is saved over the broken one while the page is open.
+/// A student who plays Figure 8 in the browser sees the bug, and sees it disappear after saving a
+/// fix while the page is open.
 fn figure_8_is_played_by_clicks(root: &Path) {
     let (zoo, rules) = (root.join("target/zoo"), "raft/src/rules.rs");
     let mut play = Command::new(lab());

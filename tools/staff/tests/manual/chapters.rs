@@ -1,4 +1,4 @@
-//! The shape of the chapters, and what they quote of the sources.
+//! Checks the structure of the chapters, and the source code that they quote.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use staff::handout::Lab;
 
 use super::pages::{Page, chapters, read, regex};
 
-/// Goal: every chapter can be found, and its tables are shown as tables. Method: the summary links to it; a first row follows each head at once.
+/// The summary links to every chapter, and every table has at least one row.
 #[test]
 fn chapters_are_listed_and_their_tables_whole() {
     let (summary, torn) = (read("docs/src/SUMMARY.md"), regex(r"(?m)^\|(?: -+ \|)+\n[^|]"));
@@ -21,7 +21,7 @@ fn chapters_are_listed_and_their_tables_whole() {
     }
 }
 
-/// Goal: every chapter on a lab has the same parts. Method: its headings, in this order.
+/// Every chapter about a lab has the same headings in the same order.
 #[test]
 fn chapters_have_the_same_parts() {
     let parts = ["## Idea", "## Files", "## Pitfalls", "## The official tests", "## Beyond"];
@@ -36,8 +36,7 @@ fn chapters_have_the_same_parts() {
     }
 }
 
-/// Goal: a reader finds each file, and knows how much it is. Method: the files of a row are next to its first one, and have about
-/// so many lines.
+/// Every file in the reading order exists, and the stated line counts are right to within a fifth.
 #[test]
 fn every_file_of_the_reading_order_is_there() {
     let text = read("docs/src/reading-order.md");
@@ -53,8 +52,8 @@ fn every_file_of_the_reading_order_is_there() {
     assert!(row.find_iter(&text).count() >= 6, "too few subjects have files");
 }
 
-/// Goal: the page of a lab and its tests want the same. Method: the page has the suite's `interface.rs` word for word, from the first item
-/// that is not imported to the first implementation.
+/// A lab's page quotes the suite's `interface.rs` exactly, from the end of the imports to the first
+/// implementation.
 #[test]
 fn pages_print_what_the_tests_need() {
     for lab in Lab::ALL {

@@ -1,32 +1,33 @@
-//! What may not be used on the test's clock is found by clippy, before a test finds it.
+//! Checks that clippy warns about APIs that do not work with virtual time.
 //!
-//! Goal: `std::thread::sleep`, the machine's clock and threads are complained of where servers run, with what to use instead; and nowhere else.
-//! Method: clippy itself, with the workspace's `clippy.toml`, on a few lines that break the rules. Which crates ask for it is read in their sources.
+//! Clippy must flag `std::thread::sleep`, the system clock and threads, and suggest a replacement,
+//! but only in crates that run in the simulator. The tests run clippy with the workspace's
+//! `clippy.toml` on a few lines that break the rules.
 
 use std::{fs, process::Command};
 
 use super::pages::{read, workspace};
 
-/// One line for each rule.
-const BROKEN: &str = "
+/// Source code with one violation of each rule.
+const VIOLATIONS: &str = "
 use std::{sync::{Condvar, Mutex, mpsc}, thread, time::{Duration, Instant, SystemTime}};
-const WHILE: Duration = Duration::from_millis(1);
-pub fn sleep() { thread::sleep(WHILE); }
-pub fn park() { thread::park_timeout(WHILE); }
+const DELAY: Duration = Duration::from_millis(1);
+pub fn sleep() { thread::sleep(DELAY); }
+pub fn park() { thread::park_timeout(DELAY); }
 pub fn now() -> Instant { Instant::now() }
 pub fn date() -> SystemTime { SystemTime::now() }
 pub fn spawn() { thread::spawn(|| ()); }
 pub fn build() { drop(thread::Builder::new().spawn(|| ())); }
-pub fn wait(door: &Condvar, lock: &Mutex<()>) { drop(door.wait_timeout(lock.lock().unwrap(), WHILE)); }
-pub fn wait_while(door: &Condvar, lock: &Mutex<()>) { drop(door.wait_timeout_while(lock.lock().unwrap(), WHILE, |()| true)); }
-pub fn receive(door: &mpsc::Receiver<()>) { door.recv_timeout(WHILE).ok(); }
+pub fn wait(source: &Condvar, lock: &Mutex<()>) { drop(source.wait_timeout(lock.lock().unwrap(), DELAY)); }
+pub fn wait_while(source: &Condvar, lock: &Mutex<()>) { drop(source.wait_timeout_while(lock.lock().unwrap(), DELAY, |()| true)); }
+pub fn receive(source: &mpsc::Receiver<()>) { source.recv_timeout(DELAY).ok(); }
 ";
 
-/// The line with which a crate asks for the rules.
-const ASKS: &str = "#![warn(clippy::disallowed_methods)]\n";
+/// The attribute with which a crate enables the rules.
+const ENABLE_RULES: &str = "#![warn(clippy::disallowed_methods)]\n";
 
-/// Crates with servers, and with tests that run next to them.
-const ON_THE_CLOCK: [&str; 14] = [
+/// The crates that run in virtual time.
+const VIRTUAL_TIME_CRATES: [&str; 14] = [
     "labrpc",
     "raft",
     "kvraft",
@@ -43,7 +44,7 @@ const ON_THE_CLOCK: [&str; 14] = [
     "tests/solutions/stand-in-raft",
 ];
 
-/// What clippy says of this text.
+/// Returns clippy's output for this source code.
 fn clippy(text: &str) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     fs::write(folder.path().join("lib.rs"), text).expect("it can be written");
@@ -58,18 +59,18 @@ fn clippy(text: &str) -> String {
 }
 
 #[test]
-fn every_broken_rule_is_found_with_what_to_do() {
-    let printed = clippy(&format!("{ASKS}{BROKEN}"));
-    let rules = BROKEN.matches("pub fn").count();
+fn each_violation_gets_a_warning_and_a_suggestion() {
+    let printed = clippy(&format!("{ENABLE_RULES}{VIOLATIONS}"));
+    let rules = VIOLATIONS.matches("pub fn").count();
     assert_eq!(printed.matches("warning: use of a disallowed method").count(), rules, "{printed}");
     let instead = printed.lines().filter(|line| line.contains("tokio::")).count();
     assert_eq!(instead, rules, "each says what to use instead: {printed}");
 }
 
-/// Lab 1, the commands and the benches live in real time.
+/// Lab 1, the tools and the benchmarks run in real time, so the rules are off by default.
 #[test]
-fn elsewhere_nothing_is_said() {
-    let printed = clippy(&format!("#![allow(clippy::disallowed_methods)]\n{BROKEN}"));
+fn rules_are_off_by_default() {
+    let printed = clippy(&format!("#![allow(clippy::disallowed_methods)]\n{VIOLATIONS}"));
     assert_eq!(printed, "");
     let manifest = read("Cargo.toml");
     assert!(
@@ -79,9 +80,10 @@ fn elsewhere_nothing_is_said() {
 }
 
 #[test]
-fn whatever_runs_on_the_clock_asks_for_it() {
-    for folder in ON_THE_CLOCK {
-        let is_asking = read(format!("{folder}/src/lib.rs")).contains(&format!("\n{ASKS}"));
-        assert!(is_asking, "{folder}: no {ASKS}");
+fn virtual_time_crates_enable_the_rules() {
+    for folder in VIRTUAL_TIME_CRATES {
+        let is_enabled =
+            read(format!("{folder}/src/lib.rs")).contains(&format!("\n{ENABLE_RULES}"));
+        assert!(is_enabled, "{folder}: no {ENABLE_RULES}");
     }
 }

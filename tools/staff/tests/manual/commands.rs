@@ -1,4 +1,4 @@
-//! The page of commands, compared with what `make` and `lab` say themselves.
+//! Compares the page about commands with the Makefile and with `lab --help`.
 
 use std::{collections::BTreeSet, process::Command};
 
@@ -13,7 +13,7 @@ fn commands() -> Page {
     page("docs/src/commands.md")
 }
 
-/// The options in a text, but for those that every command has.
+/// Returns the options in a text, except those that every command has.
 fn options(text: &str) -> Words {
     found(r"(--[a-z][a-z-]*)", text)
         .into_iter()
@@ -21,14 +21,14 @@ fn options(text: &str) -> Words {
         .collect()
 }
 
-/// The options that `lab COMMAND --help` lists: each begins a line, and what it does follows after two spaces.
+/// Returns the options that `lab COMMAND --help` lists.
 fn options_of(command: &str) -> Words {
     let help = expect(0, &[command, "--help"]);
     let lines = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
     lines.flat_map(|line| options(line.split("  ").next().unwrap_or_default())).collect()
 }
 
-/// All commands: those of `lab` itself, and those that are programs of their own.
+/// Returns the subcommands of `lab`, including those that are separate programs.
 fn all_commands() -> Words {
     let help = expect(0, &["--help"]);
     let (_, list) = help.split_once("Commands:\n").expect("it lists its commands");
@@ -37,7 +37,7 @@ fn all_commands() -> Words {
     own.chain(found(r"lab ([a-z]+(?:-[a-z]+)?)[,\n]", rest)).collect()
 }
 
-/// The targets that people call, as `make` knows them, whatever file they are in.
+/// Returns the targets in make's own database.
 fn targets() -> Words {
     let arguments = ["--print-data-base", "--question", "--no-builtin-rules", "help"];
     let output = Command::new("make")
@@ -46,7 +46,7 @@ fn targets() -> Words {
         .current_dir(workspace())
         .output();
     let database = text(&output.expect("there is a make").stdout);
-    // Files that nothing makes are listed too, each below a line that says so.
+    // The database also lists plain files, each below a line that marks it as not a target.
     let lines = database.lines().zip(database.lines().skip(1));
     let rules = lines.filter(|(before, _)| *before != "# Not a target:").map(|(_, line)| line);
     let rules = rules.collect::<Vec<_>>().join("\n");
@@ -55,7 +55,7 @@ fn targets() -> Words {
     targets
 }
 
-/// Goal: the page has every command with all its options. Method: compare each row with `--help`.
+/// The page has a row for every command, with the same options as its `--help`.
 #[test]
 fn options_are_those_of_the_help() {
     let page = commands();
@@ -74,7 +74,7 @@ fn options_are_those_of_the_help() {
     assert_eq!(listed, all_commands(), "commands: page, help");
 }
 
-/// Goal: the page has every target of `make`, and no other. Method: compare with what `make` knows; tests of parts are one row each.
+/// The page lists exactly the Makefile's targets. Targets that differ only in the part share a row.
 #[test]
 fn targets_are_those_of_make() {
     let kind = regex("^(test|soak|watch|explore|play)-(?:[1-4][A-D]?|labrpc|labgob|sim)$");
@@ -94,7 +94,7 @@ fn targets_are_those_of_make() {
     assert_eq!(written, targets().into_iter().map(whole).collect::<Words>(), "page, make");
 }
 
-/// Goal: whatever a page tells people to type exists. Method: look for the first word after `make` and `lab`, and for each option of `lab`.
+/// Every `make` target, `lab` command and `lab` option that a page mentions exists.
 #[test]
 fn pages_name_known_commands() {
     let (targets, commands) = (targets(), all_commands());
@@ -102,7 +102,7 @@ fn pages_name_known_commands() {
     let command = regex(r"(?:^|\s)(?:target/debug/)?lab ([a-z][a-z-]*)([^|;`]*)");
     for page in pages() {
         for line in code(&page.text) {
-            // What follows `#` is said of the command.
+            // Ignore the shell comment.
             let typed = line.split(" # ").next().unwrap_or_default();
             for found in target.captures_iter(typed) {
                 let name = found[1].replace("PART", "2A");
@@ -126,7 +126,7 @@ fn pages_name_known_commands() {
     }
 }
 
-/// Goal: exit codes mean the same on the page and in the help. Method: the page has every code that `lab --help` lists.
+/// The page lists the same exit codes as `lab --help`.
 #[test]
 fn exit_codes_are_those_of_the_help() {
     let (page, help) = (commands(), expect(0, &["--help"]));
@@ -135,7 +135,7 @@ fn exit_codes_are_those_of_the_help() {
     assert_eq!(found(r"(?m)^\| (\d+) \|", page), found(r"(?m)^  (\d+) ", help), "page, help");
 }
 
-/// Goal: `make test-2B TEST=…` finds a test when it is typed as a page has it. Method: look for it as `make` does, in that part.
+/// Every command like `make test-2B TEST=…` on a page selects at least one test.
 #[test]
 fn commands_find_their_tests() {
     let command = regex(r"make (?:test|soak|watch)-(\w+)[^`\n]* TEST=('[^']+'|[^\s`]+)");

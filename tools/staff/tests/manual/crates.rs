@@ -12,7 +12,7 @@ use toml_edit::DocumentMut;
 
 use super::pages::{read, workspace};
 
-type Arrows = BTreeMap<String, BTreeSet<String>>;
+type DependencyGraph = BTreeMap<String, BTreeSet<String>>;
 
 fn cargo(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO")).args(arguments).current_dir(workspace()).output();
@@ -21,18 +21,18 @@ fn cargo(arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).expect("cargo writes text")
 }
 
-/// To everybody it is tokio.
+/// The tokio wrapper, which other crates import under the name `tokio`.
 const TOKIO: &str = "known-tokio";
 
-/// The workspace's crates, as cargo describes them.
+/// Returns cargo's metadata for each crate of the workspace.
 fn packages() -> Vec<Value> {
     let metadata = cargo(&["metadata", "--no-deps", "--format-version=1", "--offline"]);
     let metadata: Value = serde_json::from_str(&metadata).expect("cargo writes JSON");
     metadata["packages"].as_array().expect("there are packages").clone()
 }
 
-/// What cargo says: dependencies that are crates of the workspace, those of tests left out.
-fn built() -> Arrows {
+/// Returns each crate's dependencies within the workspace, without dev-dependencies.
+fn dependency_graph() -> DependencyGraph {
     let uses = |package: &Value| {
         let list = package["dependencies"].as_array().expect("a list");
         let own = list.iter().filter(|one| one["kind"].is_null() && one["path"].is_string());
@@ -47,15 +47,15 @@ fn built() -> Arrows {
         .collect()
 }
 
-/// Goal: a command never has a student's code in it, nor the other way round. Method: follow the arrows.
+/// No tool depends on a lab or a suite, so the tools compile even if a student's code does not.
 #[test]
-fn commands_and_labs_do_not_know_each_other() {
-    let arrows = built();
+fn tools_do_not_depend_on_labs() {
+    let graph = dependency_graph();
     let labs = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv"];
     let reached = |from: &str| {
         let (mut seen, mut next) = (BTreeSet::new(), vec![from.to_owned()]);
         while let Some(name) = next.pop() {
-            next.extend(arrows[&name].iter().filter(|used| seen.insert((*used).clone())).cloned());
+            next.extend(graph[&name].iter().filter(|used| seen.insert((*used).clone())).cloned());
         }
         seen
     };
@@ -69,10 +69,11 @@ fn commands_and_labs_do_not_know_each_other() {
     assert!(reached("linearizability").is_empty(), "the checker is for any store");
 }
 
-/// Goal: runs are as fast as they were measured. Method: of what the suites stand on, everything is optimised; of the rest, only grading's hash.
+/// The dev profile optimises exactly the third-party crates that the simulated suites link, and the
+/// grader's hash function.
 #[test]
-fn what_a_run_is_made_of_is_optimised() {
-    // Those of Lab 1 live in real time.
+fn dependencies_of_the_suites_are_optimised() {
+    // Lab 1 runs in real time, so optimisation would not speed up its tests.
     let suites = course::all().filter(|lab| lab.name != "1").map(|lab| lab.suite);
     let suites: Vec<&str> = suites.flat_map(|name| ["-p", name]).collect();
     let tree =
@@ -126,11 +127,11 @@ fn ci_runs_all_checks() {
     assert!(missing.is_empty(), "CI does not run {missing:?}");
 }
 
-/// Solutions that can take the place of ours.
+/// Folders with crates that can replace a reference solution.
 const OTHERS: [&str; 2] = ["tests/solutions", "tests/isolation/stand-ins"];
 
-/// Goal: another solution can take the place of ours whenever somebody wants it. Method: whatever feature of a lab some crate asks for, the other one has it;
-/// else cargo builds nothing at all.
+/// A replacement crate declares every feature that any crate requests from the lab. Otherwise cargo
+/// refuses to build anything.
 #[test]
 fn other_solutions_have_the_features_that_are_asked_for() {
     let packages = packages();

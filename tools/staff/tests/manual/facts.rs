@@ -1,4 +1,4 @@
-//! What the pages say of runs, compared with runs.
+//! Compares what the pages say about test runs with real runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::{
     pages::{Page, chapters, page, read, regex},
 };
 
-/// Runs that have every kind of event between them.
+/// Together, these runs produce every kind of event.
 const RUNS: [&str; 4] = [
     "2A/TestReElection2A",
     "2D/TestSnapshotInstall2D",
@@ -33,7 +33,8 @@ const COMMON: [&str; 11] = [
     "log",
 ];
 
-/// Goal: the page of the trace has every event with all its fields. Method: record runs, and look for each event's row.
+/// The page about the trace format has a row for every event that real runs record, with all of its
+/// fields.
 #[test]
 fn events_are_those_of_traces() {
     let text = page("docs/src/trace.md").text;
@@ -63,8 +64,8 @@ fn events_are_those_of_traces() {
     }
 }
 
-/// Goal: what the page says of scenarios is what they play. Method: play each; its command is on the page, and each line that the page shows is played
-/// at that time.
+/// The page gives the command for every scenario, and each step that it quotes happens at the
+/// quoted time.
 #[test]
 fn scenarios_play_what_their_page_says() {
     let (page, line) = (read("docs/src/questions.md"), regex(r"(?m)^ +(\d+\.\d{3} s)  (.+)$"));
@@ -84,13 +85,13 @@ fn scenarios_play_what_their_page_says() {
     }
 }
 
-/// What `make zoo` has found out of each mutant.
+/// Returns the recorded result of each mutant.
 fn results() -> Vec<Value> {
     let results = read("tests/mutants/results.jsonl");
     results.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
 }
 
-/// Goal: the page of mutation tests says which mutants pass all tests. Method: look for the name of each, above the tables.
+/// The text of the page about mutation tests names every mutant that no test detects.
 #[test]
 fn undetected_mutants_are_named() {
     let page = page("docs/src/mutation-tests.md");
@@ -107,8 +108,7 @@ fn undetected_mutants_are_named() {
     }
 }
 
-/// Goal: each chapter names what the official tests of its lab miss. Method: of every mutant that they let through, the test that detects it is
-/// in a chapter of that lab.
+/// If only an extra test detects a mutant, a chapter about that lab mentions the test.
 #[test]
 fn chapters_name_what_official_tests_miss() {
     let chapters = chapters("lab-");

@@ -2,10 +2,10 @@
 
 use super::pages::{Page, page, pages, regex};
 
-/// From here on a page is what a program has written: names of tests and messages of runs.
+/// Marks the start of the generated part of a page.
 pub(super) const GENERATED: &str = "<!-- generated -->";
 
-/// What people have written of a page. Code is quoted: names that people type, sources, and output, which another test compares.
+/// Returns the numbered lines of hand-written prose, without code and generated text.
 fn prose(page: &Page) -> Vec<(usize, String)> {
     let (quoted, target) = (regex("`[^`]*`"), regex(r"\]\([^)]*\)"));
     let text = page.text.split(GENERATED).next().unwrap_or_default();
@@ -20,7 +20,7 @@ fn prose(page: &Page) -> Vec<(usize, String)> {
     lines
 }
 
-/// The measured figures: numbers with a unit, in the tables of their page.
+/// Returns the numbers with a unit in the tables of a page.
 fn figures(page: &Page) -> Vec<String> {
     let figure = regex(r"\d[\d,.]* (?:ms|µs|s|MB|times)\b|\d{1,3}(?:,\d{3})+|\d+\.\d+");
     let rows =
@@ -30,11 +30,11 @@ fn figures(page: &Page) -> Vec<String> {
     let all = cells.flat_map(|cell| {
         figure.find_iter(&cell).map(|found| found.as_str().to_owned()).collect::<Vec<_>>()
     });
-    // Short ones mean something else elsewhere.
+    // A short number could appear on another page by coincidence.
     all.filter(|figure| figure.chars().filter(char::is_ascii_digit).count() > 2).collect()
 }
 
-/// Goal: a measured figure is in one place, so that no two can disagree. Method: look for each on all other pages; README may quote some.
+/// No page other than the README repeats a measured figure, so that pages cannot disagree.
 #[test]
 fn figures_are_in_one_place() {
     let figures = figures(&page("docs/src/figures.md"));
@@ -56,7 +56,7 @@ fn figures_are_in_one_place() {
     }
 }
 
-/// Goal: the figures that README shows are the measured ones. Method: each number with a unit in that section is on the page of figures.
+/// Every figure in the README also appears in `figures.md`.
 #[test]
 fn readme_quotes_figures_as_they_are() {
     let (readme, measured) = (page("README.md").text, page("docs/src/figures.md").text);

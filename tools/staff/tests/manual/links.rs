@@ -1,4 +1,4 @@
-//! Links between pages, and to files and sections.
+//! Checks the links to pages, files and sections.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use staff::handout::resolved;
 
 use super::pages::{Page, files, page, regex, workspace};
 
-/// The headings of a page as browsers know them: lower case, dashes for blanks, nothing but letters and digits else.
+/// Returns the anchor of each heading: lower case, with dashes for spaces and without punctuation.
 fn anchors(text: &str) -> Vec<String> {
     let mut is_code = false;
     let headings = text.lines().filter(|line| {
@@ -22,8 +22,8 @@ fn anchors(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// What is wrong with a link of a page.
-fn complaint(page: &Page, link: &str) -> Option<String> {
+/// Returns an error message if the link is dead.
+fn link_error(page: &Page, link: &str) -> Option<String> {
     let (target, anchor) = link.split_once('#').unwrap_or((link, ""));
     let folder = Path::new(&page.path).parent().unwrap_or(Path::new(""));
     let path = if target.is_empty() { page.path.clone().into() } else { resolved(folder, target) };
@@ -38,11 +38,11 @@ fn complaint(page: &Page, link: &str) -> Option<String> {
     (!is_section).then(|| format!("{}: {link}: the page has no such section", page.path))
 }
 
-/// Goal: no reader meets a dead link. Method: follow each link of every page to its file and section.
+/// Every relative link leads to an existing file and section.
 #[test]
 fn links_lead_somewhere() {
     let (link, mut followed, mut dead) = (regex(r"\]\(([^)\s]+)\)"), 0, Vec::new());
-    // Those that a program writes, or hands out, are read elsewhere.
+    // Links in templates and handout pages are relative to where those pages end up, so skip them.
     let is_source = |path: &str| {
         path.contains("/src/") && !path.starts_with("docs/") || path.ends_with("/STRUCTURE.md")
     };
@@ -51,7 +51,7 @@ fn links_lead_somewhere() {
         let links = link.captures_iter(&page.text).map(|found| found[1].to_owned());
         for link in links.filter(|link| !link.contains("://")) {
             followed += 1;
-            dead.extend(complaint(&page, &link));
+            dead.extend(link_error(&page, &link));
         }
     }
     assert!(followed > 300, "only {followed} links");

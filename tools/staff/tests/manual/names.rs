@@ -1,14 +1,14 @@
-//! Files, tests, variables and options that the pages name.
+//! Checks that the files, tests, variables and options that the pages mention exist.
 
 use std::collections::HashSet;
 
 use super::pages::{Page, chapters, code, files, found, pages, regex, sources};
 
-/// Endings of files that a page may name, and that must be there.
-const ENDINGS: &str = r"\.(?:rs|md|toml|sh|py|yml|yaml|schedule)$";
+/// A word with one of these extensions is taken to be a file name.
+const FILE_EXTENSIONS: &str = r"\.(?:rs|md|toml|sh|py|yml|yaml|schedule)$";
 
-/// Files that readers write, or that programs write.
-const WRITTEN: &[&str] = &[
+/// Files that readers or programs create, so the repository does not contain them.
+const GENERATED_FILES: &[&str] = &[
     "TestPlay2A.schedule",
     "HANDOUT.md",
     "STRUCTURE.md",
@@ -23,8 +23,8 @@ const WRITTEN: &[&str] = &[
     "source/policy.toml",
 ];
 
-/// What readers replace by names of their own, and commands of Redis.
-const PLACES: &[&str] = &[
+/// Upper-case words that are not variables: placeholders and Redis commands.
+const NOT_VARIABLES: &[&str] = &[
     "READWRITE",
     "APPEND",
     "CRATE",
@@ -43,13 +43,14 @@ const PLACES: &[&str] = &[
     "UNWATCH",
 ];
 
-/// Options of programs that are not ours.
-const FOREIGN: [&str; 7] = ["--cacert", "--cert", "--jq", "--key", "--network", "--tls", "--open"];
+/// Options of third-party programs.
+const THIRD_PARTY_OPTIONS: [&str; 7] =
+    ["--cacert", "--cert", "--jq", "--key", "--network", "--tls", "--open"];
 
-/// Goal: no page names a file that is not there. Method: whatever looks like one in code ends the path of a file of the workspace.
+/// Every file name in a code span is the end of the path of a file in the workspace.
 #[test]
 fn files_exist() {
-    let (files, is_file) = (files(), regex(ENDINGS));
+    let (files, is_file) = (files(), regex(FILE_EXTENSIONS));
     let mut missing = Vec::new();
     let exists =
         |name: &str| files.iter().any(|file| file == name || file.ends_with(&format!("/{name}")));
@@ -61,7 +62,7 @@ fn files_exist() {
         {
             let name =
                 word.trim_start_matches("../").trim_start_matches("./").trim_start_matches('/');
-            if !WRITTEN.contains(&name) && !exists(name) {
+            if !GENERATED_FILES.contains(&name) && !exists(name) {
                 missing.push(format!("{}: {word}", page.path));
             }
         }
@@ -69,7 +70,7 @@ fn files_exist() {
     assert!(missing.is_empty(), "files that do not exist:\n{}", missing.join("\n"));
 }
 
-/// Goal: no page names a variable that nothing reads. Method: whatever looks like one in code is in some source.
+/// Every upper-case name in a code span occurs in some source file.
 #[test]
 fn variables_are_read() {
     let (sources, variable) = (sources(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
@@ -80,13 +81,13 @@ fn variables_are_read() {
         let lines = code(&page.text);
         let named =
             lines.iter().flat_map(|line| variable.find_iter(line)).map(|found| found.as_str());
-        let named = named.filter(|name| !known.contains(name) && !PLACES.contains(name));
+        let named = named.filter(|name| !known.contains(name) && !NOT_VARIABLES.contains(name));
         unknown.extend(named.map(|name| format!("{}: {name}", page.path)));
     }
     assert!(unknown.is_empty(), "variables that nothing reads:\n{}", unknown.join("\n"));
 }
 
-/// Goal: no page names an option that no program has. Method: it is typed somewhere in the sources, or is the name of a field.
+/// Every option in a code span occurs in the sources, either literally or as a clap field.
 #[test]
 fn options_exist() {
     let (sources, option) = (sources(), regex(r"(?:^|\s)--([a-z][a-z0-9-]+)"));
@@ -94,7 +95,7 @@ fn options_exist() {
         for line in code(&page.text) {
             for found in option.captures_iter(&line) {
                 let (typed, field) = (format!("--{}", &found[1]), found[1].replace('-', "_") + ":");
-                let is_known = FOREIGN.contains(&typed.as_str())
+                let is_known = THIRD_PARTY_OPTIONS.contains(&typed.as_str())
                     || sources.contains(&typed)
                     || sources.contains(&field);
                 assert!(is_known, "{}: no program has {typed}", page.path);
@@ -103,10 +104,10 @@ fn options_exist() {
     }
 }
 
-/// Goal: every test that a chapter names can be run. Method: compare with the table of all tests.
+/// Every test that a chapter mentions is registered in a suite.
 #[test]
 fn tests_exist() {
-    // The beginning of the names of one's own tests, and a type.
+    // `TestMine` is the prefix of the user's own tests, and `TestCase` is a type.
     let known: HashSet<&str> = test_support::cases()
         .iter()
         .map(|case| case.name)

@@ -8,7 +8,7 @@ use std::{
 
 use regex_lite::Regex;
 
-/// Folders that hold no source.
+/// Folders that contain no source files.
 const BUILT: [&str; 2] = ["target", ".git"];
 
 /// A page: its path from the root of the workspace, and its text.
@@ -25,12 +25,12 @@ pub(super) fn regex(pattern: &str) -> Regex {
     Regex::new(pattern).expect("a regular expression")
 }
 
-/// What the first group of a pattern finds.
+/// Returns the text of the first capture group in every match.
 pub(super) fn found(pattern: &str, text: &str) -> BTreeSet<String> {
     regex(pattern).captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
-/// Every file of the workspace, as seen from its root.
+/// Returns the path of every file, relative to the workspace root.
 pub(super) fn files() -> Vec<String> {
     let (root, mut found) = (workspace(), Vec::new());
     let mut folders = vec![root.clone()];
@@ -51,7 +51,7 @@ pub(super) fn files() -> Vec<String> {
     found
 }
 
-/// The text of a file of the workspace.
+/// Reads a file of the workspace.
 pub(super) fn read(path: impl AsRef<Path>) -> String {
     let path = workspace().join(path);
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
@@ -61,12 +61,12 @@ pub(super) fn page(path: &str) -> Page {
     Page { path: path.to_owned(), text: read(path) }
 }
 
-/// The pages whose paths begin with `docs/src/` and this.
+/// Returns the pages in `docs/src` whose file names begin with `start`.
 pub(super) fn chapters(start: &str) -> Vec<Page> {
     pages().into_iter().filter(|page| page.path.starts_with(&format!("docs/src/{start}"))).collect()
 }
 
-/// README, CONTRIBUTING, everything below `docs/src`, and the page of each crate at the top.
+/// Returns the top-level pages, the pages in `docs/src`, and the README of each top-level folder.
 pub(super) fn pages() -> Vec<Page> {
     let is_page = |path: &String| {
         path.ends_with(".md")
@@ -77,14 +77,14 @@ pub(super) fn pages() -> Vec<Page> {
     files().into_iter().filter(is_page).map(|path| page(&path)).collect()
 }
 
-/// The text of all files that are no pages, to look for names in.
+/// Returns the concatenated text of all files other than pages.
 pub(super) fn sources() -> String {
     let is_source = |path: &String| !path.ends_with(".md") && !path.ends_with(".jsonl");
     let read = |path: String| fs::read_to_string(workspace().join(path)).unwrap_or_default();
     files().into_iter().filter(is_source).map(read).collect()
 }
 
-/// What stands between backquotes in a line, and the lines of blocks of commands.
+/// Returns the inline code spans of a page, and the lines of its untagged code blocks.
 pub(super) fn code(text: &str) -> Vec<String> {
     let (inline, mut found, mut block) = (regex("`([^`]+)`"), Vec::new(), None);
     for line in text.lines() {

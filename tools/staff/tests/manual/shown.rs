@@ -1,7 +1,8 @@
-//! What the pages show of a command is what it prints today.
+//! Checks that commands print what the pages show.
 //!
-//! Two kinds of block are typed as they stand: those with a `$` before a command and its output below, and those of the sections *See it*,
-//! whose words below tell at which seconds something happens.
+//! The tests run two kinds of code block. In the first kind, a command follows a `$` and its output
+//! is below it. The second kind is in the sections called *See it*, whose text gives the times of
+//! events.
 
 use std::{path::PathBuf, process::Command};
 
@@ -11,17 +12,17 @@ use test_support::text;
 
 use super::pages::{Page, pages, read, regex, workspace};
 
-/// Where the pages put a trace.
+/// The trace file that the pages' commands write.
 const TRACE: &str = "/tmp/t.jsonl";
 
-/// What differs from run to run, and what stands for it here.
-const CHANGING: [(&str, &str); 2] = [
+/// Patterns for output that varies between runs, each with its placeholder.
+const VARYING_OUTPUT: [(&str, &str); 2] = [
     (r#""process":\d+"#, r#""process":0"#),
     // The wall time in a table of runs.
     (r"(?m)^(Test\w+ +\d+ +\d+ +\d+ % +)\d+\.\d{3}", "${1}0.000"),
 ];
 
-/// A shell in the workspace, for which `lab` is in the path.
+/// A shell in the workspace root, with `lab` on its `PATH`.
 struct Shell {
     folder: TempDir,
 }
@@ -35,7 +36,7 @@ impl Shell {
         self.folder.path().join("t.jsonl")
     }
 
-    /// Types a line, and returns what there is to read.
+    /// Runs a command line and returns its output.
     fn typed(&self, line: &str, seed: Option<&str>) -> String {
         let trace = self.trace().display().to_string();
         let path = std::env::var("PATH").expect("there is a path");
@@ -60,13 +61,14 @@ impl Shell {
     }
 }
 
-fn without_what_changes(text: &str) -> String {
-    CHANGING.iter().fold(text.to_owned(), |text, (pattern, with)| {
+fn mask_varying_output(text: &str) -> String {
+    VARYING_OUTPUT.iter().fold(text.to_owned(), |text, (pattern, with)| {
         regex(pattern).replace_all(&text, *with).into_owned()
     })
 }
 
-/// What is shown, as an expression: a line `…` stands for any lines, and `…` within one for any words.
+/// Converts expected output to a regular expression. A line `…` matches any lines, and `…` inside a
+/// line matches any text.
 fn shown(lines: &[&str]) -> Regex {
     let line = |line: &&str| match *line {
         "…" => "(?:.*\n)*".to_owned(),
@@ -75,8 +77,7 @@ fn shown(lines: &[&str]) -> Regex {
     regex(&format!("(?m)^{}", lines.iter().map(line).collect::<String>()))
 }
 
-/// Goal: nobody compares his screen with a page and finds another one. Method: type what stands behind `$`, and look for what stands below
-/// it, word for word.
+/// Each command after a `$` prints exactly the output that the page shows below it.
 #[test]
 fn commands_print_what_is_shown() {
     let (shell, block, seed) =
@@ -99,7 +100,7 @@ fn commands_print_what_is_shown() {
                 }
             }
             let (expected, printed) =
-                (without_what_changes(&expected.join("\n")), without_what_changes(&printed));
+                (mask_varying_output(&expected.join("\n")), mask_varying_output(&printed));
             let lines: Vec<&str> = expected.lines().collect();
             assert!(
                 shown(&lines).is_match(&printed),
@@ -111,10 +112,10 @@ fn commands_print_what_is_shown() {
     assert!(compared >= 5, "only {compared} blocks");
 }
 
-/// Goal: the text below a trace is that of the trace. Method: type the lines of each section *See it*; every time that is named is that of an
-/// event, and a number that a command prints alone is named.
+/// Runs the commands of each *See it* section. Every time in its text must be the time of an event.
+/// If a command prints only a number, the text must contain that number.
 #[test]
-fn texts_are_those_of_their_traces() {
+fn see_it_sections_match_their_traces() {
     let (shell, second, event) = (Shell::new(), regex(r"(\d+\.\d+) s\b"), regex(r#""t":(\d+)"#));
     let mut moments = 0;
     for Page { path: page, text } in pages() {
