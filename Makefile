@@ -1,11 +1,14 @@
 # The labs of MIT's 6.824 in Rust. `make help` lists the targets, and `make help TARGET=test-2A`
 # explains one target and its variables. The work is done by the build driver in tools/xtask.
 
-SERVER_PARTS := 2A 2B 2C 2D 2 3A 3B 3 4A 4B 4
-PARTS_TO_TEST := 1 $(SERVER_PARTS) labrpc labgob sim
+# Returns the values of one field in the table of labs. They let a shell complete target names.
+column = $(shell sed -n 's/^ *$(1): //p' tools/course/src/lib.rs | tr -cs 'A-Za-z0-9' ' ')
+LAB_PARTS := $(call column,parts)
+NUMBERS := $(filter 2 3 4,$(call column,number))
+SERVER_PARTS := $(filter 2% 3% 4%,$(LAB_PARTS))
 
-TARGETS := help $(foreach verb,test soak watch,$(PARTS_TO_TEST:%=$(verb)-%)) \
-	$(SERVER_PARTS:%=explore-%) $(addprefix play-,$(filter-out 2 3 4,$(SERVER_PARTS))) \
+TARGETS := help $(sort $(foreach verb,test soak watch,$(addprefix $(verb)-,$(LAB_PARTS) $(NUMBERS))) \
+	$(addprefix explore-,$(SERVER_PARTS) $(NUMBERS)) $(addprefix play-,$(SERVER_PARTS))) \
 	doctor figure2 wc cluster hand-in reuse \
 	hint logs view why shrink debug debug-build play scenario \
 	handout grade grade-all statistics zoo \
@@ -14,8 +17,10 @@ TARGETS := help $(foreach verb,test soak watch,$(PARTS_TO_TEST:%=$(verb)-%)) \
 	verify fix lint-others docs torture bench bench-build bench-cluster bench-peers bench-engines
 
 VARIABLES := AT BASE CHECK CLASS CLOCK CORPUS DATA DISK FAULTS FILE FROM INDEX ISOLATE JOBS \
-	KVRAFT LAB LEVEL MINUTES NAME NOT OUT PART POLICY RAFT ROUNDS RUNS SCHEDULE SECONDS SEED \
-	SERVER SHARD SHARDCTRLER SHARDKV STYLE SUBMISSION SUBMISSIONS TEST TRACE
+	LAB LEVEL MINUTES NAME NOT OUT PART POLICY ROUNDS RUNS SCHEDULE SECONDS SEED \
+	SERVER SHARD STYLE SUBMISSION SUBMISSIONS TEST TRACE
+# RAFT, KVRAFT, SHARDCTRLER, SHARDKV and others are named after the crates that they replace.
+VARIABLES += $(shell echo $(call column,solution) | tr a-z A-Z)
 # These names are common in the environment, so they count only on the command line.
 VARIABLES += $(foreach name,PARTS TARGET,$(if $(filter command,$(origin $(name))),$(name)))
 

@@ -89,7 +89,8 @@ pub enum Service {
 
 /// The crates that belong to no lab, each with its folder, its name, and the first lab whose
 /// handout includes it. Other such crates concern only the reference.
-const SHARED: [(&str, &str, Lab); 27] = [
+const SHARED: [(&str, &str, Lab); 28] = [
+    ("tools/course", "course", Lab::One),
     ("tools/xtask", "xtask", Lab::One),
     ("labgob", "labgob", Lab::One),
     ("support/plain-text", "plain-text", Lab::One),

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use protocol::{Kind, TestCase};
+use protocol::{
+    Kind, TestCase,
+    course::{self, Edition, FOUNDATION, edition_of},
+};
 use regex_lite::Regex;
 
 /// How many names are suggested when nothing matched.
@@ -55,7 +58,7 @@ impl fmt::Display for Unmatched {
 }
 
 /// Returns the tests that match any of `patterns`, in the order of `all`. Without a pattern,
-/// returns the tests of all parts.
+/// returns the tests of the first edition that has any.
 ///
 /// # Errors
 /// If one of the patterns matches no test.
@@ -65,7 +68,10 @@ pub fn select(
     extra: bool,
 ) -> Result<Vec<TestCase>, Unmatched> {
     if patterns.is_empty() {
-        return Ok(keep(all, |case| in_part(case, extra)));
+        let of_labs = all.iter().filter(|case| !is_foundation(case));
+        let edition = of_labs.map(|case| edition_of(case.part)).min().unwrap_or_default();
+        let found = of_part(all, edition.year(), extra);
+        return Ok(found.into_iter().map(|index| all[index]).collect());
     }
     let mut wanted = vec![false; all.len()];
     for pattern in patterns {
@@ -80,10 +86,6 @@ fn last_segment(path: &str) -> &str {
     path.rsplit("::").next().unwrap_or(path).trim()
 }
 
-fn keep(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec<TestCase> {
-    all.iter().filter(|case| condition(case)).copied().collect()
-}
-
 /// Returns whether naming the test's part selects this test.
 fn in_part(case: &TestCase, extra: bool) -> bool {
     matches!(case.kind, Kind::Official | Kind::Threaded)
@@ -93,32 +95,51 @@ fn in_part(case: &TestCase, extra: bool) -> bool {
 /// Returns the indices of the tests that one pattern matches. The first interpretation that matches
 /// wins: a part, a test name, a pattern within a part, a function name, or a regular expression.
 fn matching(all: &[TestCase], pattern: &str, extra: bool) -> Result<Vec<usize>, Unmatched> {
-    let readings = [of_part, of_name, within_part, of_function];
-    for reading in readings {
+    let found = of_part(all, pattern, extra);
+    if !found.is_empty() {
+        return Ok(found);
+    }
+    for reading in [of_name, within_part, of_function] {
         let found = reading(all, pattern, extra);
         if !found.is_empty() {
-            return Ok(found);
+            return Ok(in_first_edition(all, found));
         }
     }
-    let found = of_expression(all, pattern)?;
+    let found = in_first_edition(all, of_expression(all, pattern)?);
     if found.is_empty() { Err(nothing(all, pattern)) } else { Ok(found) }
+}
+
+fn is_foundation(case: &TestCase) -> bool {
+    *course::lab_of(case.part) == FOUNDATION
+}
+
+/// Keeps the matches from one edition only, so that a newer edition never changes what a pattern
+/// selects.
+fn in_first_edition(all: &[TestCase], mut found: Vec<usize>) -> Vec<usize> {
+    let first = found.iter().map(|&index| edition_of(all[index].part)).min();
+    found.retain(|&index| Some(edition_of(all[index].part)) == first);
+    found
 }
 
 fn indices(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec<usize> {
     (0..all.len()).filter(|index| condition(&all[*index])).collect()
 }
 
-/// Returns whether the test belongs to the part or lab called `name`.
+/// Returns whether the test belongs to the part, lab or edition called `name`.
 fn belongs_to(case: &TestCase, name: &str) -> bool {
-    let is_lab = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
-    case.part.eq_ignore_ascii_case(name) || (is_lab && case.part.starts_with(name))
+    let lab = course::lab_of(case.part);
+    lab.selects(name, case.part) || lab.edition.year() == name
 }
 
 fn of_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
-    let found = indices(all, |case| belongs_to(case, pattern) && in_part(case, extra));
+    // The foundation is part of every edition.
+    let is_edition = Edition::ALL.map(Edition::year).contains(&pattern);
+    let is_named =
+        |case: &TestCase| belongs_to(case, pattern) || (is_edition && is_foundation(case));
+    let found = indices(all, |case| is_named(case) && in_part(case, extra));
     // If a part has only extra tests, naming it must mean those.
     if found.is_empty() {
-        indices(all, |case| belongs_to(case, pattern) && in_part(case, true))
+        indices(all, |case| is_named(case) && in_part(case, true))
     } else {
         found
     }
@@ -206,8 +227,16 @@ fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
 pub fn pattern<'a>(case: &TestCase, known: impl IntoIterator<Item = &'a TestCase>) -> String {
     // Make would end the name at a space. In a regular expression, a dot matches the space instead.
     let name = case.name.replace(' ', ".");
-    let namesake = |other: &TestCase| other.name == case.name && other.part != case.part;
-    if known.into_iter().any(namesake) { format!("{}/{name}", case.part) } else { name }
+    let is_in_default_edition = |case: &TestCase| edition_of(case.part) == Edition::default();
+    let is_namesake = |other: &TestCase| {
+        other.name == case.name && other.part != case.part && is_in_default_edition(other)
+    };
+    // A name without a part may select a test of the default edition that is not among `known`.
+    if !is_in_default_edition(case) || known.into_iter().any(is_namesake) {
+        format!("{}/{name}", case.part)
+    } else {
+        name
+    }
 }
 
 /// Returns the name that `typed` was probably meant to be, or `None` if no name is similar.
@@ -302,6 +331,32 @@ mod tests {
         means("3A/Basic", &["TestBasic3A"]);
         means("2/Figure8|Votes", &["TestVotes2A", "TestFigure82C", "TestFigure8Unreliable2C"]);
         assert!(names(&["3A/Figure8"], false).is_err());
+    }
+
+    #[test]
+    fn the_default_edition_wins_unless_a_part_is_named() {
+        let all = [
+            ALL[0],
+            ALL[5],
+            ALL[6],
+            case("rsm1", Kind::Official, "TestBasic4A", "rsm::basic_4a"),
+            case("raft1", Kind::Official, "TestBasic3A", "raft::basic_3a"),
+        ];
+        let parts = |all: &[TestCase], patterns: &[&str]| -> Vec<&str> {
+            let patterns: Vec<String> = patterns.iter().map(|&text| text.to_owned()).collect();
+            select(all, &patterns, false).expect("a match").iter().map(|case| case.part).collect()
+        };
+        assert_eq!(parts(&all, &["TestBasic3A"]), ["3A"]);
+        assert_eq!(parts(&all, &["basic_4a"]), ["4A"]);
+        assert_eq!(parts(&all, &["Basic"]), ["labrpc", "3A", "4A"]);
+        assert_eq!(parts(&all, &["TestBasic4A"]), ["rsm1"]);
+        assert_eq!(parts(&all, &["raft1/3A"]), ["raft1"]);
+        assert_eq!(parts(&all, &["3"]), ["3A"]);
+        assert_eq!(parts(&all, &["2026"]), ["labrpc", "rsm1", "raft1"]);
+        assert_eq!(parts(&all, &[]), ["labrpc", "3A", "4A"]);
+        assert_eq!(parts(&all[3..], &[]), ["rsm1", "raft1"]);
+        assert_eq!(pattern(&all[1], &all), "TestBasic3A");
+        assert_eq!(pattern(&all[4], []), "raft1/TestBasic3A");
     }
 
     #[test]

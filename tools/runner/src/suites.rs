@@ -19,10 +19,11 @@ use std::{
 
 use protocol::{
     LIST_ARGUMENT, Listing, TestCase,
-    course::{self, MY_TESTS, is_my_test, lab_of},
+    course::{self, Lab, MY_TESTS, is_my_test, lab_of},
 };
+use xtask::labs;
 
-use crate::{exit::HARNESS_FAULT, machine, output::note, stale};
+use crate::{exit::HARNESS_FAULT, machine, output::note, stale, workspace};
 
 /// The environment variable that names another folder of suites.
 const ELSEWHERE: &str = "LAB_SUITES";
@@ -32,28 +33,29 @@ pub fn of_part(part: &str) -> &'static str {
     lab_of(part).suite
 }
 
-/// Returns the crates whose tests a pattern may match, judging by the part before a slash or at the
-/// end of a name. If the pattern names no part, returns all crates.
+/// Returns the crates of the current workspace whose tests a pattern may match.
 pub fn of_pattern(pattern: &str) -> Vec<&'static str> {
     if is_my_test(pattern) {
         return vec![MY_TESTS];
     }
-    let front = pattern.split('/').next().unwrap_or_default();
-    let is_lab = front.len() == 1;
-    // Lab 1's test names do not end in their part. `TestConcurrent1`, for example, is the first of
-    // two foundation tests.
-    let is_named = |part: &str| part.len() > 1 && pattern.ends_with(part);
-    let is_meant = |part: &&str| {
-        part.eq_ignore_ascii_case(front) || (is_lab && part.starts_with(front)) || is_named(part)
-    };
-    let suites: Vec<&str> =
-        course::all().filter(|lab| lab.parts.iter().any(is_meant)).map(|lab| lab.suite).collect();
-    if suites.is_empty() { all_crates().collect() } else { suites }
+    crates_of(labs::of_pattern(&workspace::find().unwrap_or_default(), pattern))
 }
 
-/// The crates with the tests of the foundation and of all labs, in the course's order.
+/// Returns the crates with the tests of the current workspace, in the course's order.
 pub fn all_crates() -> impl Iterator<Item = &'static str> {
-    course::all().map(|lab| lab.suite)
+    let root = workspace::find().unwrap_or_default();
+    crates_of(course::all().filter(|lab| lab.is_in(&root))).into_iter()
+}
+
+/// Returns the suites of these labs. A suite that the editions share is listed once.
+fn crates_of(labs: impl IntoIterator<Item = &'static Lab>) -> Vec<&'static str> {
+    let mut crates = Vec::new();
+    for lab in labs {
+        if !crates.contains(&lab.suite) {
+            crates.push(lab.suite);
+        }
+    }
+    crates
 }
 
 /// A program with tests.
@@ -106,7 +108,7 @@ impl Image {
             && (opened.len(), opened.mtime()) != (current.len(), current.mtime())
         {
             NOTED.call_once(|| {
-                note("note: the tests were rebuilt; the remaining runs use the new code")
+                note("note: the tests were rebuilt; the remaining runs use the new code");
             });
         }
     }
@@ -188,7 +190,7 @@ fn programs(folder: &Path) -> Vec<PathBuf> {
     let mut programs: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(is_suite).collect();
     programs.sort_by_key(|path| {
         let name = name(path);
-        (all_crates().position(|known| known == name).unwrap_or(usize::MAX), name)
+        (course::all().position(|lab| lab.suite == name).unwrap_or(usize::MAX), name)
     });
     programs
 }
@@ -239,8 +241,7 @@ mod tests {
         assert_eq!(of_pattern("TestBackup2B"), ["raft-suite"]);
         assert_eq!(of_pattern("labrpc"), ["ground-suite"]);
         assert_eq!(of_pattern("TestMine2B"), [MY_TESTS]);
-        for anywhere in ["TestJoinLeave", "TestConcurrent1"] {
-            assert_eq!(of_pattern(anywhere), all_crates().collect::<Vec<_>>());
-        }
+        assert_eq!(of_pattern("raft1/3A"), ["raft-suite"]);
+        assert_eq!(of_pattern("Test.*2B"), all_crates().collect::<Vec<_>>());
     }
 }

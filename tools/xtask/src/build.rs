@@ -13,7 +13,6 @@ use xtask::{
     cargo::{self, Metadata},
     copy::{Replacement, WorkspaceCopy},
     files::BUILT_FROM,
-    labs,
     targets::REAL_SERVERS,
 };
 
@@ -62,7 +61,7 @@ impl Programs {
 }
 
 impl Build {
-    /// Prepares the build that `RAFT`, `KVRAFT`, `SHARDCTRLER`, `SHARDKV` and `DISK` ask for.
+    /// Prepares the build that `DISK` and variables such as `RAFT` ask for.
     pub(crate) fn new(request: &Request) -> Result<Self> {
         let replacements = replacements(request)?;
         let on_disk = request.is_on("DISK");
@@ -104,7 +103,8 @@ impl Build {
     pub(crate) fn isolated(&self) -> Result<Self> {
         let stub =
             |name| Replacement { name, folder: Path::new("tests/isolation/stand-ins").join(name) };
-        let mut build = self.of_copy("isolated", &replaceable().map(stub).collect::<Vec<_>>())?;
+        let stubs: Vec<_> = replaceable().map(stub).filter(|stub| stub.folder.is_dir()).collect();
+        let mut build = self.of_copy("isolated", &stubs)?;
         build.environment.push(("CARGO_PROFILE_DEV_OPT_LEVEL", "3".into()));
         Ok(build)
     }
@@ -216,7 +216,9 @@ impl Build {
 
 /// Returns the crates in this workspace that a variable can replace.
 fn replaceable() -> impl Iterator<Item = &'static str> {
-    labs::present().filter(|lab| lab.has_servers()).map(|lab| lab.solution)
+    course::replaceable()
+        .filter(|lab| Path::new(lab.solution_folder).is_dir())
+        .map(|lab| lab.solution)
 }
 
 /// Fails if the request replaces a crate.

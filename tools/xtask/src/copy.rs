@@ -9,10 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{
-    files::{self, Mirror, Origins},
-    labs::LABS,
-};
+use crate::files::{self, Mirror, Origins};
 
 const MANIFEST: &str = "Cargo.toml";
 /// Large folders that no build reads.
@@ -42,11 +39,11 @@ impl WorkspaceCopy {
     /// Fails if a folder cannot be listed.
     pub fn new(root: &Path, replacements: &[Replacement]) -> io::Result<Self> {
         let replaced: Vec<_> = replacements.iter().map(|other| other.name).collect();
-        let skip =
-            |path: &Path| LEFT_OUT.iter().chain(&replaced).any(|name| path == Path::new(name));
+        let folders = || LEFT_OUT.into_iter().chain(replaced.iter().copied().map(folder_of));
+        let skip = |path: &Path| folders().any(|folder| path == Path::new(folder));
         let mut files = files::list(root, Path::new(""), &skip)?;
         for Replacement { name, folder } in replacements {
-            files.extend(files::list(&root.join(folder), Path::new(name), &|_| false)?);
+            files.extend(files::list(&root.join(folder), Path::new(folder_of(name)), &|_| false)?);
         }
         Ok(Self { root: root.to_owned(), replaced, files })
     }
@@ -88,24 +85,27 @@ impl WorkspaceCopy {
 
     fn adapt_manifest(&self, name: &Path, manifest: &str, tag: &str) -> String {
         let is_in = |folder: &str| name.parent() == Some(Path::new(folder));
-        // The white-box tests of Labs 3 and 4 rely on the design of the reference's key/value
-        // service, and those of Lab 4 also on the design of its controller.
-        let is_relied_on =
-            |name| ["kvraft", "shardctrler"].contains(&name) && self.replaced.contains(&name);
-        let mut affected = LABS.iter().skip_while(|lab| !is_relied_on(lab.solution));
+        let replaced_labs = self.replaced.iter().copied().filter_map(course::lab_with);
+        let mut white_box_suites =
+            replaced_labs.flat_map(|lab| lab.known_to).copied().filter_map(course::lab_with);
         if is_in("") {
             with_version_tag(manifest, tag)
-        } else if self.replaced.iter().any(|folder| is_in(folder)) {
+        } else if self.replaced.iter().any(|name| is_in(folder_of(name))) {
             with_features_of(
                 &fs::read_to_string(self.root.join(name)).unwrap_or_default(),
                 manifest,
             )
-        } else if affected.any(|lab| is_in(lab.suite_folder)) {
+        } else if white_box_suites.any(|lab| is_in(lab.suite_folder)) {
             without_white_box_tests(manifest)
         } else {
             manifest.to_owned()
         }
     }
+}
+
+/// Returns the folder of the reference solution with this crate name.
+fn folder_of(name: &'static str) -> &'static str {
+    course::lab_with(name).map_or(name, |lab| lab.solution_folder)
 }
 
 /// Turns off the tests that rely on the reference's design in the manifest of a suite.

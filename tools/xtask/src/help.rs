@@ -30,7 +30,7 @@ pub(crate) fn run(request: &Request) -> Result {
 }
 
 fn overview() -> String {
-    let parts = labs::part_names().join(" ");
+    let parts = labs::part_names(labs::present()).join(" ");
     let mut text = format!("make TARGET [VARIABLE=value ...]\nPART is one of: {parts}\n");
     for (heading, targets) in GROUPS {
         let present = targets.iter().filter(|target| target.is_present());
@@ -40,12 +40,13 @@ fn overview() -> String {
             text += &format!("\n{heading}:\n{rows}");
         }
     }
-    let example = match labs::present().last().map(|lab| lab.solution) {
-        Some("kvraft") => "test-3A RAFT=$HOME/raft/raft",
-        Some("shardctrler") => "test-4A RAFT=$HOME/raft/raft",
-        Some("shardkv") => "test-4B SHARDCTRLER=$HOME/controller/shardctrler",
-        _ => return text + FOOTER,
-    };
+    let example =
+        match labs::present().filter(|lab| lab.is_playable()).last().map(|lab| lab.solution) {
+            Some("kvraft") => "test-3A RAFT=$HOME/raft/raft",
+            Some("shardctrler") => "test-4A RAFT=$HOME/raft/raft",
+            Some("shardkv") => "test-4B SHARDCTRLER=$HOME/controller/shardctrler",
+            _ => return text + FOOTER,
+        };
     text + &format!("\nTo build on your own solution of an earlier lab: make {example}\n") + FOOTER
 }
 

@@ -1,93 +1,88 @@
-//! The programs that the tests of each lab need.
-//!
-//! This repeats part of `protocol::course`, which the driver cannot link because it has to build
-//! that crate first. A test compares the two tables.
+//! Finds out which labs a workspace contains, and which of them a test belongs to.
 
-use std::path::Path;
+use std::{fs, path::Path};
 
-/// One lab, or the foundation that all labs share.
-#[derive(Debug)]
-pub struct Lab {
-    /// The names of its parts.
-    pub parts: &'static [&'static str],
-    /// The crate that students write, which is also its folder.
-    pub solution: &'static str,
-    /// The folder of the crate with its tests.
-    pub suite_folder: &'static str,
-    /// The program with its tests, followed by the programs that those tests start.
-    pub programs: &'static [&'static str],
-    /// The programs that run one server or clerk each, for `ISOLATE=1`.
-    pub hosts: &'static [&'static str],
-}
+use course::{Edition, Lab};
 
-/// The foundation and the labs, in the order of the course.
-pub const LABS: [Lab; 6] = [
-    Lab {
-        parts: &["labrpc", "labgob", "sim"],
-        solution: "",
-        suite_folder: "tests/suites/ground-suite",
-        programs: &["ground-suite"],
-        hosts: &[],
-    },
-    Lab {
-        parts: &["1"],
-        solution: "mapreduce",
-        suite_folder: "tests/suites/mapreduce-suite",
-        programs: &["mapreduce-suite", "mrcoordinator", "mrsequential", "mrworker"],
-        hosts: &[],
-    },
-    Lab {
-        parts: &["2A", "2B", "2C", "2D"],
-        solution: "raft",
-        suite_folder: "tests/suites/raft-suite",
-        programs: &["raft-suite"],
-        hosts: &["raft-host"],
-    },
-    Lab {
-        parts: &["3A", "3B"],
-        solution: "kvraft",
-        suite_folder: "tests/suites/kvraft-suite",
-        programs: &["kvraft-suite"],
-        hosts: &["kvraft-host"],
-    },
-    Lab {
-        parts: &["4A"],
-        solution: "shardctrler",
-        suite_folder: "tests/suites/shardctrler-suite",
-        programs: &["shardctrler-suite"],
-        hosts: &["shardctrler-host"],
-    },
-    Lab {
-        parts: &["4B"],
-        solution: "shardkv",
-        suite_folder: "tests/suites/shardkv-suite",
-        programs: &["shardkv-suite"],
-        hosts: &["shardctrler-host", "shardkv-host"],
-    },
-];
+use crate::files;
 
-impl Lab {
-    /// Returns whether this is one of Labs 2 to 4, whose servers run in the simulator.
-    pub fn has_servers(&self) -> bool {
-        !self.hosts.is_empty()
-    }
-
-    /// Returns whether `name` is one of its parts, such as `2A`, or its number, such as `2`.
-    pub fn is_named(&self, name: &str) -> bool {
-        self.parts.iter().any(|part| *part == name || (self.has_servers() && part[..1] == *name))
-    }
-}
-
-/// Returns the labs in the current folder. A handout has only the labs up to its own.
+/// Returns the foundation and the labs in the current folder. A handout has only some labs.
 pub fn present() -> impl Iterator<Item = &'static Lab> {
-    LABS.iter().filter(|lab| Path::new(lab.suite_folder).is_dir())
+    course::all().filter(|lab| lab.is_in(Path::new(".")))
 }
 
-/// Returns what may follow `test-` in the current folder: parts, and whole labs after their parts.
-pub fn part_names() -> Vec<&'static str> {
-    let all = [
-        "1", "2A", "2B", "2C", "2D", "2", "3A", "3B", "3", "4A", "4B", "4", "labrpc", "labgob",
-        "sim",
-    ];
-    all.into_iter().filter(|name| present().any(|lab| lab.is_named(name))).collect()
+/// Returns what may follow `test-` for these labs: their parts, and a lab's number after its parts.
+pub fn part_names(labs: impl Iterator<Item = &'static Lab>) -> Vec<String> {
+    let labs: Vec<&Lab> = labs.collect();
+    let mut names = Vec::new();
+    for (index, lab) in labs.iter().enumerate() {
+        names.extend(lab.parts.iter().map(|part| (*part).to_owned()));
+        let number = lab.number.to_string();
+        let is_last = !labs[index + 1..].iter().any(|later| later.is_named(&number));
+        if lab.is_named(&number) && is_last && !names.contains(&number) {
+            names.push(number);
+        }
+    }
+    names
+}
+
+/// Returns the labs in the workspace at `root` whose suites must be built to run `pattern`.
+///
+/// A pattern that starts with a part, such as `4A/TestBasic`, needs that part's suite. A test name
+/// is looked up in the sources of the suites, because its ending can mislead: `TestBasic4A` is a
+/// test of 2026 that has nothing to do with part 4A of 2022. Any other pattern needs all suites.
+pub fn of_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
+    let present = || course::all().filter(|lab| lab.is_in(root));
+    let prefix = pattern.split('/').next().unwrap_or_default();
+    let is_selected = |lab: &&Lab| {
+        lab.is_named(prefix)
+            || lab.edition.year() == prefix
+            // The foundation belongs to every edition.
+            || (lab.name.is_empty() && Edition::ALL.map(Edition::year).contains(&prefix))
+    };
+    let mut labs: Vec<_> = present().filter(is_selected).collect();
+    if labs.is_empty() && pattern.starts_with("Test") {
+        labs.extend(present().filter(|lab| defines_test(&root.join(lab.suite_folder), pattern)));
+    }
+    if labs.is_empty() { present().collect() } else { labs }
+}
+
+/// Returns whether the sources of the suite in `folder` contain `name` as a string literal.
+fn defines_test(folder: &Path, name: &str) -> bool {
+    let literal = format!("\"{name}\"");
+    let sources = files::list(&folder.join("src"), Path::new(""), &|_| false).unwrap_or_default();
+    sources.values().any(|file| fs::read_to_string(file).is_ok_and(|text| text.contains(&literal)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_number_of_a_lab_follows_its_last_part() {
+        let names = |count| part_names(course::LABS[..count].iter()).join(" ");
+        assert_eq!(names(4), "1 2A 2B 2C 2D 2 3A 3B 3 4A 4");
+        assert_eq!(names(7), "1 2A 2B 2C 2D 2 3A 3B 3 4A 4B 4 mr kvsrv1 lock1");
+    }
+
+    #[test]
+    fn a_pattern_needs_only_the_suites_that_can_match() {
+        let root = tempfile::tempdir().expect("a temporary folder can be made");
+        let tests = [("shardctrler", "Basic"), ("shardkv", "JoinLeave"), ("kvraft1", "Basic4A")];
+        for (lab, test) in tests {
+            let folder = root.path().join(format!("tests/suites/{lab}-suite/src"));
+            fs::create_dir_all(&folder).expect("it can be made");
+            fs::write(folder.join("lib.rs"), format!("\"Test{test}\"")).expect("it is writable");
+        }
+        let labs = |pattern| -> Vec<_> {
+            of_pattern(root.path(), pattern).iter().map(|lab| lab.name).collect()
+        };
+        assert_eq!(labs("TestBasic4A"), ["kvraft1"]);
+        assert_eq!(labs("TestBasic"), ["4A"]);
+        assert_eq!(labs("TestJoinLeave"), ["4B"]);
+        assert_eq!(labs("4a/Basic"), ["4A"]);
+        assert_eq!(labs("4"), ["4A", "4B"]);
+        assert_eq!(labs("2026"), ["kvraft1"]);
+        assert_eq!(labs("Test.*4A"), ["4A", "4B", "kvraft1"]);
+    }
 }

@@ -96,14 +96,13 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
     let Some(target) = targets::all().find(|target| target.name == format!("{verb}-PART")) else {
         return Err(Failure::usage(format!("there is no target {name}; see `make help`")));
     };
-    let mut parts = labs::part_names();
-    let servers = || labs::present().filter(|lab| lab.has_servers());
-    match verb {
-        "explore" => parts.retain(|part| servers().any(|lab| lab.is_named(part))),
-        "play" => parts.retain(|part| servers().any(|lab| lab.parts.contains(part))),
-        _ => {}
+    let needs_browser = ["explore", "play"].contains(&verb);
+    let mut parts =
+        labs::part_names(labs::present().filter(|lab| !needs_browser || lab.is_playable()));
+    if verb == "play" {
+        parts.retain(|part| course::lab_of(part).is_playable());
     }
-    if parts.contains(&part) {
+    if parts.iter().any(|known| known == part) {
         return Ok((target, part));
     }
     let choices = match &parts[..] {

@@ -12,7 +12,7 @@ use std::{
 };
 
 use tempfile::TempDir;
-use xtask::{labs::LABS, targets};
+use xtask::targets;
 
 const MANIFEST: &str = r#"[workspace]
 members = ["raft"]
@@ -262,13 +262,23 @@ fn reuse_copies_only_third_party_crates_in_both_layouts() {
 
 #[test]
 fn the_makefile_lists_every_target_and_variable() {
-    let makefile = fs::read_to_string(repository().join("Makefile")).expect("it exists");
-    let words = makefile.split(|c: char| !c.is_ascii_alphanumeric() && c != '-');
-    let words: Vec<&str> = words.map(|word| word.trim_end_matches('-')).collect();
+    let makefile = Workspace::new().shell(0, "make --dry-run --print-data-base help");
+    let value = |name: &str| {
+        let line = makefile.lines().find_map(|line| line.strip_prefix(&format!("{name} := ")));
+        line.expect("make prints its variables").split_whitespace().collect::<Vec<_>>()
+    };
+    let (listed_targets, listed_variables) = (value("TARGETS"), value("VARIABLES"));
+    let parts = xtask::labs::part_names(course::all()).into_iter();
+    let names = targets::all().map(|target| target.name.replace("PART", "2A"));
+    for name in names.chain(parts.map(|part| format!("test-{part}"))) {
+        assert!(listed_targets.contains(&&*name), "the Makefile lacks the target {name}");
+    }
     let examples = targets::all().flat_map(|target| target.variables).map(|(example, _)| *example);
-    let variables = examples.filter_map(|example| Some(example.split_once('=')?.0));
-    let names = targets::all().map(|target| target.name.trim_end_matches("-PART"));
-    for name in names.chain(variables).chain(LABS.iter().flat_map(|lab| lab.parts).copied()) {
-        assert!(words.contains(&name), "the Makefile lacks {name}");
+    let variables = examples.filter_map(|example| Some(example.split_once('=')?.0.to_owned()));
+    let crates = course::replaceable().map(|lab| lab.solution.to_uppercase());
+    for name in variables.chain(crates) {
+        // The Makefile treats these separately.
+        let is_special = ["ARGS", "PARTS", "TARGET"].contains(&&*name);
+        assert!(is_special || listed_variables.contains(&&*name), "the Makefile lacks {name}");
     }
 }

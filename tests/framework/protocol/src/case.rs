@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Clock, course::lab_of};
+use crate::Clock;
 
 /// The category of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +50,7 @@ impl Kind {
 /// One test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct TestCase {
-    /// Part of the course: `2A` … `4B`, or `labrpc`, `labgob`, `sim`.
+    /// Part of the course: for example `2A`, `kvsrv1` or `labrpc`.
     pub part: &'static str,
     /// The test's name in the course, e.g. `TestInitialElection2A`.
     pub name: &'static str,
@@ -76,20 +76,11 @@ impl TestCase {
 
     /// Returns the Go package that the official output prints, e.g. `6.824/raft`.
     pub fn package(&self) -> &'static str {
-        package(self.part)
+        course::package(self.part)
     }
 
     /// Returns the last segment of the function's path, which is the name that people use.
     pub fn function_name(&self) -> &'static str {
         self.function.rsplit("::").next().unwrap_or(self.function).trim()
-    }
-}
-
-/// Returns the Go package that the official output prints for a part.
-pub fn package(part: &str) -> &'static str {
-    match part {
-        "labrpc" => "6.824/labrpc",
-        "labgob" => "6.824/labgob",
-        _ => lab_of(part).go_package,
     }
 }

@@ -4,7 +4,6 @@
 //! | file | purpose |
 //! | --- | --- |
 //! | `case` | a test's names and category |
-//! | [`course`] | the crates, programs and tests of each lab |
 //! | `line` | the encoding of a message as one line |
 //! | `listing` | the list of tests in a suite |
 //! | `run` | the messages between a run and its parent |
@@ -21,14 +20,14 @@
 //! shown. Start reading at [`RunSpec`].
 
 mod case;
-pub mod course;
 mod line;
 mod listing;
 mod run;
 pub mod schedule;
 pub mod shell;
 
-pub use case::{Kind, TestCase, package};
+pub use case::{Kind, TestCase};
+pub use course::{self, package};
 pub use line::Line;
 pub use listing::Listing;
 pub use run::{

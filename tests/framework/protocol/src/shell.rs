@@ -32,13 +32,11 @@ pub fn other_solutions() -> String {
 }
 
 fn variables(given: impl Fn(&str) -> Option<String>) -> String {
-    let variable = |name: &str| {
-        Some(format!(" {name}={}", word(&given(name).filter(|value| !value.is_empty())?)))
+    let variable = |name: String| {
+        Some(format!(" {name}={}", word(&given(&name).filter(|value| !value.is_empty())?)))
     };
-    ["RAFT", "KVRAFT", "SHARDCTRLER", "SHARDKV", "ISOLATE", "DISK"]
-        .into_iter()
-        .filter_map(variable)
-        .collect()
+    let crates = course::replaceable().map(|lab| lab.solution.to_uppercase());
+    crates.chain(["ISOLATE", "DISK"].map(String::from)).filter_map(variable).collect()
 }
 
 #[cfg(test)]
@@ -70,7 +68,8 @@ mod tests {
     /// variables, and then only one of them and an empty one.
     #[test]
     fn other_solutions_are_asked_for_again() {
-        let all = " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv ISOLATE=isolate DISK=disk";
+        let all = " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv \
+            KVSRV1=kvsrv1 KVRAFT1=kvraft1 SHARDKV1=shardkv1 ISOLATE=isolate DISK=disk";
         assert_eq!(variables(|name| Some(name.to_lowercase())), all);
         let one = |name: &str| match name {
             "RAFT" => Some("my raft".to_owned()),

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use protocol::course::LABS;
+use protocol::course::{LABS, lab_with};
 use runner::workspace;
 
 use super::{Finding, programs::rustc_version};
@@ -22,7 +22,9 @@ pub(super) fn all() -> Vec<Finding> {
         );
         let manifests = LABS
             .iter()
-            .map(|lab| (lab.solution, read(&Path::new(lab.solution).join("Cargo.toml"))));
+            // The editions share some crates.
+            .filter(|lab| lab_with(lab.solution) == Some(lab))
+            .map(|lab| (lab.solution, read(&Path::new(lab.solution_folder).join("Cargo.toml"))));
         findings.extend(manifests.filter_map(|(name, manifest)| plain_tokio(name, &manifest)));
     }
     findings

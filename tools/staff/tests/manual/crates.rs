@@ -74,7 +74,9 @@ fn tools_do_not_depend_on_labs() {
 #[test]
 fn dependencies_of_the_suites_are_optimised() {
     // Lab 1 runs in real time, so optimisation would not speed up its tests.
-    let suites = course::all().filter(|lab| lab.name != "1").map(|lab| lab.suite);
+    let suites = course::all()
+        .filter(|lab| lab.programs.is_empty() && lab.is_in(&workspace()))
+        .map(|lab| lab.suite);
     let suites: Vec<&str> = suites.flat_map(|name| ["-p", name]).collect();
     let tree =
         ["tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none", "--format={p}"];
@@ -101,19 +103,14 @@ fn dependencies_of_the_suites_are_optimised() {
     );
 }
 
-/// The build driver cannot link the table of labs, so it has its own. The two must agree.
+/// The table of labs names crates that exist.
 #[test]
-fn the_build_driver_knows_the_labs() {
-    assert_eq!(course::all().count(), xtask::labs::LABS.len());
-    for (lab, known) in course::all().zip(&xtask::labs::LABS) {
-        assert_eq!(
-            (known.parts, known.solution, known.suite_folder),
-            (lab.parts, lab.solution, lab.suite_folder)
-        );
-        assert_eq!(known.programs, [&[lab.suite], lab.programs].concat());
-        assert_eq!(known.hosts, lab.server_programs);
-        let manifest = read(format!("{}/Cargo.toml", lab.suite_folder));
-        assert!(manifest.contains(&format!("name = {:?}", lab.suite)), "{lab:?}");
+fn the_table_of_labs_matches_the_workspace() {
+    for lab in course::LABS.iter().filter(|lab| lab.is_in(&workspace())) {
+        for (name, folder) in [(lab.suite, lab.suite_folder), (lab.solution, lab.solution_folder)] {
+            let manifest = read(format!("{folder}/Cargo.toml"));
+            assert!(manifest.contains(&format!("name = {name:?}")), "{lab:?}");
+        }
     }
 }
 

@@ -219,6 +219,7 @@ fn is_page(path: &Path) -> bool {
 /// What every handout has of the bench, or a part of it.
 const BENCH: &[&str] = &[
     "support/plain-text",
+    "tools/course",
     "tests/isolation/messages",
     "tests/isolation/host",
     "tests/isolation/kvraft-host",

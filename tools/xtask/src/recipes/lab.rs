@@ -1,10 +1,11 @@
 //! The targets that run and debug the tests of a lab.
 
-use std::{env, ffi::OsString, fs, process::Command};
+use std::{env, ffi::OsString, fs, path::Path, process::Command};
 
-use xtask::labs::{self, Lab};
+use course::{Lab, MY_TESTS};
+use xtask::labs;
 
-use super::{OWN_SUITE, all_suites_and, suites};
+use super::{playable_suites_and, suites};
 use crate::{
     build::Build,
     process::{Failure, Result, Run},
@@ -20,13 +21,13 @@ fn suites_and(part: &str, more: &[&'static str]) -> Vec<&'static str> {
     [&suites(labs_of(part)), more].concat()
 }
 
-/// Returns the suites that may contain `TEST`, followed by `more`. Most test names include a part.
+/// Returns the suites that may contain `TEST`, followed by `more`.
 fn suites_of_test_and(request: &Request, more: &[&'static str]) -> Vec<&'static str> {
     let test = request.text("TEST");
-    let mut parts = labs::present().filter(|lab| lab.has_servers()).flat_map(|lab| lab.parts);
-    parts
-        .find(|part| test.contains(**part))
-        .map_or_else(|| all_suites_and(more), |part| suites_and(part, more))
+    if course::is_my_test(&test) {
+        return [&[MY_TESTS], more].concat();
+    }
+    [&suites(labs::of_pattern(Path::new("."), &test).into_iter()), more].concat()
 }
 
 /// Returns the patterns in `TEST`, restricted to `part`, or else `default`. Other labs may have
@@ -51,26 +52,47 @@ pub(super) fn test_options(request: &Request) -> Vec<OsString> {
 
 /// Returns whether the request selects tests in the suite of one's own tests.
 pub(super) fn needs_own_suite(request: &Request) -> bool {
-    request.has_arg("--extra") || request.text("TEST").contains("TestMine")
+    request.has_arg("--extra") || course::is_my_test(&request.text("TEST"))
 }
 
 /// Builds what the tests of a part need, and returns `lab test` with all its options.
 fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
+    check_replacements(request, part)?;
     let mut command = if request.is_on("ISOLATE") {
         isolated_test_command(request, part, more)?
     } else {
         let mut names = suites_and(part, &[&["lab"], more].concat());
-        names.extend(needs_own_suite(request).then_some(OWN_SUITE));
+        names.extend(needs_own_suite(request).then_some(MY_TESTS));
         Build::new(request)?.programs(&names)?.lab("test")
     };
     command.args(test_options(request));
     Ok(command)
 }
 
+/// Fails if the request replaces a crate whose internals the reference solution of `part` uses.
+fn check_replacements(request: &Request, part: &str) -> Result {
+    let is_replaced = |lab: &Lab| request.get(&lab.solution.to_uppercase()).is_some();
+    for lab in labs_of(part).filter(|lab| !is_replaced(lab)) {
+        let mut used = lab.reference_uses.iter().copied().filter_map(course::lab_named);
+        if let Some(used) = used.find(|used| is_replaced(used)) {
+            return Err(Failure::usage(format!(
+                "{}= replaces Lab {} of {}, which {part} does not test; to test your own {}, use \
+                 {}=folder",
+                used.solution.to_uppercase(),
+                used.name,
+                used.edition.year(),
+                lab.solution,
+                lab.solution.to_uppercase(),
+            )));
+        }
+    }
+    Ok(())
+}
+
 fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
-    let hosts: Vec<&str> = labs_of(part).flat_map(|lab| lab.hosts).copied().collect();
+    let hosts: Vec<&str> = labs_of(part).flat_map(|lab| lab.server_programs).copied().collect();
     if hosts.is_empty() {
-        return Err(Failure::usage("ISOLATE=1 works only with the tests of Labs 2 to 4"));
+        return Err(Failure::usage("ISOLATE=1 works only with raft1 and with Labs 2 to 4 of 2022"));
     }
     if !cfg!(target_os = "linux") {
         return Err(Failure::usage(
@@ -97,14 +119,15 @@ pub(crate) fn test_extra(request: &Request, part: &str, pattern: &str) -> Result
 }
 
 pub(crate) fn soak(request: &Request, part: &str) -> Result {
-    // Lab 1 runs in real time, so it gets far fewer runs.
-    let usual = if part == "1" { "20" } else { "1000" };
+    // MapReduce runs real programs in real time, so it gets far fewer runs.
+    let usual = if labs_of(part).any(|lab| !lab.programs.is_empty()) { "20" } else { "1000" };
     let runs = env::var("LAB_RUNS").ok().filter(|runs| !runs.is_empty());
     let mut request = request.with_default("RUNS", runs.as_deref().unwrap_or(usual));
     if !request.has_arg("--strict") {
         request.args.insert(0, "--strict".into());
     }
-    let search: &[&str] = if labs_of(part).any(Lab::has_servers) { &["lab-search"] } else { &[] };
+    let search: &[&str] =
+        if labs_of(part).any(|lab| lab.simulated) { &["lab-search"] } else { &[] };
     test_command(&request, part, search)?
         .args(patterns(&request, Some(part), Some(part)))
         .replace_process()
@@ -235,9 +258,7 @@ pub(crate) fn debug_build(request: &Request) -> Result {
 }
 
 pub(crate) fn scenario(request: &Request) -> Result {
-    let mut names = suites(labs::present().filter(|lab| lab.has_servers()));
-    names.push("lab");
-    let mut lab = Build::new(request)?.programs(&names)?.lab("scenario");
+    let mut lab = Build::new(request)?.programs(&playable_suites_and(&["lab"]))?.lab("scenario");
     lab.args(request.options(&["SEED", "OUT"]))
         .arg("--")
         .args(request.get("NAME"))

@@ -7,17 +7,27 @@ pub(crate) mod reuse;
 pub(crate) mod teaching;
 pub(crate) mod word_count;
 
-use xtask::labs::{self, Lab};
-
-/// The program with the tests that students and staff add themselves.
-const OWN_SUITE: &str = "own-suite";
+use course::Lab;
+use xtask::labs;
 
 /// Returns the suites of these labs, and the programs that their tests start.
 fn suites(labs: impl Iterator<Item = &'static Lab>) -> Vec<&'static str> {
-    labs.flat_map(|lab| lab.programs).copied().collect()
+    let mut names = Vec::new();
+    for name in labs.flat_map(|lab| [&lab.suite].into_iter().chain(lab.programs)) {
+        // The editions share some suites.
+        if !names.contains(name) {
+            names.push(*name);
+        }
+    }
+    names
 }
 
 /// Returns the suites of all labs in this workspace, followed by `more`.
 fn all_suites_and(more: &[&'static str]) -> Vec<&'static str> {
     [&suites(labs::present()), more].concat()
+}
+
+/// Returns the suites of the labs that can be shown in the browser, followed by `more`.
+fn playable_suites_and(more: &[&'static str]) -> Vec<&'static str> {
+    [&suites(labs::present().filter(|lab| lab.is_playable())), more].concat()
 }

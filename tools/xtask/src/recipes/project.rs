@@ -7,14 +7,16 @@ use std::{
     process::Command,
 };
 
+use course::{Edition, MY_TESTS};
 use xtask::{
     labs,
     targets::{self, REAL_SERVERS},
 };
 
 use super::{
-    OWN_SUITE, all_suites_and,
+    all_suites_and,
     lab::{needs_own_suite, patterns, test_options},
+    playable_suites_and,
     real_servers::REAL_FEATURES,
     teaching::slow_test,
 };
@@ -62,9 +64,14 @@ pub(crate) fn check_workspace(request: &Request) -> Result {
 
 fn test_all_labs(build: &Build, request: &Request) -> Result {
     let mut names = all_suites_and(&["lab"]);
-    names.extend(needs_own_suite(request).then_some(OWN_SUITE));
+    names.extend(needs_own_suite(request).then_some(MY_TESTS));
     let mut lab = build.programs(&names)?.lab("test");
-    lab.args(test_options(request)).args(patterns(request, None, None)).replace_process()
+    let mut patterns = patterns(request, None, None);
+    if patterns.is_empty() {
+        patterns.extend(Edition::ALL.map(|edition| edition.year().to_owned()));
+        lab.args((!request.has_arg("--extra")).then_some("--extra"));
+    }
+    lab.args(test_options(request)).args(patterns).replace_process()
 }
 
 pub(crate) fn test_all(request: &Request) -> Result {
@@ -81,7 +88,7 @@ pub(crate) fn test_all(request: &Request) -> Result {
 
 pub(crate) fn check_explore(request: &Request) -> Result {
     let mut lab =
-        Build::new(request)?.programs(&all_suites_and(&["lab-search", "lab"]))?.lab("explore");
+        Build::new(request)?.programs(&playable_suites_and(&["lab-search", "lab"]))?.lab("explore");
     lab.args(["--faults=1", "--seconds=120", "2", "3", "4"]).replace_process()
 }
 
@@ -203,12 +210,12 @@ pub(crate) fn docs(request: &Request) -> Result {
         ));
     }
     let build = Build::of_workspace(request)?;
-    let programs = build.programs(&all_suites_and(&["lab", "lab-play"]))?;
+    let programs = build.programs(&playable_suites_and(&["lab", "lab-play"]))?;
     Command::new(mdbook(&build)?).args(["build", "docs"]).run()?;
     fs::create_dir_all("docs/book/play").map_err(|error| {
         Failure::new(MACHINE_FAULT, format!("cannot create docs/book/play: {error}"))
     })?;
-    for part in labs::present().filter(|lab| lab.has_servers()).flat_map(|lab| lab.parts) {
+    for part in labs::present().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts) {
         let mut play = programs.lab("play");
         // On the first page that readers see, they can combine two faults.
         play.args((*part == "2A").then_some("--faults=2"));

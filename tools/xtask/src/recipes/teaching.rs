@@ -2,7 +2,9 @@
 
 use std::{path::Path, process::Command};
 
-use super::{OWN_SUITE, all_suites_and};
+use course::MY_TESTS;
+
+use super::all_suites_and;
 use crate::{
     build::{Build, Programs},
     process::{Result, Run, note},
@@ -40,7 +42,7 @@ pub(crate) fn handout(request: &Request) -> Result {
         Build::new(request)?
     };
     let mut command = if request.get("POLICY").is_some() {
-        build.programs(&all_suites_and(&["lab-staff", OWN_SUITE]))?.command("lab-staff")
+        build.programs(&all_suites_and(&["lab-staff", MY_TESTS]))?.command("lab-staff")
     } else {
         build.programs(&["lab-handout"])?.command("lab-handout")
     };
@@ -50,7 +52,7 @@ pub(crate) fn handout(request: &Request) -> Result {
 /// Builds the staff's program and the suites. A policy may give points for the staff's own tests.
 fn staff_programs(request: &Request) -> Result<Programs> {
     let mut names = all_suites_and(&["lab-staff", "lab", "lab-search"]);
-    names.extend(request.get("POLICY").map(|_| OWN_SUITE));
+    names.extend(request.get("POLICY").map(|_| MY_TESTS));
     Build::of_workspace(request)?.programs(&names)
 }
 

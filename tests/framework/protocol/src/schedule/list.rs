@@ -87,7 +87,7 @@ impl Schedule {
                 "" => {}
                 comment if comment.starts_with('#') => {}
                 line if line.eq_ignore_ascii_case(ONLY_LISTED) => {
-                    schedule.only_listed_faults = true
+                    schedule.only_listed_faults = true;
                 }
                 line if line.to_ascii_lowercase().starts_with(SERVERS) => {
                     let servers = line[SERVERS.len()..].trim().parse().ok();

@@ -1,0 +1,410 @@
+//! The table of the course's labs: their parts, crates, programs and pages, and what each builds on.
+//!
+//! The Makefile, the build driver, the test runner, handouts and grading all read this table. To
+//! add a lab, write its solution and its suite, and add a row to [`LABS`]. A row whose folders are
+//! missing does no harm, because a handout contains only some of the labs.
+//!
+//! The Makefile reads the fields `number`, `parts`, `course_targets` and `solution` as text, so
+//! keep each of them on one line.
+
+use std::path::Path;
+
+/// A year's version of the course.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Edition {
+    /// 6.824, Spring 2022. A test name that both editions have refers to this one.
+    #[default]
+    Spring2022,
+    /// 6.5840, Spring 2026.
+    Spring2026,
+}
+
+impl Edition {
+    /// All editions, the default first.
+    pub const ALL: [Edition; 2] = [Edition::Spring2022, Edition::Spring2026];
+
+    /// Returns the year, which is also the pattern for all tests of the edition: `lab test 2026`.
+    pub fn year(self) -> &'static str {
+        match self {
+            Edition::Spring2022 => "2022",
+            Edition::Spring2026 => "2026",
+        }
+    }
+
+    /// Returns the edition's labs, in the course's order.
+    pub fn labs(self) -> impl Iterator<Item = &'static Lab> {
+        LABS.iter().filter(move |lab| lab.edition == self)
+    }
+}
+
+/// One lab of the course, or the foundation that all labs share.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Lab {
+    /// The edition that it belongs to.
+    pub edition: Edition,
+    /// Its unique name, as in `make handout LAB=kvsrv1`. Empty for the foundation.
+    pub name: &'static str,
+    /// Its number within the edition. Labs 4A and 4B of 2022 both have the number 4.
+    pub number: u8,
+    /// What students build in it.
+    pub title: &'static str,
+    /// The names of its parts, as in `make test-2A`. No two labs have a part of the same name.
+    pub parts: &'static [&'static str],
+    /// For each part, the target that runs it in the course's own Makefile, if the course has one.
+    pub course_targets: &'static [&'static str],
+    /// The name of the solution's crate. Empty for the foundation.
+    pub solution: &'static str,
+    /// That crate's folder, relative to the workspace root.
+    pub solution_folder: &'static str,
+    /// The Go package that the official output names.
+    pub go_package: &'static str,
+    /// The parts for which the official output names another package, each with that package.
+    pub part_packages: &'static [(&'static str, &'static str)],
+    /// The name of the crate with its tests, and of that crate's program.
+    pub suite: &'static str,
+    /// That crate's folder, relative to the workspace root.
+    pub suite_folder: &'static str,
+    /// The programs of the solution that the tests start.
+    pub programs: &'static [&'static str],
+    /// The programs that run one server or clerk each. Without them, `ISOLATE=1` is not available.
+    pub server_programs: &'static [&'static str],
+    /// The suites with white-box tests (feature `inside`) of this lab's reference solution.
+    pub known_to: &'static [&'static str],
+    /// Whether the lab's servers run in the simulator. MapReduce uses real processes instead.
+    pub simulated: bool,
+    /// The pages that explain the lab, relative to the workspace root.
+    pub pages: &'static [&'static str],
+    /// The names of the labs whose solutions a solution of this lab may use.
+    pub builds_on: &'static [&'static str],
+    /// The names of further labs that only the reference solution uses. A handout must not contain
+    /// their solutions, because they would give this lab away.
+    pub reference_uses: &'static [&'static str],
+}
+
+/// The defaults for the rows of [`LABS`].
+const EMPTY: Lab = Lab {
+    edition: Edition::Spring2022,
+    name: "",
+    number: 0,
+    title: "",
+    parts: &[],
+    course_targets: &[],
+    solution: "",
+    solution_folder: "",
+    go_package: "",
+    part_packages: &[],
+    suite: "",
+    suite_folder: "",
+    programs: &[],
+    server_programs: &[],
+    known_to: &[],
+    simulated: true,
+    pages: &[],
+    builds_on: &[],
+    reference_uses: &[],
+};
+
+/// The tests of `labgob`, `labrpc` and the simulator.
+pub const FOUNDATION: Lab = Lab {
+    title: "RPC, encoding and the simulator",
+    parts: &["labrpc", "labgob", "sim"],
+    go_package: "tests/suites/ground-suite",
+    part_packages: &[("labrpc", "6.824/labrpc"), ("labgob", "6.824/labgob")],
+    suite: "ground-suite",
+    suite_folder: "tests/suites/ground-suite",
+    simulated: false,
+    ..EMPTY
+};
+
+const MAPREDUCE: Lab = Lab {
+    name: "1",
+    number: 1,
+    title: "MapReduce",
+    parts: &["1"],
+    solution: "mapreduce",
+    solution_folder: "mapreduce",
+    go_package: "6.824/mr",
+    suite: "mapreduce-suite",
+    suite_folder: "tests/suites/mapreduce-suite",
+    programs: &["mrcoordinator", "mrsequential", "mrworker"],
+    known_to: &["mapreduce-suite"],
+    simulated: false,
+    pages: &["docs/src/lab-1.md"],
+    ..EMPTY
+};
+
+const RAFT: Lab = Lab {
+    name: "2",
+    number: 2,
+    title: "Raft",
+    parts: &["2A", "2B", "2C", "2D"],
+    solution: "raft",
+    solution_folder: "raft",
+    go_package: "6.824/raft",
+    suite: "raft-suite",
+    suite_folder: "tests/suites/raft-suite",
+    server_programs: &["raft-host"],
+    pages: &[
+        "docs/src/lab-2a.md",
+        "docs/src/lab-2b.md",
+        "docs/src/lab-2c.md",
+        "docs/src/lab-2d.md",
+    ],
+    ..EMPTY
+};
+
+/// The labs of all editions. A lab comes after the labs that it builds on.
+pub const LABS: [Lab; 10] = [
+    MAPREDUCE,
+    RAFT,
+    Lab {
+        name: "3",
+        number: 3,
+        title: "Key/value service",
+        parts: &["3A", "3B"],
+        solution: "kvraft",
+        solution_folder: "kvraft",
+        go_package: "6.824/kvraft",
+        suite: "kvraft-suite",
+        suite_folder: "tests/suites/kvraft-suite",
+        server_programs: &["kvraft-host"],
+        known_to: &["kvraft-suite", "shardctrler-suite", "shardkv-suite"],
+        pages: &["docs/src/lab-3a.md", "docs/src/lab-3b.md"],
+        builds_on: &["2"],
+        ..EMPTY
+    },
+    Lab {
+        name: "4A",
+        number: 4,
+        title: "Shard controller",
+        parts: &["4A"],
+        solution: "shardctrler",
+        solution_folder: "shardctrler",
+        go_package: "6.824/shardctrler",
+        suite: "shardctrler-suite",
+        suite_folder: "tests/suites/shardctrler-suite",
+        server_programs: &["shardctrler-host"],
+        known_to: &["shardctrler-suite", "shardkv-suite"],
+        pages: &["docs/src/lab-4a.md"],
+        builds_on: &["2", "3"],
+        ..EMPTY
+    },
+    Lab {
+        name: "4B",
+        number: 4,
+        title: "Sharded key/value service",
+        parts: &["4B"],
+        solution: "shardkv",
+        solution_folder: "shardkv",
+        go_package: "6.824/shardkv",
+        suite: "shardkv-suite",
+        suite_folder: "tests/suites/shardkv-suite",
+        server_programs: &["shardctrler-host", "shardkv-host"],
+        pages: &["docs/src/lab-4b.md"],
+        builds_on: &["2", "3", "4A"],
+        ..EMPTY
+    },
+    Lab {
+        edition: Edition::Spring2026,
+        name: "mr",
+        parts: &["mr"],
+        course_targets: &["mr"],
+        go_package: "6.5840/mr",
+        pages: &["docs/src/2026-lab-1.md"],
+        ..MAPREDUCE
+    },
+    Lab {
+        edition: Edition::Spring2026,
+        name: "kvsrv1",
+        number: 2,
+        title: "Key/value server and lock",
+        parts: &["kvsrv1", "lock1"],
+        course_targets: &["kvsrv1", "lock1"],
+        solution: "kvsrv1",
+        solution_folder: "spring-2026/kvsrv1",
+        go_package: "6.5840/kvsrv1",
+        part_packages: &[("lock1", "6.5840/kvsrv1/lock")],
+        suite: "kvsrv1-suite",
+        suite_folder: "tests/suites/kvsrv1-suite",
+        pages: &["docs/src/2026-lab-2.md"],
+        ..EMPTY
+    },
+    Lab {
+        edition: Edition::Spring2026,
+        name: "raft1",
+        number: 3,
+        parts: &["raft1"],
+        course_targets: &["raft1"],
+        go_package: "6.5840/raft1",
+        pages: &["docs/src/2026-lab-3.md"],
+        ..RAFT
+    },
+    Lab {
+        edition: Edition::Spring2026,
+        name: "kvraft1",
+        number: 4,
+        title: "Replicated key/value service",
+        parts: &["rsm1", "kvraft1"],
+        course_targets: &["rsm1", "kvraft1"],
+        solution: "kvraft1",
+        solution_folder: "spring-2026/kvraft1",
+        go_package: "6.5840/kvraft1",
+        part_packages: &[("rsm1", "6.5840/kvraft1/rsm")],
+        suite: "kvraft1-suite",
+        suite_folder: "tests/suites/kvraft1-suite",
+        pages: &["docs/src/2026-lab-4.md"],
+        builds_on: &["kvsrv1", "raft1"],
+        reference_uses: &["3"],
+        ..EMPTY
+    },
+    Lab {
+        edition: Edition::Spring2026,
+        name: "shardkv1",
+        number: 5,
+        title: "Sharded key/value service",
+        parts: &["shardkv1"],
+        course_targets: &["shardkv"],
+        solution: "shardkv1",
+        solution_folder: "spring-2026/shardkv1",
+        go_package: "6.5840/shardkv1",
+        suite: "shardkv1-suite",
+        suite_folder: "tests/suites/shardkv1-suite",
+        pages: &["docs/src/2026-lab-5.md"],
+        builds_on: &["kvsrv1", "raft1", "kvraft1"],
+        reference_uses: &["3"],
+        ..EMPTY
+    },
+];
+
+impl Lab {
+    /// Returns whether the workspace at `root` contains this lab's tests.
+    pub fn is_in(&self, root: &Path) -> bool {
+        root.join(self.suite_folder).is_dir()
+    }
+
+    /// Returns whether `name` selects `part`, which is one of this lab's parts. A part is selected
+    /// by its own name, in any letter case, and in the default edition also by its lab's number.
+    pub fn selects(&self, name: &str, part: &str) -> bool {
+        let has_number = self.edition == Edition::default() && self.number > 0;
+        part.eq_ignore_ascii_case(name) || (has_number && name == self.number.to_string())
+    }
+
+    /// Returns whether `name` selects any part of this lab.
+    pub fn is_named(&self, name: &str) -> bool {
+        self.parts.iter().any(|part| self.selects(name, part))
+    }
+
+    /// Returns the labs that this one builds on, directly or indirectly, in the course's order.
+    pub fn prerequisites(&self) -> impl Iterator<Item = &'static Lab> {
+        LABS.iter().filter(|lab| self.depends_on(lab))
+    }
+
+    fn depends_on(&self, other: &Lab) -> bool {
+        let mut direct = self.builds_on.iter().filter_map(|name| lab_named(name));
+        direct.any(|lab| lab == other || lab.depends_on(other))
+    }
+
+    /// Returns whether `lab play`, `lab explore` and `lab scenario` can show this lab's servers.
+    pub fn is_playable(&self) -> bool {
+        self.simulated && self.edition == Edition::Spring2022
+    }
+}
+
+/// The suite for the user's own tests.
+pub const MY_TESTS: &str = "own-suite";
+
+/// Returns whether this is the name of one of the user's own tests, or a pattern for them.
+pub fn is_my_test(name: &str) -> bool {
+    name.contains("TestMine")
+}
+
+/// Returns the foundation, followed by the labs of all editions.
+pub fn all() -> impl Iterator<Item = &'static Lab> {
+    std::iter::once(&FOUNDATION).chain(&LABS)
+}
+
+/// Returns the lab with this name, in any letter case.
+pub fn lab_named(name: &str) -> Option<&'static Lab> {
+    LABS.iter().find(|lab| lab.name.eq_ignore_ascii_case(name))
+}
+
+/// Returns the lab that a part belongs to, or the foundation for any other name.
+pub fn lab_of(part: &str) -> &'static Lab {
+    LABS.iter().find(|lab| lab.parts.contains(&part)).unwrap_or(&FOUNDATION)
+}
+
+/// Returns the lab whose solution or suite is this crate. If the editions share the crate, returns
+/// the lab of the default edition.
+pub fn lab_with(name: &str) -> Option<&'static Lab> {
+    all().find(|lab| lab.suite == name || (lab.solution == name && !name.is_empty()))
+}
+
+/// Returns the edition that a part belongs to, or the default edition for any other name.
+pub fn edition_of(part: &str) -> Edition {
+    lab_of(part).edition
+}
+
+/// Returns the Go package that the official output prints for a part.
+pub fn package(part: &str) -> &'static str {
+    let lab = lab_of(part);
+    let own = lab.part_packages.iter().find(|(name, _)| *name == part);
+    own.map_or(lab.go_package, |(_, package)| package)
+}
+
+/// Returns the labs whose solution can be replaced with a variable such as `RAFT=folder`. A crate
+/// that the editions share is listed once.
+pub fn replaceable() -> impl Iterator<Item = &'static Lab> {
+    LABS.iter().filter(|lab| lab.simulated && lab_with(lab.solution) == Some(lab))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn crates_and_parts_map_to_their_lab() {
+        let lab = |name: &str| lab_with(name).map(|lab| lab.name);
+        assert_eq!(
+            ["raft", "raft-suite", "kvraft1", "ground-suite", ""].map(lab),
+            [Some("2"), Some("2"), Some("kvraft1"), Some(""), None]
+        );
+        assert_eq!(
+            ["labrpc", "2D", "raft1", "kvsrv1", "lock1"].map(package),
+            ["6.824/labrpc", "6.824/raft", "6.5840/raft1", "6.5840/kvsrv1", "6.5840/kvsrv1/lock"]
+        );
+    }
+
+    #[test]
+    fn a_number_selects_labs_of_2022_only() {
+        let named = |name| all().filter(|lab| lab.is_named(name)).map(|lab| lab.name).collect();
+        let labs: [Vec<_>; 5] = ["2", "4", "5", "0", "LOCK1"].map(named);
+        assert_eq!(labs, [&["2"][..], &["4A", "4B"], &[], &[], &["kvsrv1"]]);
+    }
+
+    #[test]
+    fn prerequisites_follow_the_graph() {
+        let names = |name| lab_named(name).expect("a lab").prerequisites().map(|lab| lab.name);
+        assert_eq!(names("kvsrv1").count(), 0);
+        assert!(names("shardkv1").eq(["kvsrv1", "raft1", "kvraft1"]));
+        assert!(names("4a").eq(["2", "3"]));
+    }
+
+    #[test]
+    fn the_rows_are_consistent() {
+        for (index, lab) in LABS.iter().enumerate() {
+            assert_eq!(lab_named(lab.name), Some(lab), "the name is used twice");
+            assert!(lab.parts.iter().all(|part| lab_of(part) == lab), "{lab:?}");
+            assert!([0, lab.parts.len()].contains(&lab.course_targets.len()), "{lab:?}");
+            for name in lab.builds_on.iter().chain(lab.reference_uses) {
+                assert!(LABS[..index].iter().any(|earlier| earlier.name == *name), "{lab:?}");
+            }
+        }
+    }
+
+    /// `make test-sim` ends with `ok` and the name of a folder that exists.
+    #[test]
+    fn the_package_of_the_foundation_is_its_folder() {
+        let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        assert!(workspace.join(package("sim")).join("Cargo.toml").is_file(), "{}", package("sim"));
+    }
+}
