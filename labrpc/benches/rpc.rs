@@ -77,7 +77,7 @@ fn rpc(c: &mut Criterion) {
     let mut group = c.benchmark_group("one RPC, 100 bytes");
     for (name, clients) in [("sequential", 1), ("64 concurrent", 64)] {
         group.bench_function(name, |b| {
-            b.iter_custom(|count| runtime.block_on(time(count, clients)))
+            b.iter_custom(|count| runtime.block_on(time(count, clients)));
         });
     }
     group.finish();

@@ -256,9 +256,9 @@ async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
 /// see [`Chance::Takes`](crate::Chance::Takes).
 async fn travel(time: Duration) {
     if time.as_millis() == 0 {
-        let_others_go_first(time.as_micros()).await
+        let_others_go_first(time.as_micros()).await;
     } else {
-        sleep(time).await
+        sleep(time).await;
     }
 }
 

@@ -35,20 +35,17 @@ pub mod constants;
 mod delivery;
 mod end;
 mod faults;
-#[path = "../wire/frames.rs"]
 pub mod frames;
 mod held;
 mod network;
 mod observer;
 mod pace;
-#[path = "../wire/patience.rs"]
 mod patience;
 mod pending;
 mod random;
 mod server;
 mod state;
 #[cfg(feature = "tcp")]
-#[path = "../tcp/mod.rs"]
 pub mod tcp;
 
 pub use chooser::{Chance, Chooser, Draw};

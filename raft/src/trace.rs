@@ -94,13 +94,13 @@ impl Events {
 fn report_role(core: &Core, before: Events) {
     match core.role {
         Role::Follower if core.current_term > before.term => {
-            trace!(core, "TERM", "newer term seen")
+            trace!(core, "TERM", "newer term seen");
         }
         // A candidate has lost to another server in the same term.
         Role::Follower => {}
         Role::Candidate { .. } => trace!(core, "VOTE", "candidate"),
         Role::Leader(_) => {
-            trace!(core, "LEADER", last_log_index = core.log.last_index(), "elected")
+            trace!(core, "LEADER", last_log_index = core.log.last_index(), "elected");
         }
     }
     if before.role == "leader" {

@@ -87,7 +87,7 @@ impl Group {
                     let reply = self.step(to, &mut messages, |core| core.append_entries(args, now));
                     writeln!(self.text, "{from} ← {to}: {}", answered(reply)).unwrap();
                     self.step(from, &mut messages, |core| {
-                        core.append_entries_reply(to, sent, reply, now)
+                        core.append_entries_reply(to, sent, reply, now);
                     });
                 }
                 Request::InstallSnapshot(_) => panic!("nobody has a snapshot"),

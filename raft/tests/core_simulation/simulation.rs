@@ -200,7 +200,7 @@ impl Simulation {
     fn happen(&mut self, event: Event, faults: &Faults) {
         match event {
             Event::Request { from, incarnation, message } => {
-                self.request(from, incarnation, message, faults)
+                self.request(from, incarnation, message, faults);
             }
             Event::Reply { to, incarnation, message, reply } => {
                 self.reply(to, incarnation, &message, reply, faults);

@@ -165,7 +165,7 @@ pub(crate) fn no_vote(term: Term) -> RequestVoteReply {
 pub(crate) fn accept(server: &mut Core, message: &Message, now: Time) {
     match &message.request {
         Request::RequestVote(args) => {
-            server.request_vote_reply(message.to, args.term, vote(args.term), now)
+            server.request_vote_reply(message.to, args.term, vote(args.term), now);
         }
         Request::AppendEntries(args) => {
             let reply = AppendEntriesReply { term: args.term, success: true, conflict: None };

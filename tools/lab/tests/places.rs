@@ -75,8 +75,7 @@ fn a_test_beyond_its_time_is_found_at_its_line_and_so_are_the_servers() {
 #[test]
 fn a_server_that_waits_for_its_service_is_found_there() {
     let text = expect(1, &["test", "TestFixtureNobodyApplies2B"]);
-    let send =
-        place("raft/given/apply.rs", "pub async fn taken", "self.shared.taken.notified().await");
+    let send = place(NODE, "async fn apply_forever", "self.apply.taken().await");
     contains(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
 }
 

@@ -195,7 +195,7 @@ impl<F: Future> Future for Watched<F> {
                 (Some(key), Some(leaf)) => note(key, this.owner, &leaf),
                 // Register only futures that wait. Most handlers never do.
                 _ if this.key.is_none() => {
-                    *this.key = Some(enter_register(this.owner, cx.waker(), nested))
+                    *this.key = Some(enter_register(this.owner, cx.waker(), nested));
                 }
                 _ => {}
             }

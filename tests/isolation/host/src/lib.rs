@@ -26,7 +26,5 @@ pub mod machine;
 mod outside;
 mod seal;
 mod serve;
-#[path = "../../../framework/cluster/src/views.rs"]
-pub mod views;
 
 pub use serve::{Clerk, Ground, Server, Start, run};

@@ -8,6 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use cluster::views;
 use labrpc::End;
 use messages::{
     Applied, Event, Order, Outside, Place, Role, Status, Wake,
@@ -18,7 +19,7 @@ use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, ServerId};
 use tarpc::context;
 use tokio::{sync::watch, task::JoinHandle};
 
-use crate::{events::Listener, outside, seal, views};
+use crate::{events::Listener, outside, seal};
 
 /// The arguments for creating a server or a clerk.
 pub struct Ground {

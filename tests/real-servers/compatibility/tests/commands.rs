@@ -75,6 +75,7 @@ fn every_library_can_be_packed() {
         "plain-text",
         "known-tokio",
         "labrpc",
+        "raft-storage",
         "raft",
         "kvraft",
         "shardctrler",

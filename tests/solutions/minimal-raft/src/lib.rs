@@ -7,14 +7,8 @@
 
 #![warn(clippy::disallowed_methods)]
 
-#[path = "../given/apply.rs"]
-mod apply;
 mod messages;
 mod peer;
-#[path = "../given/persister.rs"]
-mod persister;
-#[path = "../given/status.rs"]
-mod status;
 
 use std::{
     sync::{Arc, Mutex, PoisonError},
@@ -29,11 +23,13 @@ use tarpc::{
 };
 use tokio::sync::Notify;
 
-pub use apply::{ApplyMsg, ApplyReceiver, ApplySender, apply_channel};
 use messages::{AppendArgs, AppendReply, Request, SnapshotArgs, VoteArgs, VoteReply};
 use peer::Peer;
-pub use persister::Persister;
-pub use status::Status;
+pub use raft_storage::{
+    apply::{ApplyMsg, ApplyReceiver, ApplySender, apply_channel},
+    persister::Persister,
+    status::Status,
+};
 
 /// A term; 0 before the first election.
 pub type Term = u64;

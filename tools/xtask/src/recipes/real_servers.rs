@@ -57,7 +57,8 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
     // One call for all packages, because every other set of features recompiles the dependencies.
     let tests = || {
         let mut cargo = build.cargo("test");
-        let packages = ["labrpc", "raft", "kvraft", "shardctrler", "shardkv", "torture"];
+        let packages =
+            ["labrpc", "raft-storage", "raft", "kvraft", "shardctrler", "shardkv", "torture"];
         cargo
             .args(packages.map(|name| option("package", name)))
             .arg(option("features", REAL_FEATURES));
@@ -83,7 +84,8 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
 
 pub(crate) fn test_disk(request: &Request) -> Result {
     let mut cargo = Build::of_workspace(request)?.cargo("test");
-    cargo.args(["--package=raft", "--features=disk", "--", "--quiet"]).replace_process()
+    cargo.args(["--package=raft-storage", "--package=raft", "--features=raft/faults"]);
+    cargo.args(["--", "--quiet"]).replace_process()
 }
 
 pub(crate) fn check_disks(request: &Request) -> Result {

@@ -10,13 +10,12 @@ use futures::future::{BoxFuture, FutureExt};
 use labrpc::End;
 use messages::{Event, Outside, Place, Role};
 use protocol::FailureKind;
+use raft_storage::persister::RaftState;
 use simulator::processes;
 use tokio::sync::{Notify, oneshot, watch};
 
 use crate::{
-    ApplySender, Persister, ServerId, Term,
-    persister::RaftState,
-    rounds,
+    ApplySender, Persister, ServerId, Term, rounds,
     spawned::Spawned,
     turns::{Shared, Talk},
 };

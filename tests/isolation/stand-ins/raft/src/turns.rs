@@ -13,16 +13,14 @@ use messages::{
     events::{self, Value as Cell},
 };
 use protocol::FailureKind;
+use raft_storage::persister::Change;
 use simulator::processes::{self, Value};
 use tokio::{
     sync::{Notify, oneshot, watch},
     time::Instant,
 };
 
-use crate::{
-    ApplyMsg, ApplySender, Persister, Term, persister::Change, process::MakeEnd, rounds,
-    spawned::Spawned,
-};
+use crate::{ApplyMsg, ApplySender, Persister, Term, process::MakeEnd, rounds, spawned::Spawned};
 
 /// The run's state for one process.
 pub(crate) struct Shared {

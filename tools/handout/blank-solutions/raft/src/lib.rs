@@ -1,28 +1,23 @@
 //! Lab 2: Raft. This skeleton compiles but does nothing. The design and the code are up to you.
 //!
-//! The folder `given` provides the storage, the apply channel, and a type for status reports. You
-//! may delete, move or rename everything else, as long as the crate provides the interface on the
-//! lab page.
+//! The crate `raft-storage` provides the storage, the apply channel, and a type for status reports.
+//! You may delete, move or rename everything here, as long as this crate provides the interface on
+//! the lab page.
 
 #![warn(clippy::disallowed_methods)]
 // Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
-
-#[path = "../given/apply.rs"]
-mod apply;
-#[path = "../given/persister.rs"]
-mod persister;
-#[path = "../given/status.rs"]
-mod status;
 
 use bytes::Bytes;
 use labrpc::{ClientEnd, Service};
 use serde::{Deserialize, Serialize};
 use tarpc::{context::Context, server::Serve};
 
-pub use apply::{ApplyMsg, ApplyReceiver, ApplySender, apply_channel};
-pub use persister::Persister;
-pub use status::Status;
+pub use raft_storage::{
+    apply::{ApplyMsg, ApplyReceiver, ApplySender, apply_channel},
+    persister::Persister,
+    status::Status,
+};
 
 /// A term number. It is 0 before the first election.
 pub type Term = u64;

@@ -1,0 +1,407 @@
+//! How a real server rejoins its group when it starts. Its disk may have been replaced, restored or
+//! damaged, so it asks the other servers first. [`recovery`] has the rule and its proof, and this
+//! file adds the clock, the network and the disk. The labs' storage never forgets, so they skip it.
+
+mod record;
+mod recovery;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    future::pending,
+    path::Path,
+    pin::pin,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use labrpc::{ClientEnd, End, Service};
+use tarpc::{context, server::Serve};
+use tokio::{
+    sync::{Notify, watch},
+    time::{Instant, sleep_until, timeout, timeout_at},
+};
+
+pub use self::record::Mismatch;
+use self::{
+    record::{Record, Standing},
+    recovery::{Answer, Question, Recovery},
+};
+use super::{Arc, Raft, Shared};
+use crate::{
+    Persister, RaftEnd, ServerId, Time,
+    append_entries::AppendEntriesReply,
+    install_snapshot::InstallSnapshotReply,
+    request_vote::RequestVoteReply,
+    rpc::{RaftService, RaftServiceRequest, RaftServiceResponse},
+    state::Core,
+};
+
+/// How often a server asks its peers until it takes part fully.
+const ASK_INTERVAL: Duration = Duration::from_millis(100);
+/// How often it asks after that, while its group has no id yet.
+const UNNAMED_INTERVAL: Duration = Duration::from_secs(1);
+/// How often it asks otherwise, and records the length of its log.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// A peer that has not answered within this time counts as silent.
+const ANSWER_MAX: Duration = Duration::from_secs(1);
+/// How long a request from a peer waits for a server that is still asking, before it is refused.
+const REQUEST_WAIT_MAX: Duration = Duration::from_secs(1);
+
+const LOST: &str = "most servers of this group have lost data, so acknowledged writes may be gone and \
+    this server will not vote. If you have no better copy of a directory, restart all servers of the \
+    group with --accept-loss. They then continue from the most complete surviving log";
+
+#[tarpc::service]
+trait RejoinService {
+    /// Asks another server of the group for its state.
+    async fn rejoin(question: Question) -> Answer;
+}
+
+type RejoinClient = RejoinServiceClient<ClientEnd<RejoinServiceRequest, RejoinServiceResponse>>;
+
+/// The recovery state of a server whose disk may be replaced.
+#[derive(Debug)]
+pub(crate) struct Rejoining {
+    peers: Vec<RejoinClient>,
+    /// Locked after the core, never before it.
+    recovery: Mutex<Recovery>,
+    /// Wakes `ask_forever` when a call has ended.
+    answered: Notify,
+    /// Wakes the tasks that wait for `recovery` to reach some state.
+    changed: watch::Sender<()>,
+}
+
+impl Rejoining {
+    /// Returns `None` if the storage never forgets.
+    pub(super) fn new(persister: &Persister, peers: &[RaftEnd], me: ServerId) -> Option<Rejoining> {
+        if !persister.is_replaceable() {
+            return None;
+        }
+        let note = persister.note();
+        let mut record = if note.is_empty() {
+            // Data format 1 has no note.
+            let is_empty = persister.raft_state_size() == 0;
+            Record::new(if is_empty { Standing::Empty } else { Standing::Member }, peers.len())
+        } else {
+            Record::decode(&note).unwrap_or_else(|error| panic!("saved note: {error}"))
+        };
+        record.check_size(peers.len()).unwrap_or_else(|mismatch| panic!("{mismatch}"));
+        record.identity.servers = peers.len();
+        if persister.may_have_forgotten() {
+            record = record.recovering();
+            // Queued before any other note, which would erase the sign of a shortened log.
+            drop(persister.save_note(record.encode().into()));
+        }
+        if record.standing == Standing::Recovering {
+            report_change(Standing::Member, record.standing);
+        }
+        Some(Rejoining {
+            peers: peers.iter().map(|end| end.untyped().client().into()).collect(),
+            recovery: Mutex::new(Recovery::new(
+                me,
+                record,
+                rand::random(),
+                persister.accepts_loss(),
+            )),
+            answered: Notify::new(),
+            changed: watch::Sender::new(()),
+        })
+    }
+
+    fn recovery(&self) -> MutexGuard<'_, Recovery> {
+        self.recovery.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until `look` returns something.
+    async fn wait_for<T>(&self, look: impl Fn(&Recovery) -> Option<T>) -> T {
+        let mut changed = self.changed.subscribe();
+        loop {
+            if let Some(found) = look(&self.recovery()) {
+                return found;
+            }
+            changed.changed().await.expect("`self` has the sender");
+        }
+    }
+
+    /// Waits a moment for the server to accept requests from leaders, and returns whether it does.
+    pub(super) async fn follows(&self) -> bool {
+        timeout(REQUEST_WAIT_MAX, self.wait_for(|recovery| recovery.follows().then_some(())))
+            .await
+            .is_ok()
+    }
+}
+
+impl Shared {
+    /// Starts to ask the other servers, if this server has to.
+    pub(crate) fn rejoin(self: Arc<Self>) {
+        if self.server.rejoining.is_some() {
+            tokio::spawn(self.ask_forever());
+        }
+    }
+
+    /// Keeps a server from standing for election before the recovery rule allows it.
+    pub(crate) fn postpone_election_while_rejoining(&self) {
+        if self.server.rejoining.as_ref().is_some_and(|rejoining| !rejoining.recovery().may_stand())
+        {
+            let now = self.now();
+            self.lock().core.reset_election_timer(now);
+        }
+    }
+
+    /// The role to report for a server that is not a full member yet.
+    pub(crate) fn role_while_rejoining(&self) -> Option<&'static str> {
+        let recovery = self.server.rejoining.as_ref()?.recovery();
+        match recovery.record().standing {
+            Standing::Member => None,
+            _ if recovery.is_lost() => Some("lost"),
+            _ if recovery.follows() => Some("learner"),
+            _ => Some("waiting"),
+        }
+    }
+
+    /// Whether Raft's requests may be sent to `server`. Asks it first if that is not known yet.
+    pub(super) async fn is_in_group(self: &Arc<Self>, server: ServerId) -> bool {
+        let Some(rejoining) = &self.server.rejoining else { return true };
+        if !rejoining.recovery().may_send_to(server) {
+            self.clone().ask(server).await;
+        }
+        rejoining.recovery().may_send_to(server)
+    }
+
+    async fn ask_forever(self: Arc<Self>) {
+        let Some(rejoining) = &self.server.rejoining else { return };
+        let (mut last_asked, mut recorded_saves) = (None::<Instant>, 0);
+        // The first rounds follow each other at once, so that a restart takes no longer than needed.
+        let (mut asked_round, mut hurried_until) = (0, 2);
+        while !self.is_killed() {
+            let has_saved = self.advance(rejoining).await;
+            let (round, may_stand, record) = {
+                let recovery = rejoining.recovery();
+                (recovery.round(), recovery.may_stand(), recovery.record())
+            };
+            if has_saved {
+                hurried_until = round + 2;
+            }
+            let interval = match record.identity.group {
+                _ if !may_stand && round < hurried_until && (has_saved || round > asked_round) => {
+                    Duration::ZERO
+                }
+                _ if !may_stand => ASK_INTERVAL,
+                None => UNNAMED_INTERVAL,
+                Some(_) => CHECK_INTERVAL,
+            };
+            if let Some(due) =
+                last_asked.map(|time| time + interval).filter(|due| *due > Instant::now())
+            {
+                tokio::select! {
+                    biased;
+                    () = rejoining.answered.notified() => continue,
+                    () = sleep_until(due) => {}
+                }
+            }
+            (last_asked, asked_round) = (Some(Instant::now()), round);
+            let unanswered = rejoining.recovery().unanswered();
+            for server in unanswered {
+                tokio::spawn(self.clone().ask(server));
+            }
+            if may_stand && self.persister.saves() > recorded_saves {
+                // Every note records the length of the log, so a log that is cut later is noticed.
+                recorded_saves = self.persister.saves();
+                self.persister.save_note(record.encode().into()).await;
+            }
+        }
+    }
+
+    async fn ask(self: Arc<Self>, server: ServerId) {
+        let Some(rejoining) = &self.server.rejoining else { return };
+        let (round, question) = {
+            let recovery = rejoining.recovery();
+            (recovery.round(), recovery.question())
+        };
+        let no_answer = || {
+            rejoining.recovery().no_answer(server);
+            rejoining.answered.notify_one();
+        };
+        let mut call = pin!(rejoining.peers[server].rejoin(context::current(), question));
+        let answer = match timeout(ANSWER_MAX, &mut call).await {
+            Ok(Ok(answer)) => answer,
+            Ok(Err(_)) => return no_answer(),
+            Err(_) => {
+                no_answer();
+                let Ok(answer) = call.await else { return };
+                answer
+            }
+        };
+        self.update(rejoining, |recovery, core, now| {
+            recovery.receive(round, server, answer, core, now);
+        });
+        rejoining.answered.notify_one();
+    }
+
+    /// Applies the recovery rule, and saves the record if it has changed. Returns whether it has.
+    async fn advance(self: &Arc<Self>, rejoining: &Rejoining) -> bool {
+        self.update(rejoining, Recovery::advance);
+        let Some(record) = rejoining.recovery().unsaved() else { return false };
+        self.persister.flushed().await;
+        self.persister.save_note(record.encode().into()).await;
+        self.update(rejoining, |recovery, _, _| recovery.saved(record));
+        true
+    }
+
+    /// Changes the recovery state together with the core, and logs what the operator should know.
+    fn update(
+        self: &Arc<Self>,
+        rejoining: &Rejoining,
+        change: impl FnOnce(&mut Recovery, &mut Core, Time),
+    ) {
+        self.handle_reply(|core, now| {
+            let mut recovery = rejoining.recovery();
+            let (standing, was_lost) = (recovery.record().standing, recovery.is_lost());
+            change(&mut recovery, core, now);
+            report_change(standing, recovery.record().standing);
+            if recovery.is_lost() && !was_lost {
+                tracing::error!("{LOST}");
+            }
+        });
+        rejoining.changed.send_replace(());
+    }
+}
+
+/// Logs a change of the server's standing.
+fn report_change(before: Standing, now: Standing) {
+    let next = "It votes again when all other servers have answered";
+    match (before, now) {
+        _ if before == now => {}
+        (Standing::Member, Standing::Recovering) => {
+            tracing::warn!("this data may be older than what this server had. {next}");
+        }
+        (_, Standing::Recovering) => tracing::warn!("this server has lost its data. {next}"),
+        (Standing::Founder, Standing::Member) => {
+            tracing::info!("all servers are new, so a new group begins");
+        }
+        (_, Standing::Member) => {
+            tracing::info!("this server has all its data again, and takes part");
+        }
+        (_, Standing::Empty | Standing::Founder) => {}
+    }
+}
+
+impl Raft {
+    /// Checks that the directory of server `me` and its list of peers belong together. Call this
+    /// before [`Persister::open`], because it changes no file. Peers that do not answer within a
+    /// second are left out, so the running server checks again: see [`Raft::mismatch`].
+    ///
+    /// # Errors
+    /// If the directory or the peers belong to another group.
+    pub async fn check_directory(
+        directory: &Path,
+        peers: &[End],
+        me: ServerId,
+    ) -> Result<(), Mismatch> {
+        // `Persister::open` reports a note that cannot be read.
+        let stored = Persister::note_in(directory).and_then(|note| Record::decode(&note).ok());
+        stored.map_or(Ok(()), |record| record.check_size(peers.len()))?;
+        let stored = stored.filter(|record| record.standing != Standing::Empty);
+        let record = stored.unwrap_or(Record::new(Standing::Empty, peers.len()));
+        let ask = |peer: &End| {
+            let peer = RejoinClient::from(peer.client());
+            tokio::spawn(async move {
+                peer.rejoin(context::current(), Question { server: me, record }).await
+            })
+        };
+        let others = peers.iter().enumerate().filter(|(server, _)| *server != me);
+        let calls: Vec<_> = others.map(|(_, peer)| ask(peer)).collect();
+        let (deadline, mut foreign) = (Instant::now() + ANSWER_MAX, Vec::new());
+        for call in calls {
+            if let Ok(Ok(Ok(answer))) = timeout_at(deadline, call).await
+                && record.conflicts_with(&answer.record)
+            {
+                foreign.push(answer.record.identity);
+            }
+        }
+        record.identity.check(&foreign)
+    }
+
+    /// Returns if this server cannot take part because its peers belong to another group. The
+    /// program should exit then.
+    pub async fn mismatch(&self) -> Mismatch {
+        let Some(rejoining) = &self.shared.server.rejoining else { return pending().await };
+        rejoining.wait_for(Recovery::mismatch).await
+    }
+
+    /// Waits until the group has been founded, and returns its random id. Never returns if the
+    /// storage is not [replaceable](Persister::replaceable).
+    pub async fn group_id(&self) -> u64 {
+        let Some(rejoining) = &self.shared.server.rejoining else { return pending().await };
+        let founded =
+            |record: Record| record.identity.group.filter(|_| record.standing.has_begun());
+        rejoining.wait_for(|recovery| founded(recovery.record())).await
+    }
+
+    /// The RPC service that answers other servers when they start. Real servers offer it in
+    /// addition to [`Raft::service`].
+    pub fn rejoin_service(&self) -> Service {
+        let raft = self.clone();
+        Service::new("RejoinService", move |ctx, request| {
+            RejoinService::serve(raft.clone()).serve(ctx, request)
+        })
+    }
+
+    /// [`Raft::service`] for a server that follows the recovery rule.
+    pub(crate) fn service_while_rejoining(&self) -> Service {
+        let raft = self.clone();
+        Service::new("RaftService", move |ctx, request| {
+            let raft = raft.clone();
+            async move {
+                match raft.refusal(&request).await {
+                    Some(refusal) => Ok(refusal),
+                    None => RaftService::serve(raft).serve(ctx, request).await,
+                }
+            }
+        })
+    }
+
+    /// The reply to a request that the recovery rule forbids. Its term is 0, which is older than
+    /// any sender's, so the sender treats it like a lost reply.
+    async fn refusal(&self, request: &RaftServiceRequest) -> Option<RaftServiceResponse> {
+        let rejoining = self.shared.server.rejoining.as_ref()?;
+        let follows = rejoining.follows().await;
+        match request {
+            RaftServiceRequest::RequestVote { args }
+                if !rejoining.recovery().may_vote_for(args) =>
+            {
+                Some(RaftServiceResponse::RequestVote(RequestVoteReply {
+                    term: 0,
+                    vote_granted: false,
+                }))
+            }
+            RaftServiceRequest::AppendEntries { .. } if !follows => {
+                let reply = AppendEntriesReply { term: 0, success: false, conflict: None };
+                Some(RaftServiceResponse::AppendEntries(reply))
+            }
+            RaftServiceRequest::InstallSnapshot { .. } if !follows => {
+                Some(RaftServiceResponse::InstallSnapshot(InstallSnapshotReply { term: 0 }))
+            }
+            _ => None,
+        }
+    }
+}
+
+impl RejoinService for Raft {
+    async fn rejoin(self, _: context::Context, question: Question) -> Answer {
+        let answer = self.shared.step(|core, _| match &self.shared.server.rejoining {
+            Some(rejoining) => rejoining.recovery().answer(&question, core),
+            None => {
+                let record = Record::new(Standing::Member, core.servers);
+                Answer {
+                    record,
+                    term: core.current_term,
+                    log_end: core.log_end(),
+                    acknowledged: None,
+                }
+            }
+        });
+        self.shared.when_saved(answer).await
+    }
+}

@@ -1,0 +1,463 @@
+//! The recovery rule: when a server that has just started may take part in its group. Like Raft's
+//! core, this file has no clock and does no I/O.
+//!
+//! Raft assumes that a server never forgets a vote or an entry that it has acknowledged. A server
+//! may have forgotten some if its directory is empty, restored from a copy, or has a log that is
+//! too short, or if a leader has counted an entry that the server lacks. Such a server is
+//! *recovering*, and records that on its disk.
+//!
+//! # The rule
+//!
+//! 1. The server takes no part in Raft. It asks **all** other servers for their term and the end of
+//!    their log. When all have answered, it asks all of them a second time.
+//! 2. If the second round shows that a majority of the group is recovering or empty, the server
+//!    goes no further, unless the operator accepts the loss.
+//! 3. It moves to the highest term in the two rounds, and grants no vote in that term.
+//! 4. Its *floor* is the end of the most up-to-date log (§5.4.1) in the two rounds. If a leader of
+//!    the highest term has answered the second round, the floor is the end of that leader's log.
+//! 5. It now accepts entries, and votes only for candidates whose log reaches the floor. When its
+//!    own log reaches the floor, it has recovered and may stand for election.
+//!
+//! The rounds go on until then. Any two consecutive rounds give a valid floor, and the lowest one
+//! is used, so the server catches up with a busy group as well as with an idle one.
+//!
+//! # Why it is safe
+//!
+//! A *decision* is a won election or a commit. It is made by one server, D, which counts a
+//! majority. Raft's proof needs two things from each server in that majority: it does not vote or
+//! accept entries in conflict with that term, and it never votes for a log that lacks the committed
+//! entry. So take any decision, past or future, that counts a vote or an acknowledgement which the
+//! recovering server has forgotten. We show that one of the answers reports a term, or a log end,
+//! that is at least that of the decision.
+//!
+//! * If D decides after it has answered the first round, that answer reports it: D was already a
+//!   candidate in that term, or had that entry, when the forgotten reply was sent.
+//! * Otherwise the decision was made before the second round began, and a majority had it on disk
+//!   by then. By step 2, one server of that majority is not recovering when it answers. Either it
+//!   has never forgotten the decision or, by induction, it has recovered it. Its answer reports it.
+//!
+//! One round would not be enough: a leader sends entries before its own disk has them, so it can
+//! commit an entry after the others have answered, and lose it in a crash before it answers.
+//!
+//! Step 3 therefore rules out a second vote in a decided election, and entries from a leader that
+//! such an election has deposed. The floor is not before any of the committed entries. That also
+//! holds for a leader's log, which has the commits of earlier terms (Leader Completeness) and every
+//! entry that it has sent in its own. A log that reaches the floor contains these entries, by the
+//! argument of §5.4.3. So step 5 grants only votes that a server with perfect memory could grant.
+//!
+//! # An ordinary restart
+//!
+//! A server with no reason to doubt its disk follows the same steps, but skips step 2 and does not
+//! wait for peers that are silent, as long as a majority of the group answers. Raft's own proof
+//! covers this case, because the steps only withhold votes. They also protect an old copy that was
+//! restored without telling the server, but only if every other server is intact and keeps
+//! answering until the copy has caught up.
+//!
+//! # A new group
+//!
+//! An empty server becomes a *founder* if two rounds show that no server has begun to take part. By
+//! the argument above, no decision then counts anything that it has forgotten. One round is enough
+//! if a majority is empty, because a group begins only after all its servers have been founders.
+//! A founder becomes a member when all servers are founders with the same group id, which server 0
+//! draws. If all directories of a group are emptied, nothing is left to tell it from a new group.
+
+use serde::{Deserialize, Serialize};
+
+use super::record::{GroupId, Identity, Mismatch, Record, Standing};
+use crate::{
+    Index, ServerId, Term, Time,
+    request_vote::RequestVoteArgs,
+    state::{Core, Role},
+};
+
+/// The term and index of a log's last entry. The greater value is more up-to-date (§5.4.1).
+pub(super) type LogEnd = (Term, Index);
+
+/// A request for another server's [`Answer`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Question {
+    /// The server that asks.
+    pub(super) server: ServerId,
+    pub(super) record: Record,
+}
+
+/// The state of a server at the moment when it is asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Answer {
+    pub(super) record: Record,
+    pub(super) term: Term,
+    pub(super) log_end: LogEnd,
+    /// `Some` from a leader: the last entry that it has counted for the server that asks.
+    pub(super) acknowledged: Option<LogEnd>,
+}
+
+/// What is known about another server.
+#[derive(Clone, Copy, Debug, Default)]
+struct Peer {
+    /// Its answer in the current round.
+    answer: Option<Answer>,
+    /// The latest call to it has failed or timed out.
+    is_silent: bool,
+    /// Its latest answer fits this group. False until it has answered.
+    is_verified: bool,
+    /// Its identity, if its latest answer shows that it belongs to another group.
+    foreign: Option<Identity>,
+}
+
+/// One server's progress through the recovery rule.
+#[derive(Clone, Debug)]
+pub(super) struct Recovery {
+    me: ServerId,
+    /// The record that is in effect.
+    record: Record,
+    /// The record that takes effect when it and the log are durable.
+    unsaved: Option<Record>,
+    /// A random id, in case this server has to name its group.
+    proposal: GroupId,
+    accepts_loss: bool,
+    /// The directory was empty at this start, so it is not an old copy of a founder's.
+    started_empty: bool,
+    /// By server id. The entry of this server is unused.
+    peers: Vec<Peer>,
+    round: u64,
+    /// The answers of the round before the current one.
+    previous: Option<Vec<Answer>>,
+    floor: Option<LogEnd>,
+    has_reached_floor: bool,
+    is_lost: bool,
+}
+
+impl Recovery {
+    /// Starts with the record from the disk. `proposal` is a random number.
+    pub(super) fn new(
+        me: ServerId,
+        mut record: Record,
+        proposal: GroupId,
+        accepts_loss: bool,
+    ) -> Recovery {
+        if record.standing == Standing::Empty && me == 0 {
+            record.identity.group = Some(proposal);
+        }
+        Recovery {
+            me,
+            record,
+            unsaved: None,
+            proposal,
+            accepts_loss,
+            started_empty: record.standing == Standing::Empty,
+            peers: vec![Peer::default(); record.identity.servers],
+            round: 0,
+            previous: None,
+            floor: None,
+            has_reached_floor: false,
+            is_lost: false,
+        }
+    }
+
+    // --- What the server may do ---
+
+    /// Whether it may accept entries and snapshots from a leader.
+    pub(super) fn follows(&self) -> bool {
+        self.floor.is_some()
+    }
+
+    /// Whether Raft may consider this candidate's request for a vote.
+    pub(super) fn may_vote_for(&self, candidate: &RequestVoteArgs) -> bool {
+        let log_end = (candidate.last_log_term, candidate.last_log_index);
+        self.has_reached_floor || self.floor.is_some_and(|floor| log_end >= floor)
+    }
+
+    /// Whether it may stand for election.
+    pub(super) fn may_stand(&self) -> bool {
+        self.has_reached_floor && self.record.standing == Standing::Member
+    }
+
+    /// Whether Raft's requests may be sent to `server`. They do not name their group, so a wrong
+    /// address in the list of peers would otherwise overwrite the log of another group.
+    pub(super) fn may_send_to(&self, server: ServerId) -> bool {
+        self.peers[server].is_verified
+    }
+
+    /// Whether it is stuck at step 2.
+    pub(super) fn is_lost(&self) -> bool {
+        self.is_lost
+    }
+
+    /// Returns why it can never take part, if too many of its peers belong to another group.
+    pub(super) fn mismatch(&self) -> Option<Mismatch> {
+        let foreign: Vec<_> = self.peers.iter().filter_map(|peer| peer.foreign).collect();
+        self.record.identity.check(&foreign).err().filter(|_| !self.follows())
+    }
+
+    pub(super) fn record(&self) -> Record {
+        self.record
+    }
+
+    // --- Questions and answers ---
+
+    /// The number of the current round. An answer counts for the round in which it was requested.
+    pub(super) fn round(&self) -> u64 {
+        self.round
+    }
+
+    /// The servers to ask: those that have not answered in the current round.
+    pub(super) fn unanswered(&self) -> Vec<ServerId> {
+        // A founder that misses a peer asks the others again, because one may have become a member.
+        let asks_all = self.record.standing == Standing::Founder
+            && self.others().any(|(_, peer)| peer.is_silent);
+        self.others()
+            .filter(|(_, peer)| asks_all || peer.answer.is_none())
+            .map(|(server, _)| server)
+            .collect()
+    }
+
+    pub(super) fn question(&self) -> Question {
+        Question { server: self.me, record: self.record }
+    }
+
+    /// Answers another server. The answer may be sent when Raft's state is durable.
+    pub(super) fn answer(&self, question: &Question, core: &mut Core) -> Answer {
+        let mut acknowledged = None;
+        if let Role::Leader(leader) = &mut core.role
+            && !self.record.conflicts_with(&question.record)
+            && let Some(progress) = leader.progress.get_mut(question.server)
+        {
+            if question.record.standing == Standing::Recovering {
+                // A leader never sends entries below `match_index` again.
+                progress.match_index = 0;
+            }
+            let index = progress.match_index;
+            acknowledged = Some((core.log.term(index).unwrap_or(0), index));
+        }
+        Answer {
+            record: self.record,
+            term: core.current_term,
+            log_end: core.log_end(),
+            acknowledged,
+        }
+    }
+
+    /// Notes that a call to `server` has failed or is overdue.
+    pub(super) fn no_answer(&mut self, server: ServerId) {
+        self.peers[server].is_silent = true;
+    }
+
+    /// Takes the answer to a question that was sent in `round`.
+    pub(super) fn receive(
+        &mut self,
+        round: u64,
+        from: ServerId,
+        answer: Answer,
+        core: &mut Core,
+        now: Time,
+    ) {
+        let is_foreign = self.record.conflicts_with(&answer.record);
+        let peer = &mut self.peers[from];
+        peer.foreign = is_foreign.then_some(answer.record.identity);
+        (peer.is_silent, peer.is_verified) = (is_foreign, !is_foreign);
+        if is_foreign || round != self.round {
+            return;
+        }
+        peer.answer = Some(answer);
+        let Record { standing, identity } = answer.record;
+        match self.record.standing {
+            Standing::Empty if standing.has_begun() => self.begin_recovery(core, now),
+            Standing::Founder if standing.has_begun() && identity == self.record.identity => {
+                self.unsaved = Some(Record { standing: Standing::Member, identity });
+            }
+            Standing::Founder if standing.has_begun() && identity.group.is_some() => {
+                self.record.identity.group = None;
+                self.begin_recovery(core, now);
+            }
+            Standing::Member if core.lacks_acknowledged_entry(&answer) => {
+                self.begin_recovery(core, now);
+            }
+            _ => {}
+        }
+    }
+
+    // --- The rule ---
+
+    /// Makes this a recovering server, at step 1.
+    fn begin_recovery(&mut self, core: &mut Core, now: Time) {
+        if !matches!(core.role, Role::Follower) {
+            core.observe_term(core.current_term + 1, now);
+        }
+        self.record = self.record.recovering();
+        self.unsaved = Some(self.record);
+        (self.floor, self.has_reached_floor) = (None, false);
+        self.next_round();
+        self.previous = None;
+    }
+
+    /// Takes every step that the answers so far and the server's own log allow.
+    pub(super) fn advance(&mut self, core: &mut Core, now: Time) {
+        if self.unsaved.is_none() && self.is_round_complete() {
+            match self.record.standing {
+                Standing::Empty => self.become_founder(),
+                Standing::Founder => self.become_member(),
+                Standing::Recovering | Standing::Member => {
+                    let second = self.next_round();
+                    if let Some(first) = self.previous.replace(second.clone()) {
+                        self.recover(&first, &second, core, now);
+                    }
+                }
+            }
+        }
+        if !self.has_reached_floor && self.floor.is_some_and(|floor| core.log_end() >= floor) {
+            (self.has_reached_floor, self.is_lost) = (true, false);
+            if self.record.standing == Standing::Recovering {
+                self.unsaved = Some(Record {
+                    standing: Standing::Member,
+                    ..self.unsaved.unwrap_or(self.record)
+                });
+            }
+        }
+    }
+
+    /// The record to save once the log is durable, if it has changed.
+    pub(super) fn unsaved(&self) -> Option<Record> {
+        self.unsaved
+    }
+
+    /// Notes that `record` is durable.
+    pub(super) fn saved(&mut self, record: Record) {
+        if self.unsaved == Some(record) {
+            let was_founder = self.record.standing == Standing::Founder;
+            if was_founder && record.standing == Standing::Member && self.started_empty {
+                (self.floor, self.has_reached_floor) = (Some((0, 0)), true);
+            }
+            (self.record, self.unsaved) = (record, None);
+        }
+    }
+
+    fn others(&self) -> impl Iterator<Item = (ServerId, &Peer)> {
+        self.peers.iter().enumerate().filter(|(server, _)| *server != self.me)
+    }
+
+    fn majority(&self) -> usize {
+        self.peers.len() / 2 + 1
+    }
+
+    fn is_round_complete(&self) -> bool {
+        let missing: Vec<_> = self.others().filter(|(_, peer)| peer.answer.is_none()).collect();
+        let may_go_without = self.record.standing == Standing::Member
+            && self.peers.len() - missing.len() >= self.majority()
+            && missing.iter().all(|(_, peer)| peer.is_silent);
+        missing.is_empty() || may_go_without
+    }
+
+    /// Begins a new round, and returns the answers of the one that has ended.
+    fn next_round(&mut self) -> Vec<Answer> {
+        self.round += 1;
+        self.peers.iter_mut().filter_map(|peer| peer.answer.take()).collect()
+    }
+
+    /// Steps 2 to 4.
+    fn recover(&mut self, first: &[Answer], second: &[Answer], core: &mut Core, now: Time) {
+        if !self.learn_group(first, second) || self.has_reached_floor {
+            return;
+        }
+        let answers = || first.iter().chain(second);
+        let term = answers().map(|answer| answer.term).max().unwrap_or(0);
+        let leader =
+            second.iter().find(|answer| answer.acknowledged.is_some() && answer.term == term);
+        let is_recovering = self.record.standing == Standing::Recovering;
+        let forgetful =
+            1 + second.iter().filter(|answer| answer.record.standing.may_have_forgotten()).count();
+        if is_recovering && forgetful >= self.majority() && !self.accepts_loss {
+            self.is_lost = !self.follows() || leader.is_none();
+            return;
+        }
+        self.is_lost = false;
+        if !self.follows() {
+            core.give_up_vote(term, now);
+        }
+        // A recovering peer may be waiting for a dead one, so an ordinary restart ignores its log.
+        let logs =
+            answers().filter(|answer| is_recovering || answer.record.standing == Standing::Member);
+        let longest = logs.map(|answer| answer.log_end).max().unwrap_or_default();
+        let floor = leader.map_or(longest, |leader| leader.log_end);
+        self.floor = Some(self.floor.map_or(floor, |earlier| earlier.min(floor)));
+    }
+
+    /// Adopts the group's id if this server has none. Returns false if its peers disagree about it.
+    fn learn_group(&mut self, first: &[Answer], second: &[Answer]) -> bool {
+        if self.record.identity.group.is_some() {
+            return true;
+        }
+        let mut ids = first.iter().chain(second).filter_map(|answer| answer.record.saved_group());
+        let known = ids.next();
+        if ids.any(|id| Some(id) != known) {
+            return false;
+        }
+        // A group that was founded in data format 1 or 2 has no id yet.
+        let all_have_answered = first.len().min(second.len()) + 1 == self.peers.len();
+        if let Some(id) = known.or((self.me == 0 && all_have_answered).then_some(self.proposal)) {
+            self.unsaved = Some(self.record.in_group(id));
+        }
+        true
+    }
+
+    /// Ends a round in which no server has begun to take part.
+    fn become_founder(&mut self) {
+        let first_server = self.peers[0].answer;
+        let answers = self.next_round();
+        let empty =
+            1 + answers.iter().filter(|answer| answer.record.standing == Standing::Empty).count();
+        let group = match first_server {
+            Some(answer) => answer.record.identity.group,
+            // This is server 0. It may have drawn an id before a crash or on an earlier disk.
+            None => answers
+                .iter()
+                .find_map(|answer| answer.record.saved_group())
+                .or(Some(self.proposal)),
+        };
+        let is_second_round = self.previous.replace(answers).is_some();
+        if is_second_round || empty >= self.majority() {
+            let identity = Identity { group, ..self.record.identity };
+            self.unsaved = Some(Record { standing: Standing::Founder, identity });
+        }
+    }
+
+    /// Goes on if all servers are founders with the same id. Otherwise asks those that are not again.
+    fn become_member(&mut self) {
+        let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group());
+        if let Some(id) = first_server.filter(|id| Some(*id) != self.record.identity.group) {
+            self.unsaved = Some(self.record.in_group(id));
+            return;
+        }
+        for peer in &mut self.peers {
+            peer.answer.take_if(|answer| answer.record != self.record);
+        }
+        if self.is_round_complete() {
+            self.unsaved = Some(Record { standing: Standing::Member, ..self.record });
+            self.next_round();
+        }
+    }
+}
+
+impl Core {
+    pub(super) fn log_end(&self) -> LogEnd {
+        (self.log.last_term(), self.log.last_index())
+    }
+
+    /// Step 3: moves to `term`, and records a vote for itself so that no candidate gets one.
+    fn give_up_vote(&mut self, term: Term, now: Time) {
+        self.observe_term(term, now);
+        if self.voted_for.is_none() && self.current_term > 0 {
+            self.voted_for = Some(self.me);
+            self.unsaved.term_or_vote = true;
+        }
+    }
+
+    /// Whether `answer` proves that this server has forgotten an entry. Only a leader of a later
+    /// term could have removed an entry that the server acknowledged to the answering leader.
+    fn lacks_acknowledged_entry(&self, answer: &Answer) -> bool {
+        answer.acknowledged.is_some_and(|(term, index)| {
+            // The term is 0 if the entry is in the leader's snapshot.
+            let differs = term > 0 && self.log.term(index).is_some_and(|own| own != term);
+            answer.term >= self.current_term && (index > self.log.last_index() || differs)
+        })
+    }
+}

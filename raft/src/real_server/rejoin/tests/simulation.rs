@@ -1,0 +1,397 @@
+//! The simulation around the servers: a clock that jumps from event to event, and a network with faults.
+
+mod machines;
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
+
+use super::super::{
+    record::{GroupId, Record, Standing},
+    recovery::{Answer, Question, Recovery},
+};
+use crate::{
+    Index, ServerId, Term, Time,
+    append_entries::AppendEntriesReply,
+    install_snapshot::{InstallSnapshotReply, InstallSnapshotSent},
+    log::Entry,
+    ready::{Message, Persist, Request},
+    request_vote::RequestVoteReply,
+    state::{Core, Saved},
+};
+
+/// A server, up or down.
+struct Machine {
+    /// `None` while it is down.
+    up: Option<(Core, Recovery)>,
+    /// How often it has come up. What is answered to an earlier incarnation is lost.
+    incarnation: u32,
+    disk: Saved,
+    record: Record,
+    /// What was on its disk at some earlier instants.
+    copies: Vec<(Saved, Record)>,
+}
+
+/// What can happen.
+#[derive(Clone, Debug)]
+enum Event {
+    /// A request arrives, perhaps at the next incarnation of a server.
+    Request {
+        from: ServerId,
+        incarnation: u32,
+        message: Message,
+    },
+    /// The answer to a request arrives at the server that sent it.
+    Reply {
+        to: ServerId,
+        incarnation: u32,
+        message: Message,
+        reply: Reply,
+    },
+    Question {
+        to: ServerId,
+        incarnation: u32,
+        round: u64,
+        question: Question,
+    },
+    Answer {
+        to: ServerId,
+        incarnation: u32,
+        from: ServerId,
+        /// The round and the answer, or `None` if the call has failed.
+        answer: Option<(u64, Answer)>,
+    },
+    /// A server asks the others.
+    Ask {
+        server: ServerId,
+        incarnation: u32,
+    },
+    /// A client has a command for everybody who believes to lead.
+    Client,
+    /// Somebody crashes, comes up or has another disk, or the network is cut or whole.
+    Change,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Reply {
+    Vote(RequestVoteReply),
+    Append(AppendEntriesReply),
+    Install(InstallSnapshotReply),
+}
+
+/// How many faults of each kind were injected, and how many entries were committed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Counts {
+    pub(super) emptied: u64,
+    pub(super) restored: u64,
+    pub(super) undeclared: u64,
+    pub(super) cut: u64,
+    pub(super) committed: u64,
+}
+
+pub(super) struct Simulation<'a> {
+    now: Time,
+    rng: SmallRng,
+    machines: Vec<Machine>,
+    /// Who can talk to whom: those with the same number.
+    side: Vec<u32>,
+    /// Events to come, by time; the number keeps events of the same time apart.
+    events: BTreeMap<(Time, u64), Event>,
+    event_count: u64,
+    is_fault_free: bool,
+    /// A server with an undeclared old copy that has not caught up yet.
+    restored: Option<ServerId>,
+    leaders: BTreeMap<Term, (ServerId, u32)>,
+    /// Every entry that was ever committed, from index 1 on, with the term in which it was.
+    committed: Vec<(Entry, Term)>,
+    group: Option<GroupId>,
+    /// The longest pause between two commands of the client. Some groups are idle most of the time.
+    pause_millis_max: u64,
+    counts: &'a mut Counts,
+}
+
+impl<'a> Simulation<'a> {
+    pub(super) fn new(servers: usize, seed: u64, counts: &'a mut Counts) -> Self {
+        let machine = |_| Machine {
+            up: None,
+            incarnation: 0,
+            disk: Saved::default(),
+            record: Record::new(Standing::Empty, servers),
+            copies: Vec::new(),
+        };
+        let mut simulation = Simulation {
+            now: Time::ZERO,
+            rng: SmallRng::seed_from_u64(seed),
+            machines: (0..servers).map(machine).collect(),
+            side: vec![0; servers],
+            events: BTreeMap::new(),
+            event_count: 0,
+            is_fault_free: false,
+            restored: None,
+            leaders: BTreeMap::new(),
+            committed: Vec::new(),
+            group: None,
+            pause_millis_max: if seed.is_multiple_of(3) { 5000 } else { 200 },
+            counts,
+        };
+        (0..servers).for_each(|me| simulation.come_up(me));
+        simulation.schedule(Time::ZERO, Event::Client);
+        simulation.schedule(Time::ZERO, Event::Change);
+        simulation
+    }
+
+    pub(super) fn run(&mut self, time: Time) {
+        let end = self.now + time;
+        while self.now < end {
+            self.next_event();
+        }
+    }
+
+    /// Ends all faults. The group must recover while it is idle, and then commit a new entry.
+    pub(super) fn run_without_faults(&mut self) {
+        self.is_fault_free = true;
+        self.all_run();
+        self.events.retain(|_, event| !matches!(event, Event::Client));
+        self.run(Time::from_secs(10));
+        for (me, machine) in self.machines.iter().enumerate() {
+            let (_, recovery) = machine.up.as_ref().expect("all are up");
+            assert!(recovery.may_stand(), "server {me} never takes part again: {recovery:?}");
+        }
+        let before = self.committed.len();
+        self.submit();
+        self.run(Time::from_secs(3));
+        assert!(self.committed.len() > before, "nothing is committed any more");
+        for (me, machine) in self.machines.iter().enumerate() {
+            let (core, _) = machine.up.as_ref().expect("all are up");
+            assert_eq!(
+                core.commit_index as usize,
+                self.committed.len(),
+                "server {me} lacks something"
+            );
+        }
+        self.counts.committed += self.committed.len() as u64;
+    }
+
+    fn schedule(&mut self, after: Time, event: Event) {
+        self.events.insert((self.now + after, self.event_count), event);
+        self.event_count += 1;
+    }
+
+    fn happens(&mut self, per_thousand: u32) -> bool {
+        !self.is_fault_free && self.restored.is_none() && self.rng.random_ratio(per_thousand, 1000)
+    }
+
+    /// The next thing to happen: the next event, or a timer that runs out before it.
+    fn next_event(&mut self) {
+        let deadline = |(me, machine): (ServerId, &Machine)| {
+            Some((machine.up.as_ref()?.0.next_deadline(), me))
+        };
+        let timer = self.machines.iter().enumerate().filter_map(deadline).min();
+        match timer {
+            Some((at, me))
+                if self.events.keys().next().is_none_or(|&(event_at, _)| at <= event_at) =>
+            {
+                self.now = self.now.max(at);
+                self.step(me, |core, recovery, now| {
+                    if recovery.may_stand() {
+                        core.tick(now);
+                    } else {
+                        core.reset_election_timer(now);
+                    }
+                });
+            }
+            _ => {
+                let ((at, _), event) = self.events.pop_first().expect("something always happens");
+                self.now = at;
+                self.happen(event);
+            }
+        }
+    }
+
+    fn happen(&mut self, event: Event) {
+        match event {
+            Event::Request { from, incarnation, message } => {
+                self.request(from, incarnation, message);
+            }
+            Event::Reply { to, incarnation, message, reply } => {
+                self.reply(to, incarnation, &message, reply);
+            }
+            Event::Question { to, incarnation, round, question } => {
+                let from = question.server;
+                if self.side[from] != self.side[to] || self.happens(20) {
+                    return self.hears(from, incarnation, to, None);
+                }
+                let answer =
+                    self.step(to, |core, recovery, _| (round, recovery.answer(&question, core)));
+                self.travel(Event::Answer { to: from, incarnation, from: to, answer });
+            }
+            Event::Answer { to, incarnation, from, answer } => {
+                if self.side[from] == self.side[to] {
+                    self.hears(to, incarnation, from, answer);
+                }
+            }
+            Event::Ask { server, incarnation } => self.ask(server, incarnation),
+            Event::Client => {
+                self.submit();
+                let pause = Time::from_millis(self.rng.random_range(0..self.pause_millis_max));
+                self.schedule(pause, Event::Client);
+            }
+            Event::Change => {
+                if !self.is_fault_free && self.restored.is_none() {
+                    self.change();
+                }
+                let pause = Time::from_millis(self.rng.random_range(0..800));
+                self.schedule(pause, Event::Change);
+            }
+        }
+    }
+
+    /// Offers a command to every server that believes it leads.
+    fn submit(&mut self) {
+        for me in 0..self.machines.len() {
+            let command = Bytes::copy_from_slice(&self.rng.random::<u64>().to_be_bytes());
+            self.step(me, |core, _, _| core.start(command));
+        }
+    }
+
+    /// One event on one server, then its work in the order of the contract: save, send, apply.
+    fn step<T>(
+        &mut self,
+        me: ServerId,
+        event: impl FnOnce(&mut Core, &mut Recovery, Time) -> T,
+    ) -> Option<T> {
+        let (core, recovery) = self.machines[me].up.as_mut()?;
+        let outcome = event(core, recovery, self.now);
+        let ready = core.take_ready(self.now);
+        if self.crashes(me) {
+            return None;
+        }
+        if let Some(persist) = ready.persist {
+            save(&mut self.machines[me].disk, persist);
+        }
+        if self.crashes(me) {
+            return None;
+        }
+        self.check(me);
+        let (core, _) = self.machines[me].up.as_mut()?;
+        core.take_committed(usize::MAX);
+        if self.rng.random_ratio(1, 50) {
+            core.snapshot(core.last_applied, Bytes::new());
+        }
+        let incarnation = self.machines[me].incarnation;
+        for message in ready.messages {
+            self.travel(Event::Request { from: me, incarnation, message });
+        }
+        Some(outcome)
+    }
+
+    // --- The network ---
+
+    /// A message sets out. It may be lost, arrive late, or twice.
+    fn travel(&mut self, event: Event) {
+        if self.happens(80) {
+            return;
+        }
+        for _ in 0..1 + usize::from(self.happens(80)) {
+            let slowest = if self.happens(80) { 3_000_000 } else { 20_000 };
+            let delay = Time::from_micros(self.rng.random_range(100..slowest));
+            self.schedule(delay, event.clone());
+        }
+    }
+
+    fn request(&mut self, from: ServerId, incarnation: u32, message: Message) {
+        let me = message.to;
+        if self.side[from] != self.side[me] {
+            return;
+        }
+        let request = message.request.clone();
+        let reply = self.step(me, |core, recovery, now| match request {
+            Request::RequestVote(args) if recovery.may_vote_for(&args) => {
+                Some(Reply::Vote(core.request_vote(args, now)))
+            }
+            Request::AppendEntries(args) if recovery.follows() => {
+                Some(Reply::Append(core.append_entries(args, now)))
+            }
+            Request::InstallSnapshot(args) if recovery.follows() => {
+                Some(Reply::Install(core.install_snapshot(args, now)))
+            }
+            _ => None,
+        });
+        if let Some(reply) = reply.flatten() {
+            self.travel(Event::Reply { to: from, incarnation, message, reply });
+        }
+    }
+
+    fn reply(&mut self, me: ServerId, incarnation: u32, message: &Message, reply: Reply) {
+        let (from, seq) = (message.to, message.seq);
+        if self.machines[me].incarnation != incarnation || self.side[from] != self.side[me] {
+            return;
+        }
+        self.step(me, |core, _, now| match (&message.request, reply) {
+            (Request::RequestVote(args), Reply::Vote(reply)) => {
+                core.request_vote_reply(from, args.term, reply, now);
+            }
+            (Request::AppendEntries(args), Reply::Append(reply)) => {
+                core.append_entries_reply(from, args.sent(seq), reply, now);
+            }
+            (Request::InstallSnapshot(args), Reply::Install(reply)) => {
+                let (term, last_included_index) = (args.term, args.last_included_index);
+                let sent = InstallSnapshotSent { term, last_included_index, seq };
+                core.install_snapshot_reply(from, sent, reply, now);
+            }
+            _ => unreachable!("an answer of its kind"),
+        });
+    }
+
+    // --- Figure 3 ---
+
+    fn check(&mut self, me: ServerId) {
+        let machine = &self.machines[me];
+        let Some((core, _)) = &machine.up else { return };
+        let (term, leads) = core.state();
+        if leads {
+            let leader = *self.leaders.entry(term).or_insert((me, machine.incarnation));
+            assert_eq!(
+                leader,
+                (me, machine.incarnation),
+                "Election Safety: two leaders in term {term}"
+            );
+            for (index, (entry, _)) in
+                (1..).zip(&self.committed).filter(|(_, (_, committed_in))| *committed_in < term)
+            {
+                let holds_it =
+                    index <= core.log.last_included_index() || core.log.entry(index) == Some(entry);
+                assert!(
+                    holds_it,
+                    "Leader Completeness: server {me}, leader of term {term}, lacks entry {index}"
+                );
+            }
+        }
+        let known = self.committed.len() as Index;
+        for index in core.log.last_included_index() + 1..=core.commit_index {
+            let entry = core.log.entry(index).expect("a committed entry is in the log");
+            if index <= known {
+                assert_eq!(
+                    entry,
+                    &self.committed[index as usize - 1].0,
+                    "State Machine Safety at {index}"
+                );
+            } else {
+                self.committed.push((entry.clone(), term));
+            }
+        }
+    }
+}
+
+/// The plainest storage: exactly what a change says.
+fn save(disk: &mut Saved, Persist { head, from, entries, snapshot }: Persist) {
+    let first = disk.head.last_included_index + 1;
+    let kept = head.last_included_index + 1..from;
+    let numbered = (first..).zip(std::mem::take(&mut disk.entries));
+    disk.entries =
+        numbered.filter(|(index, _)| kept.contains(index)).map(|(_, entry)| entry).collect();
+    disk.entries.extend(entries);
+    disk.head = head;
+    disk.snapshot = snapshot.unwrap_or(std::mem::take(&mut disk.snapshot));
+}

@@ -1,0 +1,197 @@
+//! Goal: what is sent once, because it is large, is sent again if it was lost. Method: three servers on simulated
+//! disks, and a network that lets nothing large through for a while.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
+    time::Duration,
+};
+
+use bytes::Bytes;
+use labrpc::{Latency, Network, Server, Service};
+use tarpc::{context, server::Serve};
+use tokio::time::{sleep, timeout};
+
+use crate::{
+    ApplyMsg, ApplyReceiver, Persister, Raft,
+    append_entries::{AppendEntriesArgs, AppendEntriesReply, Conflict},
+    apply_channel,
+    install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
+    ready::{Head, Persist},
+    request_vote::{RequestVoteArgs, RequestVoteReply},
+    rpc::RaftService,
+    storage,
+};
+
+/// Virtual time costs nothing.
+const SOON: Duration = Duration::from_secs(60);
+
+/// Larger than what travels with others.
+fn large() -> Bytes {
+    vec![7; 300_000].into()
+}
+
+struct Cluster {
+    net: Network,
+    servers: [(Raft, ApplyReceiver); 3],
+}
+
+impl Cluster {
+    fn new() -> Cluster {
+        let net = Network::new(1, Latency::None);
+        let server = |me: usize| {
+            let end = |to: usize| {
+                let end = net.make_end(format!("{me} to {to}"));
+                net.connect(format!("{me} to {to}"), to);
+                net.enable(format!("{me} to {to}"), true);
+                end.client()
+            };
+            let (sender, applied) = apply_channel();
+            let raft = Raft::make([0, 1, 2].map(end).into(), me, Persister::simulated(), sender);
+            net.add_server(me, Server::new().with(raft.service()).with(raft.piece_service()));
+            (raft, applied)
+        };
+        let servers = [0, 1, 2].map(server);
+        Cluster { net, servers }
+    }
+
+    async fn leader(&self) -> usize {
+        loop {
+            if let Some(leader) = self.servers.iter().position(|(raft, _)| raft.get_state().1) {
+                return leader;
+            }
+            sleep(Duration::from_millis(1)).await;
+        }
+    }
+
+    /// Has the network lose what is large on its way to this server, until it was sent again. An attempt is two
+    /// requests: one in pieces, one for who knows no pieces.
+    async fn lose_twice(&self, to: usize) {
+        let ends = [1, 2].map(|step| format!("{} to {to}", (to + step) % 3));
+        ends.iter().for_each(|end| self.net.keep_requests_from(end, 100_000));
+        let again = async {
+            while ends.iter().all(|end| self.net.kept(end) < 4) {
+                sleep(Duration::from_millis(1)).await;
+            }
+        };
+        timeout(SOON, again).await.expect("it is not sent again");
+        ends.iter().for_each(|end| self.net.keep_no_requests(end));
+    }
+
+    async fn applied(&self, server: usize) -> Option<ApplyMsg> {
+        timeout(SOON, self.servers[server].1.recv()).await.expect("it has not arrived")
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_command_is_sent_until_it_arrives() {
+    let cluster = Cluster::new();
+    let leader = cluster.leader().await;
+    let follower = (leader + 1) % 3;
+    assert_eq!(cluster.servers[leader].0.start(large()).0, 1);
+    cluster.lose_twice(follower).await;
+    assert_eq!(
+        cluster.applied(follower).await,
+        Some(ApplyMsg::Command { index: 1, command: large() })
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_snapshot_is_sent_until_it_arrives() {
+    let cluster = Cluster::new();
+    let leader = cluster.leader().await;
+    let late = (leader + 1) % 3;
+    let reach = |is_there| {
+        for other in [leader, (leader + 2) % 3] {
+            cluster.net.enable(format!("{other} to {late}"), is_there);
+            cluster.net.enable(format!("{late} to {other}"), is_there);
+        }
+    };
+    reach(false);
+    assert_eq!(cluster.servers[leader].0.start("command").0, 1);
+    for other in [leader, (leader + 2) % 3] {
+        cluster.applied(other).await;
+        cluster.servers[other].0.save_snapshot(1, large()).await;
+    }
+    reach(true);
+    cluster.lose_twice(late).await;
+    let applied = cluster.applied(late).await;
+    assert!(
+        matches!(applied, Some(ApplyMsg::Snapshot { index: 1, snapshot, .. }) if snapshot == large())
+    );
+}
+
+/// A peer with an empty log that needs a minute for whatever is large. It counts that.
+#[derive(Clone, Default)]
+struct Slow(Arc<AtomicU32>);
+
+impl Slow {
+    async fn work(&self) {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        sleep(SOON).await;
+    }
+}
+
+impl RaftService for Slow {
+    async fn request_vote(self, _: context::Context, args: RequestVoteArgs) -> RequestVoteReply {
+        RequestVoteReply { term: args.term, vote_granted: true }
+    }
+
+    async fn append_entries(
+        self,
+        _: context::Context,
+        args: AppendEntriesArgs,
+    ) -> AppendEntriesReply {
+        if !args.entries.is_empty() {
+            self.work().await;
+        }
+        let success = args.prev_log_index == 0;
+        let conflict = (!success).then_some(Conflict { conflict_index: 0, conflict_term: 0 });
+        AppendEntriesReply { term: args.term, success, conflict }
+    }
+
+    async fn install_snapshot(
+        self,
+        _: context::Context,
+        args: InstallSnapshotArgs,
+    ) -> InstallSnapshotReply {
+        self.work().await;
+        InstallSnapshotReply { term: args.term }
+    }
+}
+
+/// Goal: what takes longer than a heartbeat is not sent with each of them once more. Method: a large command, or a
+/// leader with a large snapshot, and a slow peer.
+#[tokio::test(start_paused = true)]
+async fn what_is_large_is_sent_once_at_a_time() {
+    for last_included_index in [0, 5] {
+        let (net, peer, persister) =
+            (Network::new(1, Latency::None), Slow::default(), Persister::simulated());
+        let slow = peer.clone();
+        let service = Service::new("RaftService", move |ctx, request| {
+            slow.clone().serve().serve(ctx, request)
+        });
+        net.add_server(1, Server::new().with(service));
+        let ends = [0, 1].map(|to| net.make_end(to));
+        net.connect(1, 1);
+        net.enable(1, true);
+        let head = Head { last_included_index, ..Head::default() };
+        let persist = Persist {
+            head,
+            from: last_included_index + 1,
+            entries: Vec::new(),
+            snapshot: Some(large()),
+        };
+        storage::save(&persister, persist);
+        let raft = Raft::make(ends.map(|end| end.client()).into(), 0, persister, apply_channel().0);
+        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");
+        if last_included_index == 0 {
+            raft.start(large());
+        }
+        sleep(Duration::from_secs(2)).await;
+        assert_eq!(peer.0.load(Ordering::Relaxed), 1, "snapshot up to {last_included_index}");
+        raft.kill();
+    }
+}

@@ -1,0 +1,55 @@
+#[cfg(feature = "faults")]
+mod durability;
+#[cfg(feature = "faults")]
+mod large_requests;
+
+use labgob::layout;
+
+use super::pieces::{PieceServiceRequest, PieceServiceResponse};
+
+/// Goal: servers of two releases never misunderstand each other. Method: what they sent when
+/// `labrpc::tcp::PROTOCOL` became 2. A change here raises that number, if a release has it.
+#[test]
+fn pieces_are_those_of_protocol_2() {
+    let request = "\
+one of
+  Take: fields
+    piece: fields
+      request: one of
+        Entry: fields
+          term: u64
+          leader_id: u64
+          prev_log_index: u64
+          prev_log_term: u64
+          entries: list
+            fields
+              term: u64
+              command: bytes
+          leader_commit: u64
+        Snapshot: fields
+          term: u64
+          leader_id: u64
+          last_included_index: u64
+          last_included_term: u64
+          data: bytes
+      offset: u64
+      done: bool
+";
+    let reply = "\
+one of
+  Take: one of
+    Part: u64
+    All: one of
+      Entry: fields
+        term: u64
+        success: bool
+        conflict: option
+          fields
+            conflict_index: u64
+            conflict_term: u64
+      Snapshot: fields
+        term: u64
+";
+    assert_eq!(layout::<PieceServiceRequest>(), request);
+    assert_eq!(layout::<PieceServiceResponse>(), reply);
+}

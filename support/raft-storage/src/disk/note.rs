@@ -1,0 +1,106 @@
+//! What a server remembers of its group, so that it can recognise an old disk and a new one: see `server/rejoin.rs`.
+
+use std::path::Path;
+
+use bytes::Bytes;
+use tokio::sync::oneshot;
+
+use super::{
+    Persister,
+    files::{Folder, RealFolder},
+    journal,
+};
+
+/// The note, and whether anybody needs it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Note {
+    pub(super) bytes: Bytes,
+    is_replaceable: bool,
+    accepts_loss: bool,
+    /// The directory was restored from a copy, or its log has lost its end.
+    pub(super) may_have_forgotten: bool,
+}
+
+impl Persister {
+    /// The same for a server whose disk may be replaced by an empty one, or by an older copy. Such a server asks the
+    /// others of its group before it takes part, so all of them have to offer
+    /// `Raft::rejoin_service`.
+    #[must_use]
+    pub fn replaceable(self) -> Self {
+        self.lock().note.is_replaceable = true;
+        self
+    }
+
+    /// The same for a server that goes on with what is left if most servers of its group have lost data: acknowledged
+    /// writes may be gone.
+    #[must_use]
+    pub fn accepting_loss(self) -> Self {
+        self.lock().note.accepts_loss = true;
+        self
+    }
+
+    /// Declares that the directory was restored from a copy. A [replaceable](Persister::replaceable)
+    /// server then waits for all other servers before it votes.
+    #[must_use]
+    pub fn restored(self) -> Self {
+        self.lock().note.may_have_forgotten = true;
+        self
+    }
+
+    /// Prepares for a clean exit by recording the length of the log, so that the next start notices
+    /// if any of it is missing. From now on [`Persister::flushed`] never returns, so the server
+    /// acknowledges nothing more. Never returns if the disk has failed.
+    pub async fn close(&self) {
+        let Some(disk) = &self.disk else { return };
+        disk.seal().await;
+        // Under the lock, so that a newer note cannot be overwritten by this one.
+        let written = {
+            let stored = self.lock();
+            stored.note.is_replaceable.then(|| disk.put_note(stored.note.bytes.clone()))
+        };
+        durable(written).await;
+    }
+
+    /// Reads the note in `directory` without changing any file. `None` if it cannot be read.
+    pub fn note_in(directory: &Path) -> Option<Bytes> {
+        let folder = RealFolder::new(directory);
+        Some(journal::read_note(&folder, &folder.names().ok()?).ok()?.1)
+    }
+
+    /// Returns whether the storage may lack changes that were once durable.
+    pub fn may_have_forgotten(&self) -> bool {
+        self.lock().note.may_have_forgotten
+    }
+
+    /// Returns whether [`Persister::accepting_loss`] was called.
+    pub fn accepts_loss(&self) -> bool {
+        self.lock().note.accepts_loss
+    }
+
+    /// Returns whether [`Persister::replaceable`] was called.
+    pub fn is_replaceable(&self) -> bool {
+        self.lock().note.is_replaceable
+    }
+
+    /// The note; empty if there is none.
+    pub fn note(&self) -> Bytes {
+        self.lock().note.bytes.clone()
+    }
+
+    /// Replaces the note at once. What is returned ends when that is durable: never if the disk has failed, as
+    /// [`Persister::flushed`].
+    pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
+        let mut stored = self.lock();
+        stored.note.bytes = note.clone();
+        durable(self.disk.as_ref().map(|disk| disk.put_note(note)))
+    }
+}
+
+/// Waits until a note is durable, which is at once without a disk and never if the disk has failed.
+async fn durable(written: Option<oneshot::Receiver<()>>) {
+    if let Some(written) = written
+        && written.await.is_err()
+    {
+        std::future::pending::<()>().await;
+    }
+}
