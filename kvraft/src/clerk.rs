@@ -1,9 +1,5 @@
 //! The client side of a service: finds the leader, and retries until it gets a reply.
 
-#[cfg(feature = "programs")]
-#[path = "../server/large.rs"]
-mod large;
-
 use std::{
     pin::{Pin, pin},
     time::Duration,
@@ -21,7 +17,7 @@ use crate::{
 
 /// How long to wait for a reply before trying another server. A leader that is cut off from its
 /// followers cannot reply, and would otherwise keep us waiting until the partition heals.
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long to pause after trying all servers without finding a leader. An election takes a few
 /// hundred milliseconds. The pause also ensures that time advances on a network where every call
@@ -30,8 +26,8 @@ pub const ROUND_PAUSE: Duration = Duration::from_millis(20);
 
 /// A client of one group of servers. Its methods take `&mut self`, so it makes one call at a time.
 pub struct Clerk<S: StateMachine> {
-    group: Group<ServiceEnd<S>>,
-    identity: Identity,
+    pub(crate) group: Group<ServiceEnd<S>>,
+    pub(crate) identity: Identity,
 }
 
 impl<S: StateMachine> Clerk<S> {
@@ -58,7 +54,7 @@ impl<S: StateMachine> Clerk<S> {
 
 // lab: 3A, helper
 /// Sends the request to one server, once. Returns `None` if that server is not the leader.
-async fn ask<S: StateMachine>(
+pub(crate) async fn ask<S: StateMachine>(
     server: ServiceEnd<S>,
     request: &Request<S::Command>,
 ) -> Result<Option<S::Output>, RpcError> {
@@ -71,7 +67,7 @@ async fn ask<S: StateMachine>(
 /// A client's ID and the number of calls that it has made.
 #[derive(Debug)]
 pub struct Identity {
-    id: ClientId,
+    pub(crate) id: ClientId,
     /// The serial number of the latest call.
     serial: Serial,
 }
@@ -95,9 +91,9 @@ impl Identity {
 /// A client's view of one group of servers. `E` is the type of the endpoint for one server.
 #[derive(Clone, Debug)]
 pub struct Group<E> {
-    servers: Vec<E>,
+    pub(crate) servers: Vec<E>,
     /// The server that answered last, as an index into `servers`.
-    leader: usize,
+    pub(crate) leader: usize,
     patience: Patience,
 }
 
@@ -127,7 +123,7 @@ impl<E: Clone> Group<E> {
     // lab: 3A, helper
     /// Tries the presumed leader, and tries it once more if the RPC fails. A lost message is no
     /// reason to think that the leader has changed.
-    async fn ask_patiently<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
+    pub(crate) async fn ask_patiently<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
     {

@@ -42,7 +42,7 @@ pub enum Command {
     },
     /// Operations that only Redis clients use.
     #[cfg(feature = "programs")]
-    Steps(crate::program::Steps),
+    Steps(crate::real_server::Steps),
 }
 
 impl Command {

@@ -63,7 +63,7 @@
 
 //! # Real servers
 //!
-//! The feature `programs` adds the module `program`, which contains what `kvserver` needs in order
+//! The feature `programs` adds the module `real_server`, which contains what `kvserver` needs in order
 //! to run as a real process. The lab's tests do not build it.
 
 #![warn(clippy::disallowed_methods)]
@@ -72,8 +72,7 @@ pub mod clerk;
 pub mod kv;
 pub mod machine;
 #[cfg(feature = "programs")]
-#[path = "../server/mod.rs"]
-pub mod program;
+pub mod real_server;
 mod replica;
 pub mod rsm;
 pub mod server;
@@ -81,13 +80,15 @@ pub mod service;
 pub mod session;
 #[cfg(not(feature = "programs"))]
 mod values;
-#[cfg(feature = "programs")]
-#[path = "../server/values/mod.rs"]
-mod values;
 mod waiting;
 
 pub use clerk::Clerk;
 pub use kv::{Kv, KvClerk, KvServer};
 pub use machine::StateMachine;
+/// The earlier name of [`real_server`].
+#[cfg(feature = "programs")]
+pub use real_server as program;
+#[cfg(feature = "programs")]
+use real_server::values;
 pub use rsm::{NotLeader, Rsm};
 pub use server::Server;

@@ -28,10 +28,6 @@
 //! expire a session at the same entry. It would also have to reject a client whose session has
 //! expired, or a very late retry would be executed as a new request.
 
-#[cfg(feature = "programs")]
-#[path = "../server/pieces.rs"]
-mod pieces;
-
 use std::collections::HashMap;
 
 use labgob::{DecodeError, Decoder, Tag};
@@ -71,7 +67,7 @@ pub enum Seen<T> {
 /// shard, because shards move between groups independently.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sessions<T> {
-    last: HashMap<ClientId, (Serial, Option<T>)>,
+    pub(crate) last: HashMap<ClientId, (Serial, Option<T>)>,
 }
 
 impl<T> Default for Sessions<T> {
@@ -112,8 +108,8 @@ impl<T: Clone> Sessions<T> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound = "S: Serialize + serde::de::DeserializeOwned")]
 pub struct ExactlyOnce<S: StateMachine> {
-    machine: S,
-    sessions: Sessions<S::Output>,
+    pub(crate) machine: S,
+    pub(crate) sessions: Sessions<S::Output>,
 }
 
 impl<S: StateMachine> ExactlyOnce<S> {

@@ -11,7 +11,7 @@ use std::{
 use clap::Parser;
 use kvraft::{
     KvServer,
-    program::{KvStore, Place, Settings, status},
+    real_server::{KvStore, Place, Settings, status},
 };
 use labrpc::{End, Latency, Network};
 use raft::{Persister, Raft, apply_channel};

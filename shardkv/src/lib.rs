@@ -86,7 +86,7 @@
 //! # Limitations
 //!
 //! In the lab, a shard is sent in one message and stored in one log entry. The real servers send a
-//! large shard in chunks (see `server/pieces.rs`).
+//! large shard in chunks (see `real_server/chunks.rs`).
 
 #![warn(clippy::disallowed_methods)]
 
@@ -99,8 +99,7 @@ mod machine;
 mod movers;
 mod place;
 #[cfg(feature = "servers")]
-#[path = "../server/mod.rs"]
-pub mod program;
+pub mod real_server;
 mod rpc;
 mod server;
 mod shared;
@@ -112,5 +111,8 @@ pub use handover::{Arrival, Departure, HandOver, SHARD, Shard};
 pub use key::key2shard;
 pub use machine::{Command, Output, ShardKv, Status};
 pub use place::Place;
+/// The earlier name of [`real_server`].
+#[cfg(feature = "servers")]
+pub use real_server as program;
 pub use rpc::{Refusal, ServerEnd, ShardKvService, ShardKvServiceClient};
 pub use server::ShardKvServer;

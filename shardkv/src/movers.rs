@@ -9,7 +9,7 @@ use tarpc::{client::RpcError, context};
 use tokio::task::JoinSet;
 
 #[cfg(feature = "servers")]
-use crate::program::piece_service;
+use crate::real_server::chunk_service;
 use crate::{directory::Server, handover::HandOver, machine::Command, shared::Shared};
 
 /// How often to check for unfinished transfers. Only a new leader needs this polling, to find the
@@ -67,7 +67,7 @@ impl Shared {
     async fn fetch(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         #[cfg(feature = "servers")]
         if let Some(number) = self.rsm.inspect(|group| group.next_piece(id)) {
-            let contents = source.ask_all(|server| piece_service::pull(server, id, number)).await?;
+            let contents = source.ask_all(|server| chunk_service::pull(server, id, number)).await?;
             return self.rsm.submit(Command::Install { id, contents }).await.ok().map(drop);
         }
         let contents = source.ask_all(|server| pull(server, id)).await?;

@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 #[cfg(feature = "servers")]
-use crate::machine::pieces::Piece;
+use crate::real_server::chunks::Piece;
 use crate::{
     directory::Directory,
     handover::{Departure, HandOver, SHARD},

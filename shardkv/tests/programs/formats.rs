@@ -6,7 +6,7 @@ use std::{fs, path::Path};
 use kvraft::{
     Kv, StateMachine,
     kv::Command,
-    program::{registration::RegistrationEnd, status::StatusEnd},
+    real_server::{registration::RegistrationEnd, status::StatusEnd},
     service::ServiceEnd,
     session::{Request, Sessions},
 };
@@ -15,7 +15,7 @@ use labrpc::{ClientEnd, tcp::PROTOCOL};
 use raft::{RaftEnd, persister::FORMAT};
 use serde::de::DeserializeOwned;
 use shardctrler::ShardCtrler;
-use shardkv::{ServerEnd, Shard, ShardKv, program::TransferEnd};
+use shardkv::{ServerEnd, Shard, ShardKv, real_server::TransferEnd};
 
 /// What goes through an end: all requests of a service, and the replies to them.
 trait Sent {

@@ -9,9 +9,9 @@ use std::{
 };
 
 use flate2::read::GzDecoder;
-use kvraft::{KvClerk, program::text};
+use kvraft::{KvClerk, real_server::text};
 use labrpc::{End, tcp::Party};
-use shardkv::program::{AnyClerk, Directory};
+use shardkv::real_server::{AnyClerk, Directory};
 
 use crate::rig::{Group, host, printed, program};
 

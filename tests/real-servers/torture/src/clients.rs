@@ -15,7 +15,7 @@ use linearizability::{
 };
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use redis_protocol::resp2::types::BytesFrame;
-use shardkv::program::AnyClerk;
+use shardkv::real_server::AnyClerk;
 use torture::commands::Request;
 
 use crate::cluster::Reach;

@@ -5,7 +5,7 @@ use std::{collections::HashMap, path::Path, sync::Arc, time::Instant};
 use kvraft::KvClerk;
 use labrpc::End;
 use shardctrler::Gid;
-use shardkv::program::AnyClerk;
+use shardkv::real_server::AnyClerk;
 use torture::{
     cables::Cables,
     servers::{Servers, free_address},

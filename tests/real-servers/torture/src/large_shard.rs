@@ -9,7 +9,7 @@ use kvraft::kv::Command;
 use shardctrler::Clerk;
 use shardkv::{
     key2shard,
-    program::{AnyClerk, kept_key},
+    real_server::{AnyClerk, kept_key},
 };
 use tokio::sync::Mutex;
 use torture::cables::Cables;
@@ -91,7 +91,7 @@ impl Mover {
 
     /// Gives the shard to a group that does not have it, as soon as there is one.
     async fn move_away(&mut self) -> anyhow::Result<()> {
-        let shard = key2shard(&kept_key(&name(0), kvraft::program::slot(&name(0))));
+        let shard = key2shard(&kept_key(&name(0), kvraft::real_server::slot(&name(0))));
         while !self.is_over() {
             let config = self.controller.newest().await;
             if let Some(gid) = config.groups.keys().find(|gid| **gid != config.shards[shard]) {

@@ -10,7 +10,7 @@ use std::{
 };
 
 use anyhow::{Context, bail, ensure};
-use kvraft::program::status::{ServerStatus, ask, leader};
+use kvraft::real_server::status::{ServerStatus, ask, leader};
 use labrpc::{End, tcp::Party};
 use nix::{
     sys::signal::{Signal, kill},

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, time::Instant};
 
-use kvraft::{KvClerk, program::status::ask};
+use kvraft::{KvClerk, real_server::status::ask};
 use torture::servers::Servers;
 
 /// They fill the store together.

@@ -14,7 +14,7 @@ use std::{
 use anyhow::{Context, ensure};
 use kvraft::{
     KvClerk,
-    program::status::{ServerStatus, ask},
+    real_server::status::{ServerStatus, ask},
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},

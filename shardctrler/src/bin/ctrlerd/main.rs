@@ -1,0 +1,39 @@
+//! A server of the shard controller as a process.
+
+mod registry;
+
+use std::process::ExitCode;
+
+use clap::Parser;
+use kvraft::{
+    Server,
+    real_server::{self, Place, Settings},
+};
+use labrpc::End;
+
+use crate::registry::Registry;
+
+/// The log is replaced by a snapshot at about this size. Every query of every group is in it.
+const LOG_BYTES_MAX: usize = 1 << 16;
+
+/// Says which group has which shard, as one of a group of servers itself.
+#[derive(Parser)]
+#[command(version)]
+struct Arguments {
+    #[command(flatten)]
+    settings: Settings,
+}
+
+fn main() -> ExitCode {
+    real_server::main(run)
+}
+
+async fn run(arguments: Arguments) -> anyhow::Result<()> {
+    let place = Place::take(arguments.settings, "controller").await?;
+    let peers = place.peers.iter().map(End::client).collect();
+    let server =
+        Server::<Registry>::start(peers, place.me, place.persister.clone(), Some(LOG_BYTES_MAX));
+    let services =
+        place.with_status(server.services().with(registry::service(&server)), server.raft())?;
+    place.serve(services, server.raft()).await
+}

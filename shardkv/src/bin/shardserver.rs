@@ -1,0 +1,57 @@
+//! A server of a group of Lab 4 as a process.
+
+use std::process::ExitCode;
+
+use clap::Parser;
+use kvraft::real_server::{self, Place, Settings};
+use labrpc::End;
+use shardctrler::{Gid, NO_GROUP};
+use shardkv::{
+    ShardKvServer,
+    real_server::{Directory, Registration, ShardStore, Transfers},
+};
+
+/// Serves the shards that the controller gives to its group. A new group gets some when it joins: kvctl join.
+#[derive(Parser)]
+#[command(version)]
+struct Arguments {
+    /// The number of its group, from 1
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(Gid).range(NO_GROUP + 1..))]
+    gid: Gid,
+    /// Addresses of the servers of the controller: HOST:PORT,HOST:PORT,…
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, value_parser = real_server::address)]
+    controller: Vec<String>,
+    /// How long its log may become, in bytes, before it is replaced by a snapshot of the state: the labs' maxraftstate
+    #[arg(long, value_name = "BYTES", default_value_t = 64 << 20)]
+    log_bytes_max: usize,
+    #[command(flatten)]
+    settings: Settings,
+}
+
+fn main() -> ExitCode {
+    real_server::main(run)
+}
+
+async fn run(arguments: Arguments) -> anyhow::Result<()> {
+    let mut place = Place::take(arguments.settings, &format!("group-{}", arguments.gid)).await?;
+    let directory = Directory::new(place.party.clone());
+    let controller: Vec<End> =
+        arguments.controller.iter().map(|address| directory.end(address)).collect();
+    let registration = Registration::new(arguments.gid, controller.clone());
+    let server = ShardKvServer::start(shardkv::Place {
+        peers: place.peers.iter().map(End::client).collect(),
+        me: place.me,
+        persister: place.persister.clone(),
+        raft_state_bytes_max: Some(arguments.log_bytes_max),
+        gid: arguments.gid,
+        controller: registration.guarded_controller(),
+        make_end: directory.make_end(),
+    });
+    let services = server.services().with(Transfers::of(server.clone()).service());
+    let services = place.with_status(services, server.raft())?;
+    place.open_redis(server.raft(), ShardStore::new(server.clone(), directory, controller))?;
+    tokio::select! {
+        ended = place.serve(services, server.raft()) => ended,
+        Err(refusal) = registration.register(server.raft()) => Err(refusal),
+    }
+}
