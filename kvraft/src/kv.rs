@@ -54,16 +54,6 @@ impl Command {
             Command::Steps(steps) => &steps.place,
         }
     }
-
-    /// Returns how many bytes of keys and values the command can add to the store.
-    #[cfg(feature = "programs")]
-    pub(crate) fn new_bytes(&self) -> usize {
-        match self {
-            Command::Get { .. } => 0,
-            Command::Put { key, value } | Command::Append { key, value } => key.len() + value.len(),
-            Command::Steps(steps) => steps.new_bytes(),
-        }
-    }
 }
 
 impl StateMachine for Kv {

@@ -20,7 +20,7 @@
 //!   waits until it arrives on the apply channel, and returns its output. Waiting callers are kept
 //!   in a table (`waiting.rs`). Five kinds of event can remove a caller from the table, and each of
 //!   them answers it, so every caller is answered exactly once. This layer also takes the snapshots
-//!   (`replica.rs`).
+//!   (`replica.rs`). The steps that depend on the kind of storage are in `backend.rs`.
 //! * **[`session`] provides exactly-once execution.** It wraps any state machine, detects duplicate
 //!   requests, and answers them without executing them again.
 //! * **[`clerk`] is the client.** It remembers the leader, and retries a request with the same
@@ -68,9 +68,12 @@
 
 #![warn(clippy::disallowed_methods)]
 
+mod backend;
 pub mod clerk;
 pub mod kv;
 pub mod machine;
+#[cfg(feature = "read-index")]
+mod read_index;
 #[cfg(feature = "programs")]
 pub mod real_server;
 mod replica;
@@ -85,6 +88,8 @@ mod waiting;
 pub use clerk::Clerk;
 pub use kv::{Kv, KvClerk, KvServer};
 pub use machine::StateMachine;
+#[cfg(feature = "read-index")]
+use read_index::handle_request;
 /// The earlier name of [`real_server`].
 #[cfg(feature = "programs")]
 pub use real_server as program;
@@ -92,3 +97,5 @@ pub use real_server as program;
 use real_server::values;
 pub use rsm::{NotLeader, Rsm};
 pub use server::Server;
+#[cfg(not(feature = "read-index"))]
+use service::handle_request;

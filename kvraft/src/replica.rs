@@ -3,16 +3,16 @@
 use labgob::Decoder;
 use raft::Persister;
 
-use crate::machine::StateMachine;
+use crate::{backend::report_size, machine::StateMachine};
 
 /// A state machine together with its storage.
 pub(crate) struct Replica<S> {
-    machine: S,
-    persister: Persister,
-    raft_state_bytes_max: Option<usize>,
+    pub(crate) machine: S,
+    pub(crate) persister: Persister,
+    pub(crate) raft_state_bytes_max: Option<usize>,
     /// The size of the commands that were applied since the last snapshot. This is how much the
     /// next snapshot would let Raft discard.
-    applied_bytes: usize,
+    pub(crate) applied_bytes: usize,
     /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,
 }
@@ -35,8 +35,7 @@ impl<S: StateMachine> Replica<S> {
         if !snapshot.is_empty() {
             replica.install(&snapshot);
         }
-        #[cfg(feature = "programs")]
-        replica.count();
+        report_size(&replica.persister, &replica.machine);
         replica
     }
 
@@ -44,56 +43,12 @@ impl<S: StateMachine> Replica<S> {
         &self.machine
     }
 
-    /// Gives mutable access to the state machine. Use it only for reads, which change nothing.
-    #[cfg(feature = "read-index")]
-    pub(crate) fn machine_mut(&mut self) -> &mut S {
-        &mut self.machine
-    }
-
     pub(crate) fn apply(&mut self, command: S::Command) -> S::Output {
         let output = self.machine.apply(command);
-        #[cfg(feature = "programs")]
-        self.count();
+        // Report this before the client gets its reply, because its next write may need the space
+        // that this command has freed.
+        report_size(&self.persister, &self.machine);
         output
-    }
-
-    /// Reports the state machine's size to the storage, if the storage has a size limit. This must
-    /// happen before the client gets its reply, because the client's next write may need space that
-    /// this one has freed.
-    #[cfg(feature = "programs")]
-    fn count(&self) {
-        if self.persister.bytes_max().is_some() {
-            self.persister.count(self.machine.bytes());
-        }
-    }
-
-    /// If the state machine can be copied cheaply, switches to making snapshots from copies, and
-    /// returns the limit on the log's size in bytes. From then on, [`Replica::snapshot_after`]
-    /// makes no snapshots.
-    #[cfg(feature = "programs")]
-    pub(crate) fn has_copies(&mut self) -> Option<usize> {
-        if self.machine.copy().is_some() { self.raft_state_bytes_max.take() } else { None }
-    }
-
-    /// Returns a copy of the state machine to make a snapshot from, if a snapshot is due.
-    #[cfg(feature = "programs")]
-    pub(crate) fn copy_if_due(&mut self, log_bytes: usize) -> Option<S> {
-        let is_due = self.applied_bytes >= (log_bytes / 3).max(1)
-            && self.persister.raft_state_size() >= log_bytes;
-        if !is_due {
-            return None;
-        }
-        self.applied_bytes = 0;
-        self.machine.copy()
-    }
-
-    /// Replaces the state machine with that of `other`, and returns the old one.
-    #[cfg(feature = "programs")]
-    pub(crate) fn replace(&mut self, other: Replica<S>) -> S {
-        self.applied_bytes = 0;
-        let before = std::mem::replace(&mut self.machine, other.machine);
-        self.count();
-        before
     }
 
     // lab: 3B
@@ -104,8 +59,7 @@ impl<S: StateMachine> Replica<S> {
         restored.unwrap_or_else(|error| panic!("this service cannot read its snapshot: {error}"));
         self.applied_bytes = 0;
         self.snapshot_bytes = snapshot.len();
-        #[cfg(feature = "programs")]
-        self.count();
+        report_size(&self.persister, &self.machine);
     }
 
     /// Records that an entry of this size was applied, and returns a snapshot to save if one is

@@ -31,24 +31,23 @@ impl<C> RequestName for Request<C> {
     }
 }
 
-/// Creates the RPC service of one server. Its handler returns when [`Rsm::submit`] does, so it
-/// stops waiting when the server is no longer the leader.
+/// Creates the RPC service of one server.
 pub(crate) fn service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> Service {
     let rsm = rsm.clone();
     Service::new(SERVICE, move |_context, request: Request<S::Command>| {
         let rsm = rsm.clone();
-        async move {
-            #[cfg(feature = "read-index")]
-            if S::is_read(&request.command) {
-                let command = request.command.clone();
-                if let Some(output) = rsm.read(|machine| machine.read(command)).await {
-                    return Ok(Reply::Done(output));
-                }
-            }
-            let output = rsm.submit(request).await.ok().flatten();
-            Ok(answer(output))
-        }
+        async move { Ok(crate::handle_request(&rsm, request).await) }
     })
+}
+
+/// Executes a clerk's request. Returns when [`Rsm::submit`] does, so it stops waiting when the
+/// server is no longer the leader.
+pub(crate) async fn handle_request<S: StateMachine>(
+    rsm: &Rsm<ExactlyOnce<S>>,
+    request: Request<S::Command>,
+) -> Reply<S::Output> {
+    let output = rsm.submit(request).await.ok().flatten();
+    answer(output)
 }
 
 /// Converts an output to a reply. An outdated request has no output, but its client has already had

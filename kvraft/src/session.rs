@@ -123,16 +123,6 @@ impl<S: StateMachine> ExactlyOnce<S> {
         &self.machine
     }
 
-    /// Executes a read without updating the session table.
-    #[cfg(feature = "read-index")]
-    pub fn read(&mut self, command: S::Command) -> S::Output {
-        debug_assert!(
-            S::is_read(&command),
-            "this command changes the state, and must go through the log"
-        );
-        self.machine.apply(command)
-    }
-
     /// Returns the type tag of the session table in a snapshot.
     fn sessions_tag() -> Tag {
         S::SESSIONS.unwrap_or_else(Tag::of::<Sessions<S::Output>>)

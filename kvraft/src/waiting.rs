@@ -29,20 +29,23 @@ impl std::error::Error for NotLeader {}
 
 type Answer<T> = Result<T, NotLeader>;
 
+/// The channel on which a caller receives the result of its command.
+pub(crate) type AnswerReceiver<T> = oneshot::Receiver<Answer<T>>;
+
 /// The commands that were submitted to this server and have not been answered yet. From front to
 /// back, their indices strictly increase and their terms never decrease.
 pub(crate) struct Waiting<C, T> {
-    waiters: VecDeque<Waiter<C, T>>,
+    pub(crate) waiters: VecDeque<Waiter<C, T>>,
 }
 
-struct Waiter<C, T> {
-    index: Index,
-    term: Term,
+pub(crate) struct Waiter<C, T> {
+    pub(crate) index: Index,
+    pub(crate) term: Term,
     /// The entry that was passed to Raft. No two entries are equal, even across servers.
     entry: Bytes,
     /// The decoded command, kept until it is applied.
     command: Option<C>,
-    answer_to: oneshot::Sender<Answer<T>>,
+    pub(crate) answer_to: oneshot::Sender<Answer<T>>,
 }
 
 impl<C, T> Waiter<C, T> {
@@ -66,28 +69,13 @@ impl<C, T> Waiting<C, T> {
         (index, term): (Index, Term),
         entry: Bytes,
         command: Option<C>,
-    ) -> oneshot::Receiver<Answer<T>> {
+    ) -> AnswerReceiver<T> {
         while let Some(superseded) = self.waiters.pop_back_if(|waiter| waiter.index >= index) {
             superseded.answer(Err(NotLeader));
         }
         let (answer_to, answer) = oneshot::channel();
         self.waiters.push_back(Waiter { index, term, entry, command, answer_to });
         answer
-    }
-
-    /// Redirects the result of an entry to a retry of the same request, because the client has
-    /// given up on its first attempt. Returns `None` if no caller is waiting for that entry any
-    /// more.
-    #[cfg(feature = "programs")]
-    pub(crate) fn ask_again(
-        &mut self,
-        (index, term): (Index, Term),
-    ) -> Option<oneshot::Receiver<Answer<T>>> {
-        let place = self.waiters.binary_search_by_key(&index, |waiter| waiter.index).ok()?;
-        let waiter = self.waiters.get_mut(place).filter(|waiter| waiter.term == term)?;
-        let (answer_to, answer) = oneshot::channel();
-        waiter.answer_to = answer_to;
-        Some(answer)
     }
 
     /// Returns the command of the entry at `index` if it was submitted to this server, which saves
@@ -228,18 +216,6 @@ mod tests {
         assert_eq!(answers(&mut receivers), [None, Some(Err(NotLeader)), Some(Err(NotLeader))]);
         waiting.applied(5, &entry("51"), "new five");
         assert_eq!(replaced.try_recv(), Ok(Ok("new five")));
-    }
-
-    #[cfg(feature = "programs")]
-    #[test]
-    fn a_second_attempt_has_the_answer_to_the_entry_of_the_first() {
-        let (mut waiting, mut receivers) = three();
-        assert!(waiting.ask_again((5, 3)).is_none() && waiting.ask_again((6, 2)).is_none());
-        let mut again = waiting.ask_again((5, 2)).expect("its entry is on its way");
-        waiting.applied(5, &entry("50"), "five");
-        assert_eq!(again.try_recv(), Ok(Ok("five")));
-        assert_eq!(answers(&mut receivers)[1], None);
-        assert!(waiting.ask_again((5, 2)).is_none());
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::{
     directory::{Directory, MakeEnd, Server},
     key::key2shard,
     rpc::Refusal,
+    transport::{ActiveTransport, Transport},
 };
 
 /// How long to wait before asking the controller for a newer configuration, as in the course.
@@ -90,14 +91,7 @@ impl Clerk {
             self.groups.insert(servers.to_vec(), self.directory.group(servers));
         }
         let group = self.groups.get_mut(servers)?;
-        #[cfg(feature = "servers")]
-        if let Some(scout) = request.scout() {
-            return match group.ask_all(|server| attempt(server, scout.clone())).await? {
-                Ok(_) => group.ask_last(request, |server| attempt(server, request.clone())).await,
-                Err(WrongGroup) => Some(Err(WrongGroup)),
-            };
-        }
-        group.ask_all(|server| attempt(server, request.clone())).await
+        ActiveTransport::send(group, request, attempt).await
     }
 }
 

@@ -85,8 +85,8 @@
 //!
 //! # Limitations
 //!
-//! In the lab, a shard is sent in one message and stored in one log entry. The real servers send a
-//! large shard in chunks (see `real_server/chunks.rs`).
+//! In the lab, a shard is sent in one message and stored in one log entry (`transport.rs`). The real
+//! servers send a large shard in chunks.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -103,6 +103,7 @@ pub mod real_server;
 mod rpc;
 mod server;
 mod shared;
+mod transport;
 mod views;
 
 pub use clerk::Clerk;

@@ -3,14 +3,17 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use kvraft::clerk::{Group, ROUND_PAUSE};
 use tarpc::{client::RpcError, context};
 use tokio::task::JoinSet;
 
-#[cfg(feature = "servers")]
-use crate::real_server::chunk_service;
-use crate::{directory::Server, handover::HandOver, machine::Command, shared::Shared};
+use crate::{
+    directory::Server,
+    handover::HandOver,
+    machine::Command,
+    shared::Shared,
+    transport::{ActiveTransport, Transport},
+};
 
 /// How often to check for unfinished transfers. Only a new leader needs this polling, to find the
 /// transfers that the previous leader left behind.
@@ -65,12 +68,7 @@ impl Shared {
     // lab: 4B, helper
     /// Pulls the shard's data from the source, and commits it to this group's log.
     async fn fetch(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
-        #[cfg(feature = "servers")]
-        if let Some(number) = self.rsm.inspect(|group| group.next_piece(id)) {
-            let contents = source.ask_all(|server| chunk_service::pull(server, id, number)).await?;
-            return self.rsm.submit(Command::Install { id, contents }).await.ok().map(drop);
-        }
-        let contents = source.ask_all(|server| pull(server, id)).await?;
+        let contents = ActiveTransport::pull(self, id, source).await?;
         self.trace(id, contents.len(), "pulled");
         self.rsm.submit(Command::Install { id, contents }).await.ok()?;
         self.trace(id, 0, "installed");
@@ -91,12 +89,6 @@ impl Shared {
     fn trace(&self, HandOver { num, shard }: HandOver, bytes: usize, step: &str) {
         tracing::trace!(target: "shardkv", topic = "SHARD", server = &*self.name, gid = self.gid, num, shard, bytes, "{step}");
     }
-}
-
-// lab: 4B, helper
-/// Asks one server of the source group for the shard's data.
-async fn pull(server: Server, id: HandOver) -> Result<Option<Bytes>, RpcError> {
-    Ok(server.pull(context::current(), id).await?.ok())
 }
 
 // lab: 4B, helper

@@ -10,15 +10,14 @@ use tarpc::{context::Context, server::Serve as _};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-#[cfg(feature = "servers")]
-use crate::real_server::chunks::Piece;
 use crate::{
     directory::Directory,
-    handover::{Departure, HandOver, SHARD},
+    handover::{Departure, HandOver},
     machine::{Command, Output, ShardKv},
     place::Place,
     rpc::{Refusal, ShardKvService},
     shared::Shared,
+    transport::{ActiveTransport, Transport},
 };
 
 /// A server. Clones are handles to the same server.
@@ -72,9 +71,7 @@ impl ShardKvServer {
             server.clone().serve().serve(ctx, request)
         });
         let services = labrpc::Server::new().with(service).with(self.raft().service());
-        #[cfg(feature = "servers")]
-        let services = services.with(self.piece_service());
-        services
+        ActiveTransport::add_services(self, services)
     }
 
     /// Stops the server.
@@ -109,12 +106,8 @@ impl ShardKvService for ShardKvServer {
             Some(Departure::Ready(contents)) => Some(contents.clone()),
             Some(Departure::Expected) | None => None,
         });
-        #[cfg(feature = "servers")]
-        if let Some(piece) = contents.as_deref().and_then(|shard| Piece::encoded(id, shard, 0)) {
-            return Ok(piece);
-        }
-        let encoded = SHARD.encode(&*contents.ok_or(Refusal::NotReady)?);
-        Ok(encoded.expect("a shard can be encoded").into())
+        let contents = contents.ok_or(Refusal::NotReady)?;
+        Ok(ActiveTransport::encode(id, &contents))
     }
 
     // lab: 4B

@@ -29,6 +29,15 @@ const LARGE_BYTES: usize = 256 << 10;
 const MEGABYTE_TIMEOUT: Duration = Duration::from_millis(125);
 
 impl Command {
+    /// Returns how many bytes of keys and values the command can add to the store.
+    fn new_bytes(&self) -> usize {
+        match self {
+            Command::Get { .. } => 0,
+            Command::Put { key, value } | Command::Append { key, value } => key.len() + value.len(),
+            Command::Steps(steps) => steps.new_bytes(),
+        }
+    }
+
     /// Whether its clerk first looks for a server that can answer it.
     pub(crate) fn is_large(&self) -> bool {
         self.new_bytes() >= LARGE_BYTES

@@ -1,129 +1,199 @@
-//! Large shards come in pieces, each in an entry of its own. So the group goes on with its other shards meanwhile,
-//! however long it takes, and the next leader goes on where the last one was. In the labs every shard is small, and
-//! comes whole.
+//! The transport of the real servers, which moves a large shard in chunks of about a megabyte.
+//!
+//! Each chunk is a log entry of its own. The group therefore keeps serving its other shards during
+//! a long transfer, and a new leader resumes where the previous one stopped. The public names and
+//! the RPCs call a chunk a "piece".
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use kvraft::StateMachine;
+use kvraft::{StateMachine, clerk::Group, kv::Command, session::Request};
 use labgob::{DecodeError, Decoder, Tag};
+use labrpc::{ClientEnd, Service};
 use serde::{Deserialize, Serialize};
+use tarpc::{
+    client::RpcError,
+    context::{self, Context},
+    server::Serve,
+};
 
-use crate::ShardKv;
-use crate::handover::{HandOver, SHARD, Shard};
+use crate::{
+    Departure, HandOver, Refusal, SHARD, Shard, ShardKv, ShardKvServer,
+    directory::Server,
+    rpc,
+    shared::Shared,
+    transport::{SingleMessage, Transport},
+};
 
-/// What a piece begins with, and in a snapshot the shards that have come in part.
+/// The type tag of a chunk.
 const PIECE: Tag = Tag::new("shardkv piece");
+/// The type tag of the incomplete shards in a snapshot.
 const PARTS: Tag = Tag::new("shardkv parts");
 
-/// A piece of a shard, as it travels and is in the log.
+/// One chunk of a shard, as it is sent and stored in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Piece {
-    /// The hand-over by which its source knows the shard: pieces of another one do not fit.
+    /// The source group's ID for the transfer. Chunks of different transfers must not be mixed.
     of: HandOver,
-    /// Its number, and that of the next one.
+    /// The number of this chunk. The first is 0, but the numbers are not consecutive.
     number: u64,
+    /// The number of the next chunk, or `None` if this is the last.
     next: Option<u64>,
     contents: Shard,
 }
 
 impl Piece {
-    /// The piece of this number, encoded. `None` if the shard is a small one, and goes whole.
-    pub(crate) fn encoded(of: HandOver, shard: &Shard, number: u64) -> Option<Bytes> {
+    /// Encodes the chunk with this number. Returns `None` if the shard is small enough to be sent
+    /// in one message.
+    fn encode(of: HandOver, shard: &Shard, number: u64) -> Option<Bytes> {
         let (contents, next) = shard.piece(number);
         if number == 0 && next.is_none() {
             return None;
         }
-        let piece = Piece { of, number, next, contents };
-        Some(PIECE.encode(&piece).expect("a shard can be encoded").into())
+        let chunk = Piece { of, number, next, contents };
+        Some(PIECE.encode(&chunk).expect("a shard can be encoded").into())
     }
 }
 
-/// The number of the piece behind this one; `None` if there is none, or this is a whole shard.
+/// Returns the number of the chunk that follows `contents`, or `None` if `contents` is the last
+/// chunk or a whole shard.
 ///
 /// # Errors
-/// If it is neither.
+/// Returns an error if `contents` is neither a chunk nor a shard.
 pub fn next_piece(contents: &[u8]) -> Result<Option<u64>, DecodeError> {
     match PIECE.decode::<Piece>(contents) {
-        Ok(piece) => Ok(piece.next),
+        Ok(chunk) => Ok(chunk.next),
         Err(_) => SHARD.decode::<Shard>(contents).map(|_| None),
     }
 }
 
-/// What is here of a shard: pieces up to one, and the number of the next.
+/// The chunks of one shard that have arrived so far, and the number of the next.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Part {
+struct IncompleteShard {
     of: HandOver,
     next: u64,
     contents: Shard,
 }
 
-/// Shards that have come in part.
+/// The shards of which only some chunks have arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Parts(BTreeMap<HandOver, Part>);
+pub struct Parts(BTreeMap<HandOver, IncompleteShard>);
 
 impl Parts {
-    pub(crate) fn bytes(&self) -> usize {
-        self.0.values().filter_map(|part| part.contents.bytes()).sum()
+    /// Returns the number of the next chunk to request, or `None` if no chunk has arrived yet.
+    fn next_chunk(&self, id: HandOver) -> Option<u64> {
+        self.0.get(&id).filter(|shard| shard.of == id).map(|shard| shard.next)
+    }
+
+    /// Returns whether `chunk` continues the chunks that have arrived, or starts a new series.
+    fn is_next(&self, id: HandOver, chunk: &Piece) -> bool {
+        let incomplete = self.0.get(&id).filter(|shard| shard.of == chunk.of);
+        incomplete.map_or(0, |shard| shard.next) == chunk.number
+    }
+}
+
+impl Transport for Parts {
+    /// Encodes the first chunk of a large shard, or all of a small one.
+    fn encode(id: HandOver, shard: &Shard) -> Bytes {
+        Piece::encode(id, shard, 0).unwrap_or_else(|| SingleMessage::encode(id, shard))
+    }
+
+    async fn pull(destination: &Shared, id: HandOver, source: &mut Group<Server>) -> Option<Bytes> {
+        match destination.rsm.inspect(|group| group.transport.next_chunk(id)) {
+            Some(number) => source.ask_all(|server| pull_chunk(server, id, number)).await,
+            None => SingleMessage::pull(destination, id, source).await,
+        }
+    }
+
+    /// Ignores a chunk that is a duplicate or out of order.
+    fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
+        let Ok(chunk) = PIECE.decode::<Piece>(contents) else {
+            self.0.remove(&id);
+            return SingleMessage.receive(id, contents);
+        };
+        if !self.is_next(id, &chunk) {
+            return None;
+        }
+        let Piece { of, next, contents, .. } = chunk;
+        let earlier = self.0.remove(&id).filter(|shard| shard.of == of);
+        let mut shard = earlier.map_or_else(Shard::default, |shard| shard.contents);
+        shard.add(contents);
+        let Some(next) = next else { return Some(shard) };
+        self.0.insert(id, IncompleteShard { of, next, contents: shard });
+        None
+    }
+
+    /// Sends a large request only to a server that has just answered a small one.
+    async fn send<E, F>(
+        group: &mut Group<Server>,
+        request: &Request<Command>,
+        attempt: impl Fn(Server, Request<Command>) -> F,
+    ) -> Option<Result<String, E>>
+    where
+        F: Future<Output = Result<Option<Result<String, E>>, RpcError>>,
+    {
+        let Some(probe) = request.scout() else {
+            return SingleMessage::send(group, request, attempt).await;
+        };
+        if let Err(refusal) = SingleMessage::send(group, &probe, &attempt).await? {
+            return Some(Err(refusal));
+        }
+        group.ask_last(request, |server| attempt(server, request.clone())).await
+    }
+
+    fn add_services(server: &ShardKvServer, services: labrpc::Server) -> labrpc::Server {
+        let server = server.clone();
+        services.with(Service::new("ShardPieceService", move |ctx, request| {
+            ShardPieceService::serve(server.clone()).serve(ctx, request)
+        }))
+    }
+
+    /// Writes nothing if no shard is incomplete, so that older releases can read the snapshot.
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        if !self.0.is_empty() {
+            PARTS.encode_into(self, out).expect("shards can be encoded");
+        }
+    }
+
+    fn restore(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        if from.is_empty() { Ok(Parts::default()) } else { from.get_tagged(PARTS) }
+    }
+
+    fn bytes(&self) -> usize {
+        self.0.values().filter_map(|shard| shard.contents.bytes()).sum()
     }
 }
 
 impl ShardKv {
-    /// Appends to a snapshot what has come in part. If there is nothing, older releases can read it.
-    pub(crate) fn write_parts(&self, out: &mut Vec<u8>) {
-        if !self.parts.0.is_empty() {
-            PARTS.encode_into(&self.parts, out).expect("shards can be encoded");
-        }
+    /// Returns whether an arriving shard needs `contents`, which is a chunk or a whole shard.
+    pub(super) fn lacks(&self, id: HandOver, contents: &[u8]) -> bool {
+        let is_awaited = self.arrivals().get(&id).is_some_and(|arrival| !arrival.installed);
+        is_awaited
+            && PIECE.decode(contents).ok().is_none_or(|chunk| self.transport.is_next(id, &chunk))
     }
+}
 
-    /// Reads what [`ShardKv::write_parts`] has written.
-    pub(crate) fn read_parts(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.parts = if from.is_empty() { Parts::default() } else { from.get_tagged(PARTS)? };
-        Ok(())
-    }
+/// The RPC for the later chunks of a large shard. The lab's `pull` returns the first chunk.
+#[tarpc::service]
+pub trait ShardPieceService {
+    /// Returns one chunk of a departing shard. Any server of the group may answer, because the data
+    /// is frozen and all servers divide it into the same chunks.
+    async fn piece(id: HandOver, number: u64) -> Result<Bytes, Refusal>;
+}
 
-    /// Which piece of an arriving shard is missing; `None` if nothing is here yet.
-    pub(crate) fn next_piece(&self, id: HandOver) -> Option<u64> {
-        self.parts.0.get(&id).filter(|part| part.of == id).map(|part| part.next)
-    }
+/// An endpoint for requesting chunks from one server.
+pub type ShardPieceEnd = ClientEnd<ShardPieceServiceRequest, ShardPieceServiceResponse>;
 
-    /// Whether this is what an arriving shard lacks: the next piece, or the whole.
-    pub(crate) fn lacks(&self, id: HandOver, contents: &[u8]) -> bool {
-        match PIECE.decode(contents) {
-            Ok(piece) => self.lacks_piece(id, &piece),
-            Err(_) => self.awaits(id),
-        }
+impl ShardPieceService for ShardKvServer {
+    async fn piece(self, _: Context, id: HandOver, number: u64) -> Result<Bytes, Refusal> {
+        let departing = self.rsm().inspect(|group| group.departures().get(&id).cloned());
+        let Some(Departure::Ready(contents)) = departing else { return Err(Refusal::NotReady) };
+        Piece::encode(id, &contents, number).ok_or(Refusal::NotReady)
     }
+}
 
-    fn awaits(&self, id: HandOver) -> bool {
-        self.arrivals.get(&id).is_some_and(|arrival| !arrival.installed)
-    }
-
-    fn lacks_piece(&self, id: HandOver, piece: &Piece) -> bool {
-        let part = self.parts.0.get(&id).filter(|part| part.of == piece.of);
-        self.awaits(id) && part.map_or(0, |part| part.next) == piece.number
-    }
-
-    /// Takes a piece if it is the one that is lacking, and installs the shard with the last. Gives back what is no
-    /// piece.
-    pub(crate) fn take_piece(&mut self, id: HandOver, contents: Bytes) -> Option<Bytes> {
-        let Ok(piece) = PIECE.decode::<Piece>(&contents) else {
-            self.parts.0.remove(&id);
-            return Some(contents);
-        };
-        if !self.lacks_piece(id, &piece) {
-            return None;
-        }
-        let Piece { of, next, contents, .. } = piece;
-        let before = self.parts.0.remove(&id).filter(|part| part.of == of);
-        let mut whole = before.map_or_else(Shard::default, |part| part.contents);
-        whole.add(contents);
-        if let Some(next) = next {
-            self.parts.0.insert(id, Part { of, next, contents: whole });
-        } else {
-            self.arrivals.get_mut(&id)?.installed = true;
-            self.put(id, whole);
-        }
-        None
-    }
+/// Asks one server for a chunk.
+async fn pull_chunk(server: Server, id: HandOver, number: u64) -> Result<Option<Bytes>, RpcError> {
+    let client = ShardPieceServiceClient::from(rpc::end(&server).client());
+    Ok(client.piece(context::current(), id, number).await?.ok())
 }

@@ -1,7 +1,6 @@
 //! Lab 4 as real processes: how slots become shards, and addresses ends.
 
-pub(crate) mod chunk_service;
-pub(crate) mod chunks;
+mod chunks;
 mod registration;
 mod transfers;
 
@@ -20,11 +19,12 @@ use labrpc::{End, tcp::Party};
 use raft::Term;
 use shardctrler::{Config, N_SHARDS};
 
-pub use chunk_service::{ShardPieceEnd, ShardPieceService, ShardPieceServiceClient};
+pub use chunks::{
+    Parts, Piece, ShardPieceEnd, ShardPieceService, ShardPieceServiceClient, next_piece,
+};
 pub use registration::Registration;
 pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClient, Transfers};
 
-pub use crate::real_server::chunks::{Parts, Piece, next_piece};
 use crate::{Clerk, MakeEnd, ShardKvServer, key2shard};
 
 /// How many slots each shard has; the last one has a few less.

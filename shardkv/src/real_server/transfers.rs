@@ -13,8 +13,9 @@ use tarpc::{context::Context, server::Serve};
 use tokio::time::Instant;
 
 use crate::{
-    Command, Departure, HandOver, Refusal, SHARD, ShardKv, ShardKvServer,
-    real_server::chunks::{Piece, next_piece},
+    Command, Departure, HandOver, Refusal, ShardKv, ShardKvServer,
+    real_server::chunks::{Parts, next_piece},
+    transport::Transport,
 };
 
 /// How exactly it is reported since when a shard waits.
@@ -140,8 +141,7 @@ impl TransferService for Transfers {
             Some(Departure::Ready(contents)) => contents,
             None => return Ok(None),
         };
-        let whole = || SHARD.encode(&*contents).expect("a shard can be encoded").into();
-        Ok(Some(Piece::encoded(id, &contents, 0).unwrap_or_else(whole)))
+        Ok(Some(Parts::encode(id, &contents)))
     }
 
     async fn bring(self, _: Context, id: HandOver, contents: Bytes) -> Result<(), Refusal> {
@@ -171,7 +171,7 @@ pub(super) mod tests {
     use tarpc::context::current;
 
     use super::*;
-    use crate::{Output, Place, Shard};
+    use crate::{Output, Place, SHARD, Shard};
 
     pub(in crate::real_server) const OWN: u64 = 100;
     pub(in crate::real_server) const OTHER: u64 = 101;

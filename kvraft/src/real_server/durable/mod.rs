@@ -1,117 +1,177 @@
-//! What a server does differently where its state is large, a request may take seconds, and there is a disk. In the
-//! labs none of that is so.
+//! The backend of a server that stores its state on disk. Unlike in the labs, that state may be
+//! large, and a single command may take seconds. This backend therefore differs in three ways:
 //!
-//! Snapshots are made from a copy of the machine, by a thread of their own, while the service goes on.
+//! * A retry of a command waits for the first attempt's log entry, and does not add another.
+//! * Snapshots are encoded from a copy of the state machine, on another thread.
+//! * The leader's snapshots are decoded into a copy too, so the state machine is not locked.
 
 #[cfg(test)]
 mod tests;
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, VecDeque},
     ops::Range,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
 use raft::{ApplyMsg, ApplyReceiver, Index, Persister, Term};
-use tokio::task::JoinHandle;
+use tokio::{sync::oneshot, task::JoinHandle};
 
+use super::work;
 use crate::{
+    backend::{Append, ApplyLoop, Backend, report_size},
     machine::StateMachine,
-    real_server::work,
     replica::Replica,
     rsm::{NotLeader, Shared},
     session::{ClientId, Serial},
+    waiting::{AnswerReceiver, Waiting},
 };
 
-/// A snapshot is due when so much of the log's limit is used. A new draw each time, so that the servers of a group do
-/// not all make theirs at once.
-const USED: Range<f64> = 0.5..0.75;
+/// The fraction of the log's size limit at which a snapshot is due. It is chosen at random for each
+/// snapshot, so that the servers of a group do not all take theirs at the same time.
+const SNAPSHOT_THRESHOLD: Range<f64> = 0.5..0.75;
 
-/// For each client, its call that is under way here, and the entry with it.
-type Calls = HashMap<ClientId, (Serial, (Index, Term))>;
-
-/// What only such a server has.
-pub(crate) struct OnDisk {
+/// The backend of a server whose storage is on disk.
+pub(crate) struct Durable {
     persister: Persister,
-    calls: Mutex<Calls>,
+    pending_calls: Mutex<PendingCalls>,
+    #[cfg(feature = "read-index")]
+    applied_index: tokio::sync::watch::Sender<Index>,
 }
 
-impl OnDisk {
-    /// `None` if storage is memory.
-    pub(crate) fn new(persister: &Persister) -> Option<OnDisk> {
-        persister
-            .is_on_disk()
-            .then(|| OnDisk { persister: persister.clone(), calls: Mutex::default() })
-    }
-
-    fn calls(&self) -> MutexGuard<'_, Calls> {
-        self.calls.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl<S: StateMachine> Shared<S> {
-    /// Submits a command that its client may have sent before. If that attempt has an entry on its way, this one
-    /// waits for it, too.
-    pub(crate) async fn submit_once(
-        &self,
-        disk: &OnDisk,
-        command: S::Command,
-    ) -> Result<S::Output, NotLeader> {
-        let Some((client, serial)) = S::call(&command) else {
-            return self.start(command)?.1.await.unwrap_or(Err(NotLeader));
-        };
-        let first =
-            disk.calls().get(&client).filter(|(last, _)| *last == serial).map(|(_, entry)| *entry);
-        let answer = match first.and_then(|entry| self.waiting().ask_again(entry)) {
-            Some(answer) => answer,
-            None => {
-                let (entry, answer) = self.start(command)?;
-                disk.calls().insert(client, (serial, entry));
-                answer
-            }
-        };
-        let answer = answer.await.unwrap_or(Err(NotLeader));
-        // An attempt that was given up is none of our business.
-        if answer.is_ok() {
-            disk.calls().remove(&client);
+impl Durable {
+    pub(crate) fn new(persister: Persister) -> Durable {
+        Durable {
+            persister,
+            pending_calls: Mutex::default(),
+            #[cfg(feature = "read-index")]
+            applied_index: tokio::sync::watch::Sender::default(),
         }
-        answer
     }
 
-    /// Reads the apply channel to its end, like [`Shared::apply_forever`].
-    pub(crate) async fn apply_on_disk(self: &Arc<Self>, disk: &OnDisk, receiver: ApplyReceiver) {
-        let persister = &disk.persister;
-        let log_bytes_max = self.replica().has_copies();
+    fn pending_calls(&self) -> MutexGuard<'_, PendingCalls> {
+        self.pending_calls.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Applies messages until the channel is closed, and saves snapshots in the background.
+    async fn apply_and_snapshot<S: StateMachine>(
+        &self,
+        server: &Arc<Shared<S>>,
+        receiver: ApplyReceiver,
+    ) {
+        let persister = &self.persister;
+        let log_bytes_max = server.replica().switch_to_background_snapshots();
         let log_bytes_max =
-            log_bytes_max.map(|most| most.min(persister.bytes_max().unwrap_or(most)) as f64);
-        let (mut snapshot, mut used) = (None::<JoinHandle<()>>, rand::random_range(USED));
+            log_bytes_max.map(|limit| limit.min(persister.bytes_max().unwrap_or(limit)) as f64);
+        let mut snapshot = None::<JoinHandle<()>>;
+        let mut threshold = rand::random_range(SNAPSHOT_THRESHOLD);
         let mut applied = 0;
         while ready_or_saved(&receiver, &mut snapshot).await {
             loop {
-                if let Some(most) = log_bytes_max
+                if let Some(limit) = log_bytes_max
                     && snapshot.as_ref().is_none_or(JoinHandle::is_finished)
-                    && let Some(copy) = self.replica().copy_if_due((most * used) as usize)
+                    && let Some(copy) = server.replica().copy_if_due((limit * threshold) as usize)
                 {
-                    snapshot =
-                        Some(tokio::spawn(self.clone().save(persister.clone(), applied, copy)));
-                    used = rand::random_range(USED);
+                    let save = server.clone().save_snapshot(persister.clone(), applied, copy);
+                    snapshot = Some(tokio::spawn(save));
+                    threshold = rand::random_range(SNAPSHOT_THRESHOLD);
                 }
                 let Some(message) = receiver.try_take() else { break };
                 if let ApplyMsg::Command { index, command, .. } = &message {
                     applied = *index;
-                    work(command.len(), || self.take(message));
+                    work(command.len(), || self.apply(server, message));
+                    self.pending_calls().forget_up_to(applied);
                 } else {
-                    let shared = self.clone();
-                    persister.aside(move || shared.install(message)).await;
+                    let server = server.clone();
+                    persister.aside(move || server.install(message)).await;
                 }
             }
         }
-        self.waiting().closed();
+    }
+}
+
+impl<S: StateMachine> Backend<S> for Durable {
+    /// If the command is a retry whose first attempt has not been applied yet, waits for that
+    /// attempt's entry and appends nothing.
+    fn start(
+        &self,
+        server: &Shared<S>,
+        command: S::Command,
+        append: Append<S>,
+    ) -> Result<AnswerReceiver<S::Output>, NotLeader> {
+        let Some((client, serial)) = S::call(&command) else {
+            return append(server, command).map(|(_, answer)| answer);
+        };
+        let first_attempt = self.pending_calls().entry_of(client, serial);
+        if let Some(answer) = first_attempt.and_then(|entry| server.waiting().redirect(entry)) {
+            return Ok(answer);
+        }
+        let (entry, answer) = append(server, command)?;
+        self.pending_calls().insert(client, serial, entry);
+        Ok(answer)
     }
 
-    /// Makes a snapshot from a copy of the machine as it was at `index`, and returns when it is on the disk.
-    async fn save(self: Arc<Self>, persister: Persister, index: Index, copy: S) {
+    fn apply_all<'a>(
+        &'a self,
+        server: &'a Arc<Shared<S>>,
+        receiver: ApplyReceiver,
+    ) -> ApplyLoop<'a> {
+        Box::pin(self.apply_and_snapshot(server, receiver))
+    }
+
+    #[cfg(feature = "read-index")]
+    fn applied_index(&self) -> &tokio::sync::watch::Sender<Index> {
+        &self.applied_index
+    }
+}
+
+/// The clients' calls that this server has appended to its log and not yet applied.
+#[derive(Default)]
+struct PendingCalls {
+    /// The latest call of each client, with the index and term of its entry.
+    latest: HashMap<ClientId, (Serial, (Index, Term))>,
+    /// The calls in the order in which they were appended.
+    appended: VecDeque<(Index, ClientId)>,
+}
+
+impl PendingCalls {
+    /// Returns the index and term of a call's entry.
+    fn entry_of(&self, client: ClientId, serial: Serial) -> Option<(Index, Term)> {
+        self.latest.get(&client).filter(|(last, _)| *last == serial).map(|(_, entry)| *entry)
+    }
+
+    fn insert(&mut self, client: ClientId, serial: Serial, (index, term): (Index, Term)) {
+        self.latest.insert(client, (serial, (index, term)));
+        self.appended.push_back((index, client));
+    }
+
+    /// Removes the calls whose index has been applied.
+    fn forget_up_to(&mut self, applied: Index) {
+        while let Some((_, client)) = self.appended.pop_front_if(|(index, _)| *index <= applied) {
+            // The client may have made a newer call since.
+            if self.latest.get(&client).is_some_and(|(_, (index, _))| *index <= applied) {
+                self.latest.remove(&client);
+            }
+        }
+    }
+}
+
+impl<C, T> Waiting<C, T> {
+    /// Redirects the result of an entry to a retry of the same request, because the client has
+    /// given up on its first attempt. Returns `None` if no caller is waiting for that entry.
+    fn redirect(&mut self, (index, term): (Index, Term)) -> Option<AnswerReceiver<T>> {
+        let position = self.waiters.binary_search_by_key(&index, |waiter| waiter.index).ok()?;
+        let waiter = self.waiters.get_mut(position).filter(|waiter| waiter.term == term)?;
+        let (answer_to, answer) = oneshot::channel();
+        waiter.answer_to = answer_to;
+        Some(answer)
+    }
+}
+
+impl<S: StateMachine> Shared<S> {
+    /// Encodes `copy`, which is the state at `index`, and returns when that snapshot is on disk.
+    async fn save_snapshot(self: Arc<Self>, persister: Persister, index: Index, copy: S) {
         let encode = move || {
             let mut snapshot = Vec::with_capacity(copy.bytes().unwrap_or_default());
             copy.snapshot(&mut snapshot);
@@ -121,25 +181,54 @@ impl<S: StateMachine> Shared<S> {
         self.raft.save_snapshot(index, snapshot).await;
     }
 
-    /// Takes a snapshot from the leader. It is read into a copy of the machine: who looks at the machine need not
-    /// wait meanwhile.
+    /// Installs a snapshot from the leader. It is decoded into a copy of the state machine, so that
+    /// the state machine is not locked in the meantime.
     fn install(&self, message: ApplyMsg) {
         let copy = self.replica().machine().copy();
         let (Some(copy), ApplyMsg::Snapshot { index, snapshot, .. }) = (copy, &message) else {
-            return self.take(message);
+            return self.backend.apply(self, message);
         };
         let mut replica = Replica::restored(copy, Persister::new(), None);
         replica.install(snapshot);
-        let before = self.replica().replace(replica);
-        drop(before);
+        // Freeing a large state takes a while, so do it after the lock has been released.
+        let old_state = self.replica().replace(replica);
+        drop(old_state);
         self.waiting().skipped(*index);
         #[cfg(feature = "read-index")]
-        self.applied.send_replace(*index);
+        self.backend.applied_index().send_replace(*index);
     }
 }
 
-/// Waits for a message, or until the snapshot is saved: what was applied meanwhile may need the next one, and no
-/// message may come for long. `false` once the channel is closed.
+impl<S: StateMachine> Replica<S> {
+    /// If the state machine can be copied cheaply, stops [`Replica::snapshot_after`] from making
+    /// snapshots, and returns the limit on the log's size in bytes.
+    fn switch_to_background_snapshots(&mut self) -> Option<usize> {
+        if self.machine.copy().is_some() { self.raft_state_bytes_max.take() } else { None }
+    }
+
+    /// Returns a copy of the state machine to make a snapshot from, if a snapshot is due.
+    fn copy_if_due(&mut self, log_bytes: usize) -> Option<S> {
+        let is_due = self.applied_bytes >= (log_bytes / 3).max(1)
+            && self.persister.raft_state_size() >= log_bytes;
+        if !is_due {
+            return None;
+        }
+        self.applied_bytes = 0;
+        self.machine.copy()
+    }
+
+    /// Replaces the state machine with that of `other`, and returns the old one.
+    fn replace(&mut self, other: Replica<S>) -> S {
+        self.applied_bytes = 0;
+        let old_state = std::mem::replace(&mut self.machine, other.machine);
+        report_size(&self.persister, &self.machine);
+        old_state
+    }
+}
+
+/// Waits until a message is ready or the snapshot has been saved. The entries applied during that
+/// save may need another snapshot, even if no message follows. Returns `false` once the channel is
+/// closed.
 async fn ready_or_saved(receiver: &ApplyReceiver, snapshot: &mut Option<JoinHandle<()>>) -> bool {
     let Some(saving) = snapshot else { return receiver.ready().await };
     tokio::select! {

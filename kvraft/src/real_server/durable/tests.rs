@@ -2,6 +2,7 @@
 //! a group of one.
 
 use std::{
+    any::Any,
     pin::pin,
     sync::{Once, mpsc},
     task::Poll,
@@ -205,12 +206,12 @@ async fn a_read_waits_until_its_index_is_applied() {
     for count in 1..=2 {
         assert_eq!(server.submit("x".into()).await, Ok(count));
     }
-    server.shared.applied.send_replace(1);
+    server.shared.backend.applied_index().send_replace(1);
     let mut read = pin!(server.read(|counter| counter.count));
     timeout(Duration::from_secs(1), &mut read)
         .await
         .expect_err("entry 2 is committed, and not applied yet");
-    server.shared.applied.send_replace(2);
+    server.shared.backend.applied_index().send_replace(2);
     assert_eq!(read.await, Some(2));
     server.kill();
 }
@@ -224,7 +225,11 @@ async fn a_snapshot_that_jumps_over_an_entry_ends_the_wait() {
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
     assert_eq!(waiter.now_or_never(), Some(Ok(Err(NotLeader))));
     #[cfg(feature = "read-index")]
-    assert_eq!(*server.shared.applied.borrow(), 7, "reads up to there would wait for ever");
+    assert_eq!(
+        *server.shared.backend.applied_index().borrow(),
+        7,
+        "reads up to there would wait for ever"
+    );
     assert_eq!(server.inspect(|counter| counter.count), 9);
     server.kill();
 }
@@ -297,8 +302,9 @@ async fn a_repeated_call_waits_for_the_first_entry() {
     let (persister, server) = asked(&folder).await;
     assert_eq!(server.submit(append()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
-    let disk = server.shared.disk.as_ref().expect("it is on a disk");
-    assert!(disk.calls().is_empty(), "of clients that have been answered nothing is kept");
+    let backend: &dyn Any = &*server.shared.backend;
+    let calls = backend.downcast_ref::<Durable>().expect("the storage is on disk").pending_calls();
+    assert!(calls.latest.is_empty() && calls.appended.is_empty(), "an answered call was kept");
     server.kill();
 }
 
@@ -400,11 +406,34 @@ impl StateMachine for Witness {
 async fn an_entry_is_applied_before_reads_hear_of_it() {
     let witness = Witness::default();
     let server = leader_of(&Persister::new(), witness.clone()).await;
-    witness.applied.set(server.shared.applied.subscribe()).expect("nobody else sets it");
+    witness
+        .applied
+        .set(server.shared.backend.applied_index().subscribe())
+        .expect("nobody else sets it");
     for _ in 0..2 {
         server.submit(()).await.expect("it leads");
     }
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot: Bytes::new() });
     assert_eq!(*witness.seen.lock().expect("no panic"), [0, 1, 2]);
     server.kill();
+}
+
+#[test]
+fn a_retry_receives_the_result_of_the_first_attempt() {
+    let (mut waiting, entry) = (Waiting::<(), _>::new(), Bytes::from("entry"));
+    let mut first = waiting.wait((5, 2), entry.clone(), None);
+    assert!(waiting.redirect((5, 3)).is_none() && waiting.redirect((6, 2)).is_none());
+    let mut retry = waiting.redirect((5, 2)).expect("the entry has not been applied");
+    waiting.applied(5, &entry, "five");
+    assert_eq!((first.try_recv().ok(), retry.try_recv()), (None, Ok(Ok("five"))));
+    assert!(waiting.redirect((5, 2)).is_none());
+}
+
+#[test]
+fn applying_an_older_call_keeps_the_clients_newer_one() {
+    let mut calls = PendingCalls::default();
+    calls.insert(7, 1, (4, 1));
+    calls.insert(7, 2, (5, 1));
+    calls.forget_up_to(4);
+    assert_eq!((calls.entry_of(7, 1), calls.entry_of(7, 2)), (None, Some((5, 1))));
 }

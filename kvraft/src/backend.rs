@@ -1,0 +1,108 @@
+//! The two steps of a replicated state machine that depend on where its state is stored: starting
+//! a command, and reading the apply channel. The lab provides this file.
+
+use std::{any::Any, pin::Pin, sync::Arc};
+
+use raft::{ApplyMsg, ApplyReceiver, Persister};
+#[cfg(feature = "read-index")]
+use tokio::sync::watch;
+
+use crate::{
+    machine::StateMachine,
+    rsm::{NotLeader, Shared, Started},
+    waiting::AnswerReceiver,
+};
+
+/// A function that appends a command to the log, and registers its caller for the result.
+pub(crate) type Append<S> = fn(
+    &Shared<S>,
+    <S as StateMachine>::Command,
+) -> Result<Started<<S as StateMachine>::Output>, NotLeader>;
+
+/// A future that applies messages until the apply channel is closed.
+pub(crate) type ApplyLoop<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
+
+/// The behaviour of a server that depends on its storage. The labs use [`InMemory`].
+pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
+    /// Gets a command into the log by calling `append`, and returns the channel for its result.
+    fn start(
+        &self,
+        server: &Shared<S>,
+        command: S::Command,
+        append: Append<S>,
+    ) -> Result<AnswerReceiver<S::Output>, NotLeader>;
+
+    /// Applies every message from the apply channel, in order, until the channel is closed.
+    fn apply_all<'a>(
+        &'a self,
+        server: &'a Arc<Shared<S>>,
+        receiver: ApplyReceiver,
+    ) -> ApplyLoop<'a>;
+
+    /// Applies one message.
+    fn apply(&self, server: &Shared<S>, message: ApplyMsg) {
+        #[cfg(feature = "read-index")]
+        let (ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. }) = message;
+        server.apply_message(message);
+        #[cfg(feature = "read-index")]
+        self.applied_index().send_replace(index);
+    }
+
+    /// Returns the index of the last applied entry, for which local reads wait.
+    #[cfg(feature = "read-index")]
+    fn applied_index(&self) -> &watch::Sender<raft::Index>;
+}
+
+/// Chooses the backend for a server with this storage.
+pub(crate) fn for_storage<S: StateMachine>(_persister: &Persister) -> Box<dyn Backend<S>> {
+    #[cfg(feature = "programs")]
+    if _persister.is_on_disk() {
+        return Box::new(crate::real_server::durable::Durable::new(_persister.clone()));
+    }
+    Box::new(InMemory::default())
+}
+
+/// Reports the state machine's size to the storage. Only a real server's storage has a size limit.
+pub(crate) fn report_size<S: StateMachine>(_persister: &Persister, _machine: &S) {
+    #[cfg(feature = "programs")]
+    if _persister.bytes_max().is_some() {
+        _persister.count(_machine.bytes());
+    }
+}
+
+/// The backend of the labs, whose state is small and stored in memory.
+#[derive(Default)]
+struct InMemory {
+    #[cfg(feature = "read-index")]
+    applied_index: watch::Sender<raft::Index>,
+}
+
+impl<S: StateMachine> Backend<S> for InMemory {
+    fn start(
+        &self,
+        server: &Shared<S>,
+        command: S::Command,
+        append: Append<S>,
+    ) -> Result<AnswerReceiver<S::Output>, NotLeader> {
+        append(server, command).map(|(_, answer)| answer)
+    }
+
+    fn apply_all<'a>(
+        &'a self,
+        server: &'a Arc<Shared<S>>,
+        receiver: ApplyReceiver,
+    ) -> ApplyLoop<'a> {
+        Box::pin(async move {
+            while receiver.ready().await {
+                while let Some(message) = receiver.try_take() {
+                    self.apply(server, message);
+                }
+            }
+        })
+    }
+
+    #[cfg(feature = "read-index")]
+    fn applied_index(&self) -> &watch::Sender<raft::Index> {
+        &self.applied_index
+    }
+}

@@ -1,0 +1,47 @@
+//! Reads that a leader answers from its own state, without a log entry (section 6.4 of Ongaro's
+//! dissertation). The labs do not use this, because their tests expect reads in the log.
+
+use crate::{
+    machine::StateMachine,
+    rsm::Rsm,
+    service::{self, Reply},
+    session::{ExactlyOnce, Request},
+};
+
+/// Answers a read locally if that is safe. Every other request takes the usual path.
+pub(crate) async fn handle_request<S: StateMachine>(
+    rsm: &Rsm<ExactlyOnce<S>>,
+    request: Request<S::Command>,
+) -> Reply<S::Output> {
+    if S::is_read(&request.command) {
+        let command = request.command.clone();
+        if let Some(output) = rsm.read(|machine| machine.read(command)).await {
+            return Reply::Done(output);
+        }
+    }
+    service::handle_request(rsm, request).await
+}
+
+impl<S: StateMachine> Rsm<S> {
+    /// Answers a read from the local state machine, without a log entry. Before it calls `read`, it
+    /// ensures that the state reflects every operation that has already completed (section 6.4 of
+    /// Ongaro's dissertation). Returns `None` if this server cannot ensure that. The caller should
+    /// then pass the read to [`Rsm::submit`].
+    pub async fn read<T>(&self, read: impl FnOnce(&mut S) -> T) -> Option<T> {
+        let index = self.shared.raft.read_index().await?;
+        let mut applied = self.shared.backend.applied_index().subscribe();
+        applied.wait_for(|applied| *applied >= index).await.ok()?;
+        Some(read(&mut self.shared.replica().machine))
+    }
+}
+
+impl<S: StateMachine> ExactlyOnce<S> {
+    /// Executes a read without updating the session table.
+    pub fn read(&mut self, command: S::Command) -> S::Output {
+        debug_assert!(
+            S::is_read(&command),
+            "this command changes the state, and must go through the log"
+        );
+        self.machine.apply(command)
+    }
+}
