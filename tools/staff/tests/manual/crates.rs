@@ -114,6 +114,24 @@ fn the_table_of_labs_matches_the_workspace() {
     }
 }
 
+/// `make test` runs both `cargo test` and `cargo build`. If a dev-dependency enabled a feature of a
+/// crate below the labs, the labs and the whole framework would be compiled twice.
+#[test]
+fn dev_dependencies_add_no_features_below_the_labs() {
+    let tree = |selection: &[&str]| -> BTreeSet<String> {
+        let tree = ["tree", "--locked", "--prefix=none", "--format={p} [{f}]"];
+        let text = cargo(&[&tree, selection].concat());
+        text.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+    };
+    let name = |line: &str| line.split(' ').next().map(str::to_owned);
+    let below_labs: BTreeSet<_> =
+        tree(&["-p", "shardkv-suite", "--edges=normal"]).iter().map(|line| name(line)).collect();
+    let with_tests = tree(&["--workspace"]);
+    let mut changed = tree(&["--workspace", "--edges=no-dev"]);
+    changed.retain(|line| below_labs.contains(&name(line)) && !with_tests.contains(line));
+    assert_eq!(changed, BTreeSet::new(), "`cargo test` builds these crates with other features");
+}
+
 /// CI must name every check of `make test-all`.
 #[test]
 fn ci_runs_all_checks() {
