@@ -29,7 +29,6 @@ use crate::{
 };
 
 #[cfg(test)]
-#[path = "coordinator_tests.rs"]
 mod tests;
 
 /// How long the coordinator waits after the job has ended for workers that do not know it yet.

@@ -262,5 +262,4 @@ pub(crate) fn merge(
 }
 
 #[cfg(test)]
-#[path = "intermediate_tests.rs"]
 mod tests;

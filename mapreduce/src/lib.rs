@@ -44,59 +44,40 @@
 //! *Skipping bad records* (§4.6) is not implemented either, and the ordering guarantee (§4.2) holds
 //! only within each output file.
 
+// The lab.
 mod collect;
 pub mod coordinator;
 mod files;
+mod given;
 mod intermediate;
 pub mod rpc;
 mod scheduler;
 mod task;
 pub mod worker;
 
-// Given by the course: applications, and what they are made of.
-#[path = "../given/app.rs"]
-mod app;
-#[path = "../given/apps/mod.rs"]
-pub mod apps;
-#[path = "../given/corpus.rs"]
-pub mod corpus;
-#[path = "../given/journal.rs"]
-pub mod journal;
-#[path = "../given/values.rs"]
-mod values;
-#[path = "../given/words.rs"]
-mod words;
-
-// For everyday use: any file, any directory, any machine.
-#[path = "../server/checkpoint.rs"]
+// Support for real jobs: large inputs, encodings, checkpoints, sockets, and protecting unrelated
+// files. Handouts provide these modules.
 mod checkpoint;
-#[path = "../server/command.rs"]
 pub mod command;
-#[path = "../server/contents.rs"]
 mod contents;
-#[path = "../server/descriptors.rs"]
 mod descriptors;
-#[path = "../server/greeting.rs"]
 mod greeting;
-#[path = "../server/input.rs"]
 mod input;
-#[path = "../server/job.rs"]
 mod job;
-#[path = "../server/ownership.rs"]
 mod ownership;
-#[path = "../server/progress.rs"]
 mod progress;
-#[path = "../server/sequential.rs"]
 pub mod sequential;
-#[path = "../server/signals.rs"]
 mod signals;
-#[path = "../server/transport.rs"]
 mod transport;
-#[path = "../server/workplace.rs"]
 mod workplace;
 
-pub use app::{Application, Border, Combiner, Emit, Functions};
+use given::{values, words};
+
 pub use files::partition;
+pub use given::{
+    app::{Application, Border, Combiner, Emit, Functions},
+    apps, corpus, journal,
+};
 pub use input::{Input, Split};
 pub use progress::Summary;
 pub use scheduler::{Assignment, Counts, Scheduler, Settings, Task, WorkerId};

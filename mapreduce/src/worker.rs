@@ -287,5 +287,4 @@ fn panic_text(panic: &(dyn Any + Send)) -> &str {
 }
 
 #[cfg(test)]
-#[path = "worker_tests.rs"]
 mod tests;

@@ -1,4 +1,4 @@
-use crate::{Application, Emit, Values, words::for_each_word};
+use crate::{Application, Emit, Values, for_each_word};
 
 pub(super) struct Lengths;
 

@@ -67,7 +67,7 @@ async fn late_map_report(sim: Sim) {
     let rig = Rig::new(&sim, "late map report");
     let files = [rig.write_input("letters", WORDS)];
     if !rig.start(SEQUENTIAL, &[APP, &files[0]]).exit().await.success() {
-        sim.skip("these programs do not have the application `stop`, which is in `given/apps`");
+        sim.skip("these programs do not have the application `stop`, which is in `src/given/apps`");
     }
     let correct = rig.sequential_of(APP, &files).await;
     if let Err(problem) =

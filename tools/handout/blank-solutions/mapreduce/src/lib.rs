@@ -1,7 +1,7 @@
 //! Lab 1: MapReduce. This skeleton compiles but does nothing. The design and the code are up to
 //! you.
 //!
-//! The folder `given` provides the applications, the types that they use, and an optional journal
+//! The module `given` provides the applications, the types that they use, and an optional journal
 //! for failure reports. The lab also provides a sequential program to compare with
 //! (`bin/mrsequential.rs`), and RPCs between processes (`rpc.rs`). You may delete, move or rename
 //! everything else, as long as the crate builds the programs that the lab page lists.
@@ -9,27 +9,18 @@
 // Doc comments are optional while you are still working out the design.
 #![allow(missing_docs)]
 
+mod given;
 pub mod rpc;
-
-#[path = "../given/app.rs"]
-mod app;
-#[path = "../given/apps/mod.rs"]
-pub mod apps;
-#[path = "../given/corpus.rs"]
-pub mod corpus;
-#[path = "../given/journal.rs"]
-pub mod journal;
-#[path = "../given/values.rs"]
-mod values;
-#[path = "../given/words.rs"]
-mod words;
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-pub use app::{Application, Border, Combiner, Emit, Functions};
-pub use values::Values;
-pub use words::for_each_word;
+pub use given::{
+    app::{Application, Border, Combiner, Emit, Functions},
+    apps, corpus, journal,
+    values::Values,
+    words::for_each_word,
+};
 
 /// The socket on which the coordinator listens, in the working directory. The tests use this name.
 pub const SOCKET: &str = "mr-socket";

@@ -1,6 +1,6 @@
 use std::collections::HashSet;
 
-use crate::{Application, Emit, Values, words::for_each_word};
+use crate::{Application, Emit, Values, for_each_word};
 
 /// Lists for each word the files in which it occurs.
 pub(super) struct Indexer;

@@ -1,15 +1,9 @@
-//! The application that the README tells people to write.
+//! Compiles and runs the example application in the README.
 
-use anyhow::Result;
-use mapreduce::{Application, Emit, Values, apps::Make};
-
-#[path = "readme/lengths.rs"]
 mod lengths;
 
-/// For the application, this is the crate.
-mod words {
-    pub(super) use mapreduce::for_each_word;
-}
+use anyhow::Result;
+use mapreduce::{Application, Emit, Values, apps::Make, for_each_word};
 
 fn plain(_argument: Option<&str>, app: impl Application + 'static) -> Result<Box<dyn Application>> {
     Ok(Box::new(app))
@@ -20,13 +14,12 @@ const TABLE: &[(&str, &str, Make)] = &[
     ("lengths", "counts words by length", |argument| plain(argument, lengths::Lengths)),
 ];
 
-/// Goal: who types what the README says has an application. Method: what stands there is compiled here, and counts
-/// some words.
+/// The code in the README is the code that is compiled here, and it counts words correctly.
 #[test]
 fn the_readmes_application_compiles_and_counts() {
-    let readme = include_str!("../README.md");
-    let row = include_str!("own_application.rs").lines().find(|line| line.contains("\"lengths\""));
-    for code in [include_str!("readme/lengths.rs"), row.expect("it is above")] {
+    let readme = include_str!("../../README.md");
+    let row = include_str!("main.rs").lines().find(|line| line.contains("\"lengths\""));
+    for code in [include_str!("lengths.rs"), row.expect("it is above")] {
         assert!(
             readme.contains(&format!("```rust\n{}\n```", code.trim_end())),
             "not in the README:\n{code}"

@@ -2,7 +2,7 @@ use std::fs;
 
 use nix::sys::signal::{Signal, raise};
 
-use crate::{Application, Emit, Values, words::for_each_word};
+use crate::{Application, Emit, Values, for_each_word};
 
 /// Counts words, and lets a test stop a worker in the middle of a task.
 ///

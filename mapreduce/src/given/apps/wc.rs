@@ -1,4 +1,4 @@
-use crate::{Application, Border, Combiner, Emit, Values, words::for_each_word};
+use crate::{Application, Border, Combiner, Emit, Values, for_each_word};
 
 /// Counts how often each word occurs.
 pub(super) struct WordCount;

@@ -1,0 +1,9 @@
+//! The code that the course provides: the applications, the types that they use, the test corpus
+//! and the journal. Grading always uses the original files of this folder.
+
+pub(crate) mod app;
+pub mod apps;
+pub mod corpus;
+pub mod journal;
+pub(crate) mod values;
+pub(crate) mod words;
