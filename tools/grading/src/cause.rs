@@ -9,7 +9,7 @@
 use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
 use futures::{StreamExt, stream};
-use protocol::{Clock, Failure, FailureKind, Kind, TraceMode};
+use protocol::{Clock, Failure, FailureKind, Kind, TraceMode, course};
 use runner::{child, family, order::order, suites};
 use serde_json::Value;
 use tokio::{
@@ -142,7 +142,7 @@ fn failed(sheet: &Sheet) -> Vec<(usize, (u64, bool))> {
     let is_shown = |failure: &Failure| can_be(failure.kind) || waits(failure);
     lost.filter(|(index, _)| {
         let case = sheet.planned(*index).case;
-        case.kind != Kind::World && !case.real_clock && case.part != "1"
+        case.kind != Kind::World && !case.real_clock && course::lab_of(case.part).simulated
     })
     .filter_map(|(index, test)| {
         let (run, failure) =

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     cores,
-    policy::{Policy, lab_of},
+    policy::Policy,
     result::Grade,
 };
 
@@ -36,7 +36,7 @@ struct Taken {
 }
 
 fn names(labs: &[Lab]) -> String {
-    labs.iter().sorted().map(|lab| lab.pattern()).join(", ")
+    labs.iter().sorted().map(|lab| lab.name()).join(", ")
 }
 
 /// Records how long a submission took with `jobs` concurrent runs. Does nothing if the workspace is
@@ -78,8 +78,8 @@ pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
 
 /// How many runs a submission of these labs has.
 fn runs(policy: &Policy, labs: &str) -> usize {
-    let is_its = |lab: Lab| labs.split(", ").any(|name| name == lab.pattern());
-    let tests = policy.tests.iter().filter(|test| lab_of(test.case.part).is_some_and(is_its));
+    let is_its = |lab: Lab| labs.split(", ").any(|name| name == lab.name());
+    let tests = policy.tests.iter().filter(|test| Lab::of_part(test.case.part).is_some_and(is_its));
     tests.map(|test| test.seeds.len()).sum()
 }
 
@@ -125,14 +125,14 @@ mod tests {
         let policy = |text: &str| {
             let file = workspace.path().join("policy.toml");
             fs::write(&file, text).expect("written");
-            Policy::read(Some(&file), None, &[]).expect("it is good")
+            Policy::read(Some(&file), None, &[], &[]).expect("it is good")
         };
         let (lab_2, lab_3) = (policy("labs = [\"2\"]\n"), policy("labs = [\"3\"]\n"));
         assert!(table(workspace.path(), &lab_2).contains("no submission of Lab 2 was graded"));
         let mut grade = mixed();
         for seconds in [2.0, 40.0, 50.0] {
             grade.wall_seconds = seconds;
-            keep(workspace.path(), &[Lab::Two], 2, &grade);
+            keep(workspace.path(), &[Lab::RAFT], 2, &grade);
         }
         let printed = table(workspace.path(), &lab_2);
         assert!(printed.starts_with("Lab 2: a class of 30 "), "{printed}");

@@ -13,11 +13,10 @@ use protocol::{Kind, TestCase, course::is_my_test};
 
 use super::{
     options::Isolate,
-    policy::lab_of,
     scratch::{read_folder, replace},
     submission::Files,
 };
-use handout::{Lab, inside};
+use handout::{Lab, white_box};
 
 /// The folder of the crates that replace the labs.
 const STAND_INS: &str = "tests/isolation/stand-ins";
@@ -72,7 +71,7 @@ impl Judge {
             // A bounded scenario consists of about a thousand runs, and starting the processes
             // would take longer than one of them.
             _ if case.kind == Kind::World => &[Way::Shared],
-            _ if is_my_test(case.name) || !lab_of(case.part).is_some_and(isolates) => {
+            _ if is_my_test(case.name) || !Lab::of_part(case.part).is_some_and(isolates) => {
                 &[Way::Shared]
             }
             Isolate::Always => &[Way::Isolated],
@@ -89,12 +88,13 @@ impl Judge {
 
 /// Whether the servers of this lab can have processes of their own.
 fn isolates(lab: Lab) -> bool {
-    cfg!(target_os = "linux") && lab != Lab::One
+    cfg!(target_os = "linux") && lab.supports_isolation()
 }
 
 /// Returns the programs that each host one server of these labs.
 pub(super) fn hosts(labs: &[Lab]) -> Vec<&'static str> {
-    labs.iter().flat_map(|lab| lab.course().server_programs).copied().collect()
+    let isolated = labs.iter().filter(|lab| lab.supports_isolation());
+    isolated.flat_map(|lab| lab.row().server_programs).copied().collect()
 }
 
 /// Returns the test programs that are built without the code of these labs.
@@ -118,8 +118,7 @@ fn files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
         };
         files
             .extend(there.into_iter().filter_map(|(path, bytes)| Some((moved(path).ok()?, bytes))));
-        inside::manifests(lab.folder())
-            .for_each(|path| replace(&mut files, &path, inside::left_out));
+        white_box::disable(&mut files, lab);
     }
     replace(&mut files, Path::new("Cargo.toml"), |text| text.replacen(VERSION.0, VERSION.1, 1));
     Ok(files)

@@ -33,10 +33,10 @@ mod files;
 mod hand_in;
 mod judge;
 mod lock;
-mod manifest;
 mod options;
 mod order;
 mod outlives;
+mod overlay;
 mod own_lines;
 mod plausible;
 mod policy;
@@ -47,6 +47,7 @@ mod scratch;
 mod sheet;
 mod step;
 mod strays;
+mod student_files;
 mod submission;
 mod summary;
 mod text;
@@ -63,7 +64,7 @@ pub use lock::Lock;
 pub use options::{HELP, Options};
 pub use step::{HELP as STEP_HELP, Options as StepOptions, step};
 
-use handout::{Lab, Rules};
+use handout::{Files, Lab, Rules};
 use protocol::{TestCase, course};
 use runner::{
     exit::{PASSED, USAGE},
@@ -75,6 +76,8 @@ use tokio::runtime::{Builder, Runtime};
 use confine::{CONFINE_ARGUMENT, CONFINED_ARGUMENT};
 use order::Order;
 use policy::{HIDDEN_SEEDS, Policy};
+use student_files::StudentFiles;
+use submission::Submission;
 
 /// If this program was started as the sandbox helper, drops privileges and runs the program named
 /// in the arguments. Every program that grades must call this first.
@@ -101,11 +104,33 @@ pub fn grade(options: &Options) -> io::Result<u8> {
         return Order::new(options).map_or_else(refuse, |order| order.carry_out());
     };
     let policy =
-        hidden_seeds().and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases()));
+        hidden_seeds().and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases(), &[]));
     policy.map_or_else(refuse, |policy| {
         let duration = duration::table(&handout::find().unwrap_or_default(), &policy);
         line((policy.overview() + &duration).trim_end()).map(|()| PASSED)
     })
+}
+
+/// The files that `lab grade` builds for a submission, and its notes about the submission.
+#[derive(Debug)]
+pub struct Prepared {
+    /// The workspace with the submission in its place.
+    pub files: Files,
+    /// The notes that the report would contain.
+    pub notes: Vec<String>,
+}
+
+/// Prepares the build of all labs in the folder `submission` as `lab grade` does, without building.
+///
+/// # Errors
+/// Fails if the workspace cannot be read, or the submission would be refused.
+pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<Prepared> {
+    let (rules, pristine) = (StudentFiles::load(), scratch::pristine(workspace)?);
+    let mut submission = Submission::find(submission);
+    let labs = submission.default_labs();
+    submission.take(&labs, &rules, &pristine, workspace).map_err(io::Error::other)?;
+    let files = overlay::overlay(&pristine, &labs, &submission.files, &rules)?;
+    Ok(Prepared { files, notes: submission.notes })
 }
 
 /// Prints what is wrong with a command line, and returns the exit code.
@@ -139,7 +164,7 @@ fn hidden_seeds() -> Result<Option<String>, String> {
 pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<Rules, String> {
     let workspace = handout::find().ok_or("the workspace is not here: call this from inside it")?;
     let all = cases(&workspace)?;
-    Ok(Policy::read(Some(policy), hidden_seeds()?, &all)?.for_students(lab, &all))
+    Ok(Policy::read(Some(policy), hidden_seeds()?, &all, &[lab])?.for_students(lab, &all))
 }
 
 /// Returns all tests in this workspace. A handout has the tests of its own lab and the earlier

@@ -9,6 +9,7 @@ use std::{
 };
 
 use handout::Lab;
+use protocol::course::Edition;
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
     machine::Lack,
@@ -24,10 +25,10 @@ use crate::{
     confine::GAP,
     cores, duration, files, hidden_seeds,
     judge::Judge,
-    manifest::Manifest,
+    student_files::{StudentFiles, source_folder},
     options::{Isolate, Options},
-    outlives, own_lines,
-    policy::{Policy, lab_of},
+    outlives, overlay::overlay, own_lines,
+    policy::Policy,
     report,
     result::{Build, Grade, Version},
     runtime, scratch,
@@ -42,10 +43,12 @@ const HUNG_UP: u8 = 129;
 pub(super) struct Order<'a> {
     options: &'a Options,
     policy: Policy,
+    /// The labs to grade.
+    labs: Vec<Lab>,
     workspace: PathBuf,
     out: PathBuf,
     upload: Upload,
-    manifest: Manifest,
+    student_files: StudentFiles,
 }
 
 /// A submission as it was given: a folder, or an archive.
@@ -59,11 +62,11 @@ struct Upload {
 }
 
 impl Upload {
-    fn open(given: &Path, manifest: &Manifest) -> Result<Self, String> {
+    fn open(given: &Path) -> Result<Self, String> {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
         let file = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
         // Learning platforms export a folder for each student that contains the uploaded archive.
-        let inner = submission::packed(given, manifest);
+        let inner = submission::packed(given);
         let (name, packed) = match (given.is_file(), archive::stem(&file), &inner) {
             (true, Some(stem), _) => (stem, given),
             (true, None, _) if archive::any_stem(&file).is_some() => {
@@ -108,34 +111,41 @@ impl<'a> Order<'a> {
         let workspace = options.workspace.clone().or_else(handout::find).ok_or(
             "the pristine workspace is not here: its folder has moved since lab was built. Say --workspace DIR",
         )?;
-        let policy = Policy::read(options.policy.as_deref(), hidden_seeds()?, &cases(&workspace)?)?;
         if !workspace.join("labrpc/Cargo.toml").is_file() {
             return Err(format!("--workspace {}: no workspace of the labs", workspace.display()));
         }
-        let (given, manifest) =
-            (options.submission.as_ref().unwrap_or(&workspace), Manifest::shipped());
-        let upload = Upload::open(given, &manifest)
+        let (given, student_files) =
+            (options.submission.as_ref().unwrap_or(&workspace), StudentFiles::load());
+        let upload = Upload::open(given)
             .map_err(|why| format!("--submission {}: {why}", given.display()))?;
+        let found = Submission::find(&upload.dir).default_labs();
+        let likely = if options.lab.is_empty() { &found } else { &options.lab };
+        let (file, cases) = (options.policy.as_deref(), cases(&workspace)?);
+        let policy = Policy::read(file, hidden_seeds()?, &cases, likely)?;
+        // Take the labs from the command line, or else the policy, or else the submission.
+        let chosen = policy.labs.as_ref().filter(|_| options.lab.is_empty()).unwrap_or(likely);
+        let labs: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| chosen.contains(lab)).collect();
+        let later = labs.iter().find(|lab| lab.edition() != Edition::default());
+        if let Some(lab) = later.filter(|_| options.isolate == Isolate::Always) {
+            return Err(format!(
+                "--isolate=always is not available for {lab}: only the labs of Spring 2022 can run \
+                 each server in its own process"
+            ));
+        }
         let out = options.out.clone().unwrap_or_default();
         prepare(&out).map_err(|why| format!("--out {}: {why}", out.display()))?;
-        Ok(Self { options, policy, workspace, out, upload, manifest })
+        Ok(Self { options, policy, labs, workspace, out, upload, student_files })
     }
 
     /// Grades, writes the reports, and returns the exit code.
     pub(super) fn carry_out(&self) -> io::Result<u8> {
-        let Self { options, workspace, manifest, .. } = self;
+        let Self { options, labs, workspace, student_files, .. } = self;
         let pristine = scratch::pristine(workspace)?;
-        let mut submission = Submission::find(&self.upload.dir, manifest);
-        // Take the labs from the command line, or else the policy, or else the submission.
-        let said = Some(&options.lab).filter(|labs| !labs.is_empty()).or(self.policy.labs.as_ref());
-        let labs: Vec<Lab> = Lab::ALL
-            .into_iter()
-            .filter(|lab| said.unwrap_or(&submission.present).contains(lab))
-            .collect();
-        let mut sheet = self.sheet(&labs, &pristine);
+        let mut submission = Submission::find(&self.upload.dir);
+        let mut sheet = self.sheet(labs, &pristine);
         let taken = match &self.upload.unpacked {
             Some(Err(reason)) => Err(reason.clone()),
-            _ => submission.take(&labs, manifest, &pristine, workspace),
+            _ => submission.take(labs, student_files, &pristine, workspace),
         };
         let grade = &mut sheet.grade;
         grade.notes.append(&mut submission.notes);
@@ -165,7 +175,7 @@ impl<'a> Order<'a> {
             labs.iter().partition(|lab| submission.present.contains(lab));
         let absent = "not in the submission, ours is used; no points for its tests";
         grade.notes.extend(
-            missing.iter().map(|&lab| format!("{}: {absent}", manifest.folder(lab).display())),
+            missing.iter().map(|&lab| format!("{}: {absent}", source_folder(lab).display())),
         );
         sheet.write()?;
         let conductor = self.conductor(there, &submission.files, &pristine, &mut sheet.grade)?;
@@ -185,13 +195,13 @@ impl<'a> Order<'a> {
         let isolate = format!("{:?}", self.options.isolate);
         let version = Version {
             tests: files::version(
-                pristine.iter().filter(|(path, _)| !self.manifest.is_students(path)),
+                pristine.iter().filter(|(path, _)| !self.student_files.is_students(path)),
             ),
             policy: files::version([("policy.toml", &self.policy.text), ("--isolate", &isolate)]),
         };
-        // If the submission contains no lab, list all tests, with zero points.
+        // If the submission contains no lab, list all tests of the policy, with zero points.
         let wanted =
-            |part: &str| labs.is_empty() || lab_of(part).is_some_and(|lab| labs.contains(&lab));
+            |part: &str| labs.is_empty() || Lab::of_part(part).is_some_and(|lab| labs.contains(&lab));
         let tests =
             self.policy.tests.iter().filter(|test| wanted(test.case.part)).cloned().collect();
         Sheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
@@ -205,14 +215,14 @@ impl<'a> Order<'a> {
         grade: &mut Grade,
     ) -> io::Result<Conductor> {
         let options = self.options;
-        let files =
-            scratch::lay_over(pristine, &labs, theirs, |lab, path| self.manifest.takes(lab, path))?;
+        let files = overlay(pristine, &labs, theirs, &self.student_files)?;
+        let can_isolate = labs.iter().any(|lab| lab.edition() == Edition::default());
         let cache = options.cache.clone().unwrap_or_else(|| self.workspace.join(CACHE));
         let mut conductor =
             Conductor::new(cache, files, labs, options.jobs.map_or_else(cores, NonZero::get))?;
         (conductor.build_limit, conductor.total_limit) = (self.policy.build, self.policy.total);
         conductor.is_patient = options.tied;
-        if options.isolate != Isolate::Never {
+        if options.isolate != Isolate::Never && can_isolate {
             let judge =
                 conductor.judge.insert(Judge::new(&self.workspace, pristine, options.isolate)?);
             if let Some(place) = outlives::place(theirs, pristine) {

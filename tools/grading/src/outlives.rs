@@ -100,10 +100,11 @@ mod tests {
     #[test]
     fn the_reference_of_lab_2_has_none() {
         let root = handout::find().expect("the tests run in the workspace");
-        let manifest = super::super::manifest::Manifest::shipped();
+        let student_files = super::super::student_files::StudentFiles::shipped();
         let pristine = super::super::scratch::pristine(&root).expect("it can be read");
-        let is_students = |path: &Path| manifest.takes(Lab::Two, path);
-        let files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();
+        let is_students = |path: &Path| student_files.includes(Lab::RAFT, path);
+        let mut files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();
+        handout::remove_real_servers(&mut files, Path::new("raft")).expect("valid Rust");
         assert!(files.len() > 10);
         assert_eq!(place(&files, &Files::new()), None);
     }

@@ -42,7 +42,7 @@ pub(super) fn copied(
     for entry in fs::read_dir(workspace.join(FIXTURES)).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let (folder, mut solution) = (format!("{FIXTURES}/{name}"), Files::new());
-        if name.ends_with(&format!("-{}", lab.folder()))
+        if name.ends_with(&format!("-{}", lab.solution()))
             && read_folder(workspace, Path::new(&folder), &mut solution).is_ok()
         {
             solutions.push((folder, lines(&solution, "").collect()));
@@ -55,8 +55,8 @@ pub(super) fn copied(
     if solutions.is_empty() {
         return None;
     }
-    for scope in [Scope::new(lab, None), Some(Scope::blank(lab))].into_iter().flatten() {
-        let handout = Handout::of_the_lab(workspace, &scope).ok()?;
+    for scope in [Scope::guided(lab, None), Some(Scope::blank(lab))].into_iter().flatten() {
+        let handout = Handout::lab_folder_only(workspace, &scope).ok()?;
         let given =
             handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
         let given: HashSet<u64> = lines(&given, "").collect();
@@ -119,7 +119,7 @@ mod tests {
         let said = |mut files: Files| {
             assert!(!files.is_empty());
             files.insert("raft/src/mine.rs".into(), own.clone().into_bytes());
-            copied(&files, Lab::Two, &pristine, &root)
+            copied(&files, Lab::RAFT, &pristine, &root)
         };
         assert!(
             said(of_lab(&pristine, "raft/src"))
@@ -131,7 +131,7 @@ mod tests {
             said(of_lab(&other, "tests/solutions/classic-raft/src"))
                 .is_some_and(|said| said.ends_with(name))
         );
-        for scope in [Scope::new(Lab::Two, None).expect("there is a Lab 2"), Scope::blank(Lab::Two)]
+        for scope in [Scope::guided(Lab::RAFT, None).expect("there is a Lab 2"), Scope::blank(Lab::RAFT)]
         {
             let handout = Handout::new(&root, &scope).expect("a handout");
             let files =

@@ -6,10 +6,10 @@
 
 use super::result::TestGrade;
 
-/// TestRPCBytes2B must send ten commands of 5,000 random letters to each of two followers.
-const BYTES: (&str, u64) = ("TestRPCBytes2B", 2 * 10 * 5_000);
+/// These tests must send ten commands of 5,000 random letters to each of two followers.
+const BYTES: ([&str; 2], u64) = (["TestRPCBytes2B", "TestRPCBytes3B"], 2 * 10 * 5_000);
 /// The parts in which each clerk operation needs at least one request.
-const SERVICES: [&str; 2] = ["3A", "3B"];
+const SERVICES: [&str; 3] = ["3A", "3B", "kvraft1"];
 
 /// Returns a sentence for each test that passed with implausibly little traffic.
 pub(super) fn oddities(tests: &[TestGrade]) -> Vec<String> {
@@ -19,7 +19,7 @@ pub(super) fn oddities(tests: &[TestGrade]) -> Vec<String> {
 fn oddity(test: &TestGrade) -> Option<String> {
     let passed = test.runs.iter().filter(|run| run.failure.is_none());
     passed.flat_map(|run| &run.sections).find_map(|section| {
-        let (what, there, needed) = if test.name == BYTES.0 {
+        let (what, there, needed) = if BYTES.0.contains(&test.name.as_str()) {
             ("bytes", section.bytes, BYTES.1)
         } else if SERVICES.contains(&test.part.as_str()) {
             ("requests", section.rpcs, section.operations)

@@ -9,14 +9,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use toml_edit::{DocumentMut, Item, Table, value};
+use toml_edit::DocumentMut;
 use xtask::files::{Mirror, list};
 
-use super::{
-    lock::Lock,
-    submission::{Files, names_given},
-};
-use handout::{Lab, Scope, inside, leave_out_examples};
+use super::{lock::Lock, submission::Files};
 
 /// The top-level files of the workspace that affect the build.
 const FILES: [&str; 5] =
@@ -119,7 +115,8 @@ pub(super) fn pristine(workspace: &Path) -> io::Result<Files> {
     Ok(files)
 }
 
-fn members(files: &Files) -> io::Result<Vec<String>> {
+/// Returns the folders of the workspace's members.
+pub(super) fn members(files: &Files) -> io::Result<Vec<String>> {
     let manifest = document(files, Path::new("Cargo.toml"))?;
     let members = manifest["workspace"]["members"].as_array();
     Ok(members
@@ -139,54 +136,6 @@ pub(super) fn read_folder(workspace: &Path, folder: &Path, files: &mut Files) ->
     Ok(())
 }
 
-/// Overlays a submission on the workspace. Files that students may write come from `theirs`, and
-/// the rest from `pristine`.
-///
-/// The student's crates may not use `unsafe`, which could read a run's secret from memory.
-pub(super) fn lay_over(
-    pristine: &Files,
-    labs: &[Lab],
-    theirs: &Files,
-    is_students: impl Fn(Lab, &Path) -> bool,
-) -> io::Result<Files> {
-    let mut files = pristine.clone();
-    files.retain(|path, _| !labs.iter().any(|&lab| is_students(lab, path)));
-    files.extend(theirs.clone());
-    add_given(&mut files);
-    hide_others(&mut files, labs)?;
-    if let Some(highest) = labs.iter().max() {
-        // The staff's own tests share a crate with examples for all labs, and that crate must
-        // compile without the hidden labs.
-        let is_another = |lab: Lab| {
-            labs.contains(&lab) && !is_built_like(pristine, &files, Path::new(lab.folder()))
-        };
-        let others: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| is_another(*lab)).collect();
-        leave_out_examples(&mut files, *highest, |lab| others.contains(&lab));
-    }
-    for lab in labs {
-        let path = Path::new(lab.folder()).join("Cargo.toml");
-        let manifest = without_unsafe(document(&files, &path)?);
-        files.insert(path, manifest.into_bytes());
-        if !is_built_like(pristine, &files, Path::new(lab.folder())) {
-            inside::manifests(lab.folder())
-                .for_each(|path| replace(&mut files, &path, inside::left_out));
-        }
-    }
-    Ok(files)
-}
-
-/// Copies the provided files into `raft/src`, where a Raft from an older handout expects them.
-fn add_given(files: &mut Files) {
-    if files.get(Path::new("raft/src/lib.rs")).is_none_or(|lib| names_given(lib)) {
-        return;
-    }
-    for name in ["apply.rs", "persister.rs"] {
-        if let Some(ours) = files.get(&Path::new("raft/given").join(name)).cloned() {
-            files.insert(Path::new("raft/src").join(name), ours);
-        }
-    }
-}
-
 /// Changes the text of a file.
 pub(super) fn replace(files: &mut Files, path: &Path, change: impl FnOnce(&str) -> String) {
     if let Some(bytes) = files.get_mut(path) {
@@ -194,44 +143,8 @@ pub(super) fn replace(files: &mut Files, path: &Path, change: impl FnOnce(&str) 
     }
 }
 
-/// Empties all source files that these labs' tests do not depend on, so that the compiler cannot be
-/// made to print a later lab's solution. The files remain, because Cargo looks for them.
-fn hide_others(files: &mut Files, labs: &[Lab]) -> io::Result<()> {
-    let Some(scope) = labs.iter().max().and_then(|&lab| Scope::new(lab, None)) else {
-        return Ok(());
-    };
-    let needed = scope.folders();
-    let others: Vec<String> =
-        members(files)?.into_iter().filter(|member| !needed.contains(member)).collect();
-    let is_other = |path: &Path| others.iter().any(|member| path.starts_with(member));
-    for (path, text) in files.iter_mut() {
-        if path.extension().is_some_and(|kind| kind == "rs") && is_other(path) {
-            text.clear();
-        }
-    }
-    Ok(())
-}
-
-/// Returns whether a solution has all the files of the reference. If so, it was made by filling in
-/// the reference's functions, and tests may use its internals.
-fn is_built_like(pristine: &Files, theirs: &Files, folder: &Path) -> bool {
-    pristine
-        .keys()
-        .filter(|path| path.starts_with(folder.join("src")))
-        .all(|path| theirs.contains_key(path))
-}
-
-fn without_unsafe(mut manifest: DocumentMut) -> String {
-    let mut rust = Table::new();
-    rust["unsafe_code"] = value("forbid");
-    let mut lints = Table::new();
-    lints.set_implicit(true);
-    lints["rust"] = Item::Table(rust);
-    manifest["lints"] = Item::Table(lints);
-    manifest.to_string()
-}
-
-fn document(files: &Files, path: &Path) -> io::Result<DocumentMut> {
+/// Parses one of the files as TOML.
+pub(super) fn document(files: &Files, path: &Path) -> io::Result<DocumentMut> {
     let broken = |problem: String| io::Error::other(format!("{}: {problem}", path.display()));
     let bytes = files.get(path).ok_or_else(|| broken("not there".into()))?;
     let text = str::from_utf8(bytes).map_err(|error| broken(error.to_string()))?;
@@ -273,15 +186,5 @@ mod tests {
         fs::write(dir.path().join("workspace/thesis.tex"), "years").expect("it can be written");
         let refused = Scratch::open(dir.path()).err().expect("it is not ours").to_string();
         assert!(refused.contains("has files that no grading has made"), "{refused}");
-    }
-
-    #[test]
-    fn graded_crates_forbid_unsafe() {
-        let manifest = "[package]\nname = \"raft\"\n\n[lints]\nworkspace = true\n";
-        let changed = without_unsafe(manifest.parse().expect("this is TOML"));
-        assert_eq!(
-            changed,
-            "[package]\nname = \"raft\"\n\n[lints.rust]\nunsafe_code = \"forbid\"\n"
-        );
     }
 }

@@ -1,8 +1,10 @@
-//! This lab's tests need a simulated network and clock, so run them with `make test-PART` in the
-//! parent folder. `cargo test` runs only your own unit tests.
+//! This lab's tests need their own runner, so run them with `make test-PART` in the top folder of
+//! the handout. `cargo test` runs only your own unit tests.
+
+use std::path::Path;
 
 #[test]
 fn the_tests_of_this_lab_are_run_by_make_test_PART() {
-    let makefile = concat!(env!("CARGO_MANIFEST_DIR"), "/../Makefile");
-    assert!(std::path::Path::new(makefile).exists(), "`make test-PART` needs {makefile}");
+    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    assert!(folders.any(|folder| folder.join("Makefile").exists()), "the Makefile is missing");
 }

@@ -3,74 +3,60 @@
 
 use std::{fs, path::Path};
 
-use super::{
-    Refusal, configured,
-    scope::{Lab, Scope},
-    workspace::{self, Files},
-};
-use crate::inside;
+use crate::{Error, Files, Lab, Scope, white_box, workspace};
 
-/// The empty implementations, with one folder per lab. A handout has them at its root.
-pub(super) const PAGES: &str = "tools/handout/blank-solutions";
+/// The empty implementations, with one folder for each solution crate.
+const SOLUTIONS: &str = "tools/handout/blank-solutions";
 
 /// A test for `cargo test` whose name tells the student how to run the lab's real tests.
-const SIGNPOST: &str = "tests.rs";
+const POINTER_TEST: &str = "tests.rs";
 
-/// The lab's page.
-const LAB_PAGE: &str = "README.md";
+/// Returns the folder of a lab's empty implementation.
+pub(crate) fn folder(lab: Lab) -> String {
+    format!("{SOLUTIONS}/{}", lab.solution())
+}
 
 /// Returns the reference's files and folders that are provided whatever the student's design.
-fn given(lab: Lab) -> &'static [&'static str] {
-    match lab {
-        Lab::One => &["examples/corpus.rs", "given"],
-        Lab::Two => &["given"],
-        Lab::FourB => &["src/place.rs"],
+fn provided(lab: Lab) -> &'static [&'static str] {
+    match lab.original() {
+        Lab::MAPREDUCE => &["examples/corpus.rs", "src/given"],
+        Lab::SHARDKV => &["src/place.rs"],
         _ => &[],
     }
 }
 
 /// Replaces the lab's solution with the empty implementation, and removes the tests that depend on
 /// the reference's internals.
-pub(super) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Result<(), Refusal> {
+pub(crate) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Result<(), Error> {
     let lab = scope.lab();
-    put(files, lab, &workspace.join(PAGES).join(lab.folder()), given(lab))?;
-    let (part, signpost) = (scope.parts()[0], workspace.join(PAGES).join(SIGNPOST));
-    let signpost = fs::read_to_string(&signpost).map_err(|error| Refusal::Io(signpost, error))?;
-    let signpost =
-        signpost.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
-    files.insert(
-        Path::new(lab.folder()).join("tests/lab.rs"),
-        signpost.replace("PART", part).into(),
-    );
-    // Lab 4B's white-box tests stay, because they depend on the controller, which is still ours.
-    if lab == Lab::FourB {
-        Ok(())
-    } else {
-        leave_out_inside(files, Path::new(lab.course().suite_folder))
-    }
+    replace_solution(files, lab, &workspace.join(folder(lab)), provided(lab))?;
+    let (part, path) = (scope.parts()[0], workspace.join(SOLUTIONS).join(POINTER_TEST));
+    let test = fs::read_to_string(&path).map_err(|error| Error::Io(path, error))?;
+    let test = test.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
+    files.insert(Path::new(lab.folder()).join("tests/lab.rs"), test.replace("PART", part).into());
+    // Lab 4B's white-box tests stay, because they depend only on the controller, which is ours.
+    if lab == Lab::SHARDKV { Ok(()) } else { white_box::remove(files, lab) }
 }
 
-/// Replaces a lab's solution with the contents of `from`. The lab's page and `given` files are
-/// kept.
-pub(super) fn put(files: &mut Files, lab: Lab, from: &Path, given: &[&str]) -> Result<(), Refusal> {
+/// Replaces a lab's solution with the contents of `from`. The lab's README and the paths in `kept`
+/// stay.
+pub(crate) fn replace_solution(
+    files: &mut Files,
+    lab: Lab,
+    from: &Path,
+    kept: &[&str],
+) -> Result<(), Error> {
     let folder = Path::new(lab.folder());
-    let stays = |path: &Path| {
-        path.strip_prefix(folder).map_or(true, |inside| {
-            inside == Path::new(LAB_PAGE) || given.iter().any(|given| inside.starts_with(given))
+    files.retain(|path, _| {
+        path.strip_prefix(folder).map_or(true, |path| {
+            path == Path::new("README.md") || kept.iter().any(|kept| path.starts_with(kept))
         })
-    };
-    files.retain(|path, _| stays(path));
-    for path in workspace::all_in(from).map_err(|error| Refusal::Io(from.into(), error))? {
-        let bytes =
-            fs::read(from.join(&path)).map_err(|error| Refusal::Io(from.join(&path), error))?;
-        files.insert(folder.join(path), bytes);
+    });
+    let replacement = workspace::read_folder(from);
+    let replacement = replacement.map_err(|error| Error::Io(from.into(), error))?;
+    if replacement.is_empty() {
+        return Err(Error::Io(from.into(), std::io::ErrorKind::NotFound.into()));
     }
+    files.extend(replacement.into_iter().map(|(path, bytes)| (folder.join(path), bytes)));
     Ok(())
-}
-
-pub(super) fn leave_out_inside(files: &mut Files, suite: &Path) -> Result<(), Refusal> {
-    if let Some(manifest) = files.get_mut(&suite.join("Cargo.toml")) {
-        *manifest = inside::left_out(&String::from_utf8_lossy(manifest)).into();
-    }
-    configured::leave_out(files, suite, &inside::FEATURES)
 }

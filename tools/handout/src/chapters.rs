@@ -2,74 +2,78 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Lab, scope::Scope, workspace::Files};
+use crate::{Files, Lab, Scope};
 
 const FOLDER: &str = "docs/src";
 const IMAGES: &str = "docs/src/img";
 
-/// The chapters in every handout, each with a description.
-const COMMON: [(&str, &str); 7] = [
-    ("from-go", "the course's Go idioms in Rust, and where `println!` goes"),
-    ("hand-in", "what to hand in, by which rules it is graded, and how to see its points before"),
-    ("debugging", "how to get from a failed run to its cause"),
-    ("network", "what may happen to a message, and the two clocks"),
-    ("determinism", "why a seed repeats a run, and what breaks that"),
-    ("trace", "the events that a failed run has left, field by field"),
-    ("your-own-test", "how to ask a question that no test asks"),
+/// A chapter's file name without `.md`, its title, and its description.
+type Chapter = (&'static str, &'static str, &'static str);
+
+/// The chapters in every handout.
+const COMMON: [Chapter; 7] = [
+    ("from-go", "From Go to Rust", "the course's Go idioms in Rust, and where `println!` prints"),
+    ("hand-in", "Handing in", "what to submit, how it is graded, and how to preview your points"),
+    ("debugging", "Debugging", "how to find the cause of a failed run"),
+    ("network", "The network", "what can happen to a message, and virtual and real time"),
+    ("determinism", "Determinism", "why a seed replays a run, and which code prevents that"),
+    ("trace", "Traces", "the events that a failed run records, and their fields"),
+    ("your-own-test", "Your own tests", "how to add a test"),
 ];
 
-/// Additional chapters for the labs that have a network.
-const OF_SERVERS: [(&str, &str); 2] = [
-    ("play", "how to watch your servers in the browser, crash one, and lose a message"),
-    (
-        "search",
-        "how to find the smallest cause of a failure, and errors that need only a few faults",
-    ),
-];
+/// The chapter for labs that run in the simulator.
+const SEARCH: Chapter =
+    ("search", "Searching", "how to shrink a failure, and find bugs that need only a few faults");
 
-/// The schedules that these chapters replay, each with the first lab that has its test.
+/// The chapter for labs that `make play-PART` can show.
+const PLAY: Chapter =
+    ("play", "Playing", "how to watch your servers in a browser, crash them and drop messages");
+
+/// The schedules that these chapters replay, each with the lab that has its test.
 const SCHEDULES: [(Lab, &str); 3] = [
-    (Lab::Two, "docs/examples/figure-8.schedule"),
-    (Lab::Two, "docs/pages/2C.schedule"),
-    (Lab::Three, "docs/pages/3A.schedule"),
+    (Lab::RAFT, "docs/examples/figure-8.schedule"),
+    (Lab::RAFT, "docs/pages/2C.schedule"),
+    (Lab::KVRAFT, "docs/pages/3A.schedule"),
 ];
 
-fn ground(scope: &Scope) -> impl Iterator<Item = (&'static str, &'static str)> {
-    COMMON.into_iter().chain(OF_SERVERS.into_iter().filter(move |_| scope.lab() != Lab::One))
+fn general_chapters(scope: &Scope) -> impl Iterator<Item = Chapter> {
+    let lab = scope.lab().original().row();
+    COMMON.into_iter().chain(lab.is_playable().then_some(PLAY)).chain(lab.simulated.then_some(SEARCH))
 }
 
-/// The files to be handed out: chapters, all pictures, and schedules.
-pub(super) fn pages(scope: &Scope) -> Vec<PathBuf> {
-    let ground = ground(scope).map(|(name, _)| name.to_owned());
-    let names = scope.lab().parts().iter().map(|part| chapter(part)).chain(ground);
-    let schedules =
-        SCHEDULES.iter().filter(|(lab, _)| *lab <= scope.lab()).map(|(_, file)| file.into());
-    names
-        .map(|name| format!("{FOLDER}/{name}.md").into())
-        .chain([IMAGES.into()])
-        .chain(schedules)
-        .collect()
-}
-
-fn chapter(part: &str) -> String {
-    format!("lab-{}", part.to_lowercase())
+/// Returns the files to be handed out: chapters, all pictures, and schedules.
+pub(crate) fn files(scope: &Scope) -> Vec<PathBuf> {
+    let lab = scope.lab();
+    // The pages of the earlier labs of Spring 2026 stand in for the READMEs that those crates lack.
+    let earlier = lab.prerequisites().map(Lab::task_page);
+    let own = lab.row().pages.iter().chain(lab.original().row().pages).map(|page| page.to_string());
+    let general = general_chapters(scope).map(|(name, ..)| format!("{FOLDER}/{name}.md"));
+    let schedules = SCHEDULES.iter().filter(|(lab, _)| scope.contains(*lab));
+    let pages = own.chain(earlier).chain(general).map(PathBuf::from);
+    pages.chain([IMAGES.into()]).chain(schedules.map(|(_, file)| file.into())).collect()
 }
 
 /// Returns the reading list, as Markdown links relative to the root.
-pub(super) fn list(scope: &Scope) -> String {
-    let parts = scope
-        .parts()
-        .iter()
-        .map(|part| (chapter(part), format!("part {part}: idea, pitfalls, and what its tests do")));
-    let ground = ground(scope).map(|(name, what)| (name.to_owned(), what.to_owned()));
-    parts
-        .chain(ground)
-        .map(|(name, what)| format!("* [{}]({FOLDER}/{name}.md): {what}\n", name.replace('-', " ")))
-        .collect()
+pub(crate) fn reading_list(scope: &Scope) -> String {
+    let mut list = String::new();
+    let original = scope.lab().original();
+    if original.has_guided_style() {
+        // In Spring 2022 each part has a chapter.
+        let chapters = original.parts().iter().zip(original.row().pages);
+        let is_wanted = |part: &&str| original != scope.lab() || scope.parts().contains(part);
+        let edition = if original == scope.lab() { "" } else { " of Spring 2022" };
+        for (part, page) in chapters.filter(|(part, _)| is_wanted(part)) {
+            list += &format!("* [Lab {part}{edition}]({page}): the idea, pitfalls and tests\n");
+        }
+    }
+    for (name, title, description) in general_chapters(scope) {
+        list += &format!("* [{title}]({FOLDER}/{name}.md): {description}\n");
+    }
+    list
 }
 
 /// Removes the pictures that no page shows.
-pub(super) fn leave_out_images(files: &mut Files) {
+pub(crate) fn remove_unused_images(files: &mut Files) {
     let pages = files
         .iter()
         .filter(|(path, _)| path.extension().is_some_and(|extension| extension == "md"));

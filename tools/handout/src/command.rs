@@ -11,62 +11,59 @@ use runner::{
     output::note,
 };
 
-use crate::{Lab, Refusal, Rules, Scope, Service, Style};
+use crate::{Error, KvraftKind, Lab, Rules, Scope, Style};
 
-/// `lab handout`.
+/// The options of `lab handout`.
 #[derive(Args)]
-pub struct Question {
-    /// Which lab
+pub struct Options {
+    /// The lab to be written
     #[arg(long, value_enum, ignore_case = true, value_name = "LAB")]
-    pub(crate) lab: Lab,
-    /// The part of the lab to begin with, e.g. 2B; earlier parts stay [default: the first]
+    pub lab: Lab,
+    /// The part to start with, such as 2B. Earlier parts are provided [default: the first]
     #[arg(long, value_name = "PART")]
-    pub(crate) part: Option<String>,
-    /// How much of the design is given
-    #[arg(long, value_enum, ignore_case = true, value_name = "STYLE", default_value = "guided")]
-    pub(crate) style: Style,
-    /// What Lab 3 gives to Lab 4 (style blank only)
+    part: Option<String>,
+    /// How much of the design is provided [default: guided for Spring 2022, blank for Spring 2026]
+    #[arg(long, value_enum, ignore_case = true, value_name = "STYLE")]
+    style: Option<Style>,
+    /// Which solution of Lab 3 a blank handout of Lab 4A or 4B contains
     #[arg(long, value_enum, ignore_case = true, value_name = "KIND", default_value = "layers")]
-    pub(crate) kvraft: Service,
-    /// Where to write it: a folder that is empty or does not exist
+    kvraft: KvraftKind,
+    /// The folder to write the handout to. It must be empty or not exist yet
     #[arg(value_name = "DIR")]
-    pub(crate) dir: PathBuf,
+    dir: PathBuf,
 }
 
-impl Question {
-    /// Which lab is to be written.
-    pub fn lab(&self) -> Lab {
-        self.lab
-    }
-
+impl Options {
     /// Returns the requested scope, or an error if no such handout exists.
-    fn scope(&self) -> Result<Scope, Refusal> {
+    fn scope(&self) -> Result<Scope, Error> {
         let (lab, part) = (self.lab, self.part.as_deref());
-        let scope = Scope::new(lab, part);
-        let mut scope =
-            scope.ok_or_else(|| Refusal::NoSuchPart(lab, part.unwrap_or_default().to_owned()))?;
-        if self.style == Style::Blank {
-            if let Some(part) = part.filter(|_| scope.parts() != lab.parts()) {
-                return Err(Refusal::BlankPart(lab, part.to_owned()));
-            }
-            scope = Scope::blank(lab);
+        let no_such_part = || Error::NoSuchPart(lab, part.unwrap_or_default().to_owned());
+        let is_part = |name: &str| part.is_none_or(|part| part.eq_ignore_ascii_case(name));
+        if !lab.parts().iter().copied().any(is_part) {
+            return Err(no_such_part());
         }
+        let default = if lab.has_guided_style() { Style::Guided } else { Style::Blank };
+        let scope = match self.style.unwrap_or(default) {
+            Style::Guided => Scope::guided(lab, part).ok_or(Error::NoGuidedStyle(lab))?,
+            Style::Blank if is_part(lab.parts()[0]) => Scope::blank(lab),
+            Style::Blank => return Err(Error::BlankPart(lab, part.unwrap_or_default().to_owned())),
+        };
         match self.kvraft {
-            Service::Layers => Ok(scope),
-            Service::Course => scope.on_course_service().ok_or(Refusal::OnLayers(lab)),
+            KvraftKind::Layers => Ok(scope),
+            KvraftKind::Course => scope.with_plain_kvraft().ok_or(Error::NoPlainKvraft),
         }
     }
 }
 
-/// Makes the requested handout, with a course's rules if given, and returns the exit code.
+/// Writes the requested handout, with a course's rules if given, and returns the exit code.
 ///
 /// # Errors
-/// If standard output cannot be written.
-pub fn hand_out(question: &Question, rules: Option<&Rules>) -> io::Result<u8> {
-    match question.scope().and_then(|scope| crate::hand_out(&scope, rules, &question.dir)) {
-        Ok(done) => io::stdout().write_all(done.as_bytes()).map(|()| PASSED),
-        Err(refusal) => {
-            note(&format!("error: {refusal}"));
+/// Fails if standard output cannot be written.
+pub fn hand_out(options: &Options, rules: Option<&Rules>) -> io::Result<u8> {
+    match options.scope().and_then(|scope| crate::hand_out(&scope, rules, &options.dir)) {
+        Ok(message) => io::stdout().write_all(message.as_bytes()).map(|()| PASSED),
+        Err(error) => {
+            note(&format!("error: {error}"));
             Ok(USAGE)
         }
     }
@@ -74,11 +71,12 @@ pub fn hand_out(question: &Question, rules: Option<&Rules>) -> io::Result<u8> {
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-Earlier labs are in it with our solution; later ones are left out. With the style guided, the functions of
-this one are there and end in a todo! that says what to do; with blank, there is its interface and nothing else.
-HANDOUT.md says what there is to do. Everything is made from the workspace that lab was
-built from.
+The handout contains the lab, its tests, and our solutions of the labs that it builds on. All other
+labs are left out. In a guided handout, each function that you write has a todo! that says what it
+must do. A blank handout has only the lab's interface. HANDOUT.md explains how to start.
+
+The files are taken from the workspace that lab was built from.
 
 Exit codes:
-  0    written
-  2    wrong usage: no such lab or part, DIR is not empty, no workspace found";
+  0    the handout was written
+  2    usage error: there is no such lab or part, DIR is not empty, or no workspace was found";

@@ -9,11 +9,11 @@ use syn::{
     visit::{self, Visit},
 };
 
-use super::{
-    gated::{Gated, Module, is_cfg},
+use crate::{
+    modules::{GatedItems, Module, is_cfg},
     mark::{self, Body, Mark},
     scope::Scope,
-    source::Edits,
+    edits::Edits,
 };
 
 /// The maximum line width of the code that replaces a body.
@@ -22,23 +22,23 @@ const WIDTH_MAX: usize = 110;
 /// A function that is left to be written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stub {
-    /// Its name.
+    /// The function's name.
     pub function: String,
-    /// The part it belongs to.
+    /// The part of the lab in which it is written.
     pub part: String,
-    /// What is to be done.
+    /// A description of what the function must do.
     pub text: String,
 }
 
 /// The result of cutting one source file.
 #[derive(Debug, Default)]
-pub(super) struct CutFile {
-    pub(super) text: String,
-    pub(super) stubs: Vec<Stub>,
+pub(crate) struct CutFile {
+    pub(crate) text: String,
+    pub(crate) stubs: Vec<Stub>,
     /// The original text of the removed code.
-    pub(super) removed: Vec<String>,
+    pub(crate) removed: Vec<String>,
     /// The modules whose declarations were removed from this file.
-    pub(super) modules: Vec<Module>,
+    pub(crate) modules: Vec<Module>,
 }
 
 /// Cuts one file of the lab that is to be written. `module_text` returns the source of a module
@@ -47,13 +47,13 @@ pub(super) struct CutFile {
 /// # Errors
 /// If the file is not valid Rust, or a mark is misspelled or not above a function. Ignoring such a
 /// mark would hand out the solution.
-pub(super) fn solution(
+pub(crate) fn solution(
     text: &str,
     scope: &Scope,
     module_text: &dyn Fn(&Module) -> String,
 ) -> syn::Result<CutFile> {
     let file = syn::parse_file(text)?;
-    let mut functions = Functions {
+    let mut cutter = Cutter {
         scope,
         text,
         edits: Edits::new(text),
@@ -61,31 +61,31 @@ pub(super) fn solution(
         helpers: Vec::new(),
         marks: Vec::new(),
     };
-    functions.visit_file(&file);
+    cutter.visit_file(&file);
     let is_stray =
-        |(number, line): &(usize, &str)| Mark::is_meant(line) && !functions.marks.contains(number);
+        |(number, line): &(usize, &str)| Mark::looks_like_mark(line) && !cutter.marks.contains(number);
     if let Some((number, line)) = (1..).zip(text.lines()).find(is_stray) {
         let problem = format!(
-            "line {number}: `{}` is misspelt, or not right above a function's documentation",
+            "line {number}: `{}` is misspelled, or is not directly above a function's documentation",
             line.trim()
         );
         return Err(syn::Error::new(Span::call_site(), problem));
     }
     let is_test = |attribute: &Attribute| is_cfg(attribute, &["test"]);
-    let tests = Gated::of(&file, &is_test);
+    let tests = GatedItems::of(&file, &is_test);
     let inline = tests.items.iter().map(|range| text[range.clone()].to_owned());
     let mut texts = inline.chain(tests.modules.iter().map(module_text));
     // Remove unit tests that call helpers, because the helpers have been removed.
-    if texts.any(|text| words(&text).iter().any(|word| functions.helpers.contains(word))) {
-        functions.cut.modules = tests.modules;
-        tests.items.into_iter().for_each(|range| functions.edits.remove_lines(range));
+    if texts.any(|text| identifiers(&text).iter().any(|word| cutter.helpers.contains(word))) {
+        cutter.cut.modules = tests.modules;
+        tests.items.into_iter().for_each(|range| cutter.edits.remove_lines(range));
     }
-    let Functions { edits, cut, .. } = functions;
+    let Cutter { edits, cut, .. } = cutter;
     Ok(CutFile { text: edits.apply(), ..cut })
 }
 
-/// Finds marked functions.
-struct Functions<'a> {
+/// Finds the marked functions of a file and cuts them.
+struct Cutter<'a> {
     scope: &'a Scope,
     text: &'a str,
     edits: Edits<'a>,
@@ -95,7 +95,7 @@ struct Functions<'a> {
     marks: Vec<usize>,
 }
 
-impl Functions<'_> {
+impl Cutter<'_> {
     fn function(
         &mut self,
         attributes: &[Attribute],
@@ -117,7 +117,7 @@ impl Functions<'_> {
             Body::Todo => todo(&format!("Lab {part}: {text}"), &inner),
             Body::UntilThen(code) => {
                 format!(
-                    "// Yours in Lab {part}. The tests before it need no more than this.\n{inner}{code}"
+                    "// You write this in Lab {part}. This placeholder is enough for the earlier parts.\n{inner}{code}"
                 )
             }
             Body::Helper => {
@@ -133,7 +133,7 @@ impl Functions<'_> {
     }
 }
 
-impl<'ast> Visit<'ast> for Functions<'_> {
+impl<'ast> Visit<'ast> for Cutter<'_> {
     fn visit_item_impl(&mut self, item: &'ast ItemImpl) {
         let helpers = self.helpers.len();
         visit::visit_item_impl(self, item);
@@ -161,22 +161,22 @@ impl<'ast> Visit<'ast> for Functions<'_> {
 }
 
 /// Returns all identifiers in a piece of Rust, including those inside macros.
-fn words(text: &str) -> Vec<String> {
-    let mut words = Vec::new();
+fn identifiers(text: &str) -> Vec<String> {
+    let mut identifiers = Vec::new();
     let mut streams: Vec<TokenStream> = text.parse().into_iter().collect();
     while let Some(stream) = streams.pop() {
         for token in stream {
             match token {
                 TokenTree::Group(group) => streams.push(group.stream()),
-                TokenTree::Ident(ident) => words.push(ident.to_string()),
+                TokenTree::Ident(ident) => identifiers.push(ident.to_string()),
                 TokenTree::Punct(_) | TokenTree::Literal(_) => {}
             }
         }
     }
-    words
+    identifiers
 }
 
-/// A `todo!` with this message, for a line with this indentation.
+/// Returns a `todo!` with this message, for a line with this indentation.
 fn todo(message: &str, indentation: &str) -> String {
     let literal = format!("{message:?}").replace('{', "{{").replace('}', "}}");
     let line = format!("todo!({literal})");
@@ -192,7 +192,7 @@ fn todo(message: &str, indentation: &str) -> String {
 fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
-        let line = lines.last_mut().expect("there is always one");
+        let line = lines.last_mut().expect("lines is never empty");
         if line.is_empty() {
             line.push_str(word);
         } else if line.chars().count() + 1 + word.chars().count() <= width {

@@ -7,46 +7,51 @@ use std::{
 
 use regex_lite::Regex;
 
-/// Matches parts and labs in `make` targets and in test names.
-static PART: LazyLock<Regex> = LazyLock::new(|| {
-    expression(r"\b(?:(?:test|soak|watch|explore|play)-|Test\w*?)([1-4][A-D]?)\b")
-});
+/// Matches the part or lab in a `make` target.
+static TARGET_PART: LazyLock<Regex> =
+    LazyLock::new(|| regex(r"\b(?:test|soak|watch|explore|play)-(\w+)"));
+/// Matches the part at the end of a test name.
+static TEST_PART: LazyLock<Regex> = LazyLock::new(|| regex(r"\bTest\w*?([1-4][A-D])\b"));
 /// Matches a test name, or `make` with a target.
-static WORD: LazyLock<Regex> = LazyLock::new(|| expression(r"\bTest[A-Z]\w+|\bmake [a-z][a-z-]*"));
-static CODE: LazyLock<Regex> = LazyLock::new(|| expression("`[^`]*`"));
-static LINK: LazyLock<Regex> = LazyLock::new(|| expression(r"\]\(([^)\s]+)\)"));
+static WORD: LazyLock<Regex> = LazyLock::new(|| regex(r"\bTest[A-Z]\w+|\bmake [a-z][\w-]*"));
+static CODE: LazyLock<Regex> = LazyLock::new(|| regex("`[^`]*`"));
+static LINK: LazyLock<Regex> = LazyLock::new(|| regex(r"\]\(([^)\s]+)\)"));
 
-fn expression(text: &str) -> Regex {
+fn regex(text: &str) -> Regex {
     Regex::new(text).expect("a valid expression")
 }
 
-/// What is not handed out.
-pub(super) struct Absent<'a> {
-    /// Returns whether a file exists only in the reference.
-    pub(super) file: &'a dyn Fn(&Path) -> bool,
+/// Describes what a handout omits.
+pub(crate) struct Omitted<'a> {
+    /// Returns whether a file exists only in the full workspace.
+    pub(crate) file: &'a dyn Fn(&Path) -> bool,
     /// The names that `make` uses for the omitted parts and labs.
-    pub(super) names: &'a [&'a str],
+    pub(crate) names: &'a [String],
+    /// Whether a test name that ends in `3A`, for example, belongs to the part `3A`.
+    pub(crate) tests_end_in_part: bool,
     /// Returns whether a test or a target is missing from the handout.
-    pub(super) word: &'a dyn Fn(&str) -> bool,
+    pub(crate) word: &'a dyn Fn(&str) -> bool,
 }
 
-/// Removes everything from a page that names something absent. Table rows and commands are removed
+/// Removes everything from a page that names something omitted. Table rows and commands are removed
 /// individually, and anything else as a whole paragraph, along with the text that only introduced
 /// it. `page` is the page's path.
-pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> String {
-    let names_absent = |text: &str| {
-        paths(text, page).iter().any(|path| (absent.file)(path))
-            || parts(text).iter().any(|part| absent.names.contains(&&**part))
-            || checked_words(text).iter().any(|word| (absent.word)(word))
+pub(crate) fn without_omitted(text: &str, page: &Path, omitted: &Omitted<'_>) -> String {
+    let mentions_omitted = |text: &str| {
+        let in_tests = TEST_PART.captures_iter(text).filter(|_| omitted.tests_end_in_part);
+        let mut parts = TARGET_PART.captures_iter(text).chain(in_tests);
+        paths(text, page).iter().any(|path| (omitted.file)(path))
+            || parts.any(|part| omitted.names.iter().any(|name| *name == part[1]))
+            || tests_and_targets(text).iter().any(|word| (omitted.word)(word))
     };
     let is_row =
         |line: &str| ["|", "make ", "less ", "* "].iter().any(|start| line.starts_with(start));
     let mut kept: Vec<String> = Vec::new();
-    let mut is_before_gone = false;
+    let mut previous_was_removed = false;
     for block in blocks(text) {
         // Also remove a picture that follows a removed paragraph, since it is meaningless alone.
-        is_before_gone &= block.is_empty() || block.starts_with("![");
-        let stays = |item: &&String| !is_row(item) || !names_absent(item);
+        previous_was_removed &= block.is_empty() || block.starts_with("![");
+        let stays = |item: &&String| !is_row(item) || !mentions_omitted(item);
         let all = items(&block);
         let others: Vec<&str> =
             all.iter().filter(|item| !is_row(item)).map(String::as_str).collect();
@@ -54,8 +59,8 @@ pub(super) fn without_absent(text: &str, page: &Path, absent: &Absent<'_>) -> St
         let has_table = all.iter().any(|item| item.starts_with("| --- "));
         let is_empty =
             left.iter().all(|item| item.starts_with("```")) || has_table && left.len() == 2;
-        if !block.is_empty() && (names_absent(&others.join("\n")) || is_empty || is_before_gone) {
-            is_before_gone = true;
+        if !block.is_empty() && (mentions_omitted(&others.join("\n")) || is_empty || previous_was_removed) {
+            previous_was_removed = true;
             // Also remove a paragraph that ends in a colon, which introduced the removed block.
             if kept.last().is_some_and(|last| last.ends_with(':')) {
                 kept.pop();
@@ -77,7 +82,7 @@ fn blocks(text: &str) -> Vec<String> {
             blocks.push(String::new());
             continue;
         }
-        let block = blocks.last_mut().expect("there is always one");
+        let block = blocks.last_mut().expect("blocks is never empty");
         if !block.is_empty() {
             block.push('\n');
         }
@@ -121,15 +126,10 @@ fn without_empty_sections(mut blocks: Vec<String>) -> Vec<String> {
 }
 
 /// Returns the test names and `make` commands in a text, except words that only look like tests.
-pub(super) fn checked_words(text: &str) -> Vec<String> {
-    const NONE: [&str; 3] = ["TestMine", "TestCase", "TestName"];
+pub(crate) fn tests_and_targets(text: &str) -> Vec<String> {
+    const NOT_TESTS: [&str; 3] = ["TestMine", "TestCase", "TestName"];
     let found = WORD.captures_iter(text).map(|captures| captures[0].to_owned());
-    found.filter(|word| !NONE.iter().any(|none| word.starts_with(none))).collect()
-}
-
-/// Returns the parts and labs that a text mentions in `make` targets or in test names.
-fn parts(text: &str) -> Vec<String> {
-    PART.captures_iter(text).map(|captures| captures[1].to_owned()).collect()
+    found.filter(|word| !NOT_TESTS.iter().any(|prefix| word.starts_with(prefix))).collect()
 }
 
 /// Returns the possible paths in a text. Link targets are resolved relative to the page, and words
@@ -145,7 +145,7 @@ fn paths(text: &str, page: &Path) -> Vec<PathBuf> {
     targets(text).map(|target| resolved(folder, target)).chain(in_code).collect()
 }
 
-/// The targets of a page's links that are files of the workspace.
+/// Returns the targets of a page's links, except for web addresses and anchors.
 pub fn targets(text: &str) -> impl Iterator<Item = &str> {
     let found: Vec<&str> = LINK
         .captures_iter(text)
@@ -157,7 +157,7 @@ pub fn targets(text: &str) -> impl Iterator<Item = &str> {
     own.map(|target| target.split('#').next().unwrap_or(target))
 }
 
-/// A path without `.` and `..`.
+/// Joins `target` to `folder`, and resolves `.` and `..`.
 pub fn resolved(folder: &Path, target: &str) -> PathBuf {
     let mut path = PathBuf::new();
     for component in folder.join(target).components() {
@@ -175,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_names_an_absent_file_goes() {
+    fn passages_about_omitted_files_and_labs_are_removed() {
         let text = "\
 # Title
 
@@ -214,12 +214,13 @@ make hint TEST=TestBasic3A
 
 $ make watch-3A
 ";
-        let absent = Absent {
+        let omitted = Omitted {
             file: &|path| path.starts_with("gone"),
-            names: &["3A", "3"],
+            names: &["3A".into(), "3".into()],
+            tests_end_in_part: true,
             word: &|word| word == "TestGone",
         };
-        let kept = without_absent(text, Path::new("a/README.md"), &absent);
+        let kept = without_omitted(text, Path::new("a/README.md"), &omitted);
         let expected = "\
 # Title
 

@@ -3,11 +3,11 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
-use handout::command::{HELP, Question, hand_out};
+use handout::command::{HELP, Options, hand_out};
 use runner::{output::complain, usage};
 
 #[derive(Parser)]
-#[command(name = "lab", version, about = "Hands labs out")]
+#[command(name = "lab", version, about = "Creates handouts of the labs")]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -15,12 +15,12 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Write a workspace in which one lab is to be written
+    /// Create a workspace in which one lab is left for you to write
     #[command(after_help = HELP)]
-    Handout(Question),
+    Handout(Options),
 }
 
 fn main() -> ExitCode {
-    let Command::Handout(question) = usage::parse::<Cli>(Cli::command()).command;
-    hand_out(&question, None).unwrap_or_else(|error| complain(&error)).into()
+    let Command::Handout(options) = usage::parse::<Cli>(Cli::command()).command;
+    hand_out(&options, None).unwrap_or_else(|error| complain(&error)).into()
 }

@@ -1,94 +1,102 @@
-//! Removes the omitted labs from Cargo's manifests and lock file.
+//! Removes the omitted crates from Cargo's manifests and lock file.
 
-use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, Value, value};
+use std::path::Path;
 
-use super::scope::Scope;
+use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, TomlError, Value, value};
 
-type Result<T> = std::result::Result<T, toml_edit::TomlError>;
+use crate::{Error, Files, Lab, Scope};
 
-/// Adapts the workspace's `Cargo.toml`.
-pub(super) fn workspace(text: &str, scope: &Scope) -> Result<String> {
-    let mut document: DocumentMut = text.parse()?;
-    let workspace = &document["workspace"];
+/// Parses one of the files as TOML.
+pub(crate) fn parse(files: &Files, path: &Path) -> Result<DocumentMut, Error> {
+    let invalid = |problem: String| Error::Invalid(path.to_owned(), problem);
+    let bytes = files.get(path).ok_or_else(|| invalid("the file is missing".into()))?;
+    String::from_utf8_lossy(bytes).parse().map_err(|error: TomlError| invalid(error.to_string()))
+}
+
+/// Edits one of the files as TOML, keeping its comments and layout.
+pub(crate) fn edit(
+    files: &mut Files,
+    path: &Path,
+    change: impl FnOnce(&mut DocumentMut),
+) -> Result<(), Error> {
+    let mut document = parse(files, path)?;
+    change(&mut document);
+    files.insert(path.to_owned(), document.to_string().into());
+    Ok(())
+}
+
+/// Returns the names of the workspace's crates that the handout omits, given the workspace's
+/// manifest.
+pub(crate) fn omitted_crates(manifest: &str, scope: &Scope) -> Result<Vec<String>, TomlError> {
+    let manifest: DocumentMut = manifest.parse()?;
+    let (workspace, present) = (&manifest["workspace"], scope.folders());
     let members = workspace["members"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    let names = members.map(|folder| name(&workspace["dependencies"], folder));
-    let absent: Vec<String> =
-        names.filter(|name| scope.leaves_out(name)).map(str::to_owned).collect();
-    // Cargo warns about profiles for crates that do not exist.
-    if let Some(packages) = document["profile"]["dev"]["package"].as_table_like_mut() {
-        absent.iter().for_each(|name| drop(packages.remove(name)));
-    }
-    let workspace = &mut document["workspace"];
-    if let Some(members) = workspace["members"].as_array_mut() {
-        without(members, |folder| !scope.folders().iter().any(|there| there == folder));
-    }
-    // Limit `cargo test` to the current lab, because all the rest takes minutes.
-    workspace["default-members"] = value(Array::from_iter([scope.lab().folder()]));
-    if let Some(dependencies) = workspace["dependencies"].as_table_like_mut() {
-        absent.iter().for_each(|name| drop(dependencies.remove(name)));
-    }
-    // An unwritten lab has much unused code, and those warnings would hide the ones that matter.
-    let mut quiet = InlineTable::new();
-    quiet.insert("level", "allow".into());
-    quiet.insert("priority", Value::from(-1));
-    let lints = &mut workspace["lints"]["rust"];
-    lints["unused"] = Item::Value(Value::InlineTable(quiet));
-    // Students who design their first crate should not have to think about visibility either.
-    lints["unreachable_pub"] = value("allow");
-    Ok(document.to_string())
+    let omitted = members.filter(|folder| !present.contains(folder));
+    Ok(omitted.map(|folder| crate_name(&workspace["dependencies"], folder).to_owned()).collect())
 }
 
 /// Returns the name of the crate in this folder. It is taken from the workspace's dependencies, or
 /// else from the folder's name.
-fn name<'a>(dependencies: &'a Item, folder: &'a str) -> &'a str {
-    let all = dependencies.as_table_like().into_iter().flat_map(TableLike::iter);
-    let is_there = |item: &Item| item.get("path").and_then(Item::as_str) == Some(folder);
-    // `tokio` is a renamed dependency, so prefer its `package` key.
-    let named = |(name, item): (&'a str, &'a Item)| {
-        item.get("package").and_then(Item::as_str).unwrap_or(name)
-    };
-    let known = all.into_iter().find(|(_, item)| is_there(item)).map(named);
-    known.or(folder.rsplit('/').next()).unwrap_or(folder)
+fn crate_name<'a>(dependencies: &'a Item, folder: &'a str) -> &'a str {
+    let mut all = dependencies.as_table_like().into_iter().flat_map(TableLike::iter);
+    let listed = all.find(|(_, item)| item.get("path").and_then(Item::as_str) == Some(folder));
+    listed.map(|(name, _)| name).or(folder.rsplit('/').next()).unwrap_or(folder)
 }
 
-/// Removes dependencies on omitted crates from a manifest. This is for crates whose tests are not
-/// handed out, or that have something for every lab.
-pub(super) fn command(text: &str, scope: &Scope) -> Result<String> {
-    let mut document: DocumentMut = text.parse()?;
-    let own = scope.left_out();
+/// Adapts the workspace's `Cargo.toml`.
+pub(crate) fn adapt_workspace(manifest: &mut DocumentMut, scope: &Scope, omitted: &[String]) {
+    // Cargo warns about profiles for crates that do not exist.
+    remove_keys(&mut manifest["profile"]["dev"]["package"], omitted);
+    let workspace = &mut manifest["workspace"];
+    remove_keys(&mut workspace["dependencies"], omitted);
+    if let Some(members) = workspace["members"].as_array_mut() {
+        let present = scope.folders();
+        members.retain(|folder| folder.as_str().is_some_and(|folder| present.contains(&folder)));
+    }
+    // Limit `cargo test` to the current lab, because all the rest takes minutes.
+    workspace["default-members"] = value(Array::from_iter([scope.lab().folder()]));
+    workspace["metadata"] = value(InlineTable::from_iter([("lab", scope.lab().name())]));
+    let lints = &mut workspace["lints"]["rust"];
+    // An unwritten lab has much unused code, and those warnings would hide the ones that matter.
+    let allow = [("level", Value::from("allow")), ("priority", Value::from(-1))];
+    lints["unused"] = value(InlineTable::from_iter(allow));
+    // Students who design their first crate should not have to think about visibility either.
+    lints["unreachable_pub"] = value("allow");
+}
+
+/// Returns the lab that a handout was made for, given its workspace's `Cargo.toml`. The files alone
+/// do not tell, because the editions share some labs.
+pub fn lab_of_handout(manifest: &[u8]) -> Option<Lab> {
+    let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
+    Lab::named(manifest.get("workspace")?.get("metadata")?.get("lab")?.as_str()?)
+}
+
+/// Removes the dependencies on omitted crates from a crate's manifest.
+pub(crate) fn remove_dependencies(manifest: &mut DocumentMut, omitted: &[String]) {
     for list in ["dependencies", "dev-dependencies"] {
-        if let Some(needed) = document.get_mut(list).and_then(Item::as_table_like_mut) {
-            own.iter().for_each(|name| drop(needed.remove(name)));
+        if let Some(dependencies) = manifest.get_mut(list) {
+            remove_keys(dependencies, omitted);
         }
     }
-    Ok(document.to_string())
 }
 
 /// Adapts `Cargo.lock`. Third-party crates that are no longer needed are left for Cargo to remove.
-pub(super) fn lock(text: &str, scope: &Scope) -> Result<String> {
-    let mut document: DocumentMut = text.parse()?;
-    if let Some(packages) = document["package"].as_array_of_tables_mut() {
-        // Only registry packages have a `source`, so the others are workspace members.
-        let is_absent = |package: &Table| {
-            !package.contains_key("source")
-                && package["name"].as_str().is_some_and(|name| scope.leaves_out(name))
-        };
-        let absent: Vec<String> = packages
-            .iter()
-            .filter(|package| is_absent(package))
-            .filter_map(|package| package["name"].as_str().map(str::to_owned))
-            .collect();
-        packages.retain(|package| !is_absent(package));
-        for package in packages.iter_mut() {
-            if let Some(dependencies) = package.get_mut("dependencies").and_then(Item::as_array_mut)
-            {
-                without(dependencies, |name| absent.iter().any(|gone| gone == name));
-            }
+pub(crate) fn adapt_lock_file(lock: &mut DocumentMut, omitted: &[String]) {
+    let Some(packages) = lock["package"].as_array_of_tables_mut() else { return };
+    let is_omitted = |name: Option<&str>| omitted.iter().any(|other| Some(&**other) == name);
+    // Only registry packages have a `source`, so the others are workspace members.
+    packages.retain(|package: &Table| {
+        package.contains_key("source") || !is_omitted(package["name"].as_str())
+    });
+    for package in packages.iter_mut() {
+        if let Some(dependencies) = package.get_mut("dependencies").and_then(Item::as_array_mut) {
+            dependencies.retain(|name| !is_omitted(name.as_str()));
         }
     }
-    Ok(document.to_string())
 }
 
-fn without(array: &mut Array, is_gone: impl Fn(&str) -> bool) {
-    array.retain(|value| !value.as_str().is_some_and(&is_gone));
+fn remove_keys(table: &mut Item, keys: &[String]) {
+    if let Some(table) = table.as_table_like_mut() {
+        keys.iter().for_each(|key| drop(table.remove(key)));
+    }
 }

@@ -5,20 +5,20 @@ use std::sync::LazyLock;
 use regex_lite::Regex;
 use syn::{Attribute, Expr, Lit, Meta};
 
-use super::scope::Lab;
+use crate::Lab;
 
-/// How a mark begins.
+/// The text that every mark starts with.
 const START: &str = "// lab:";
 
 /// `// lab: 2A`, `// lab: 2A, helper` or `// lab: 2C, until then: None`.
-pub(super) struct Mark<'a> {
+pub(crate) struct Mark<'a> {
     /// The part in which the function is written, e.g. `2A`.
-    pub(super) part: &'a str,
-    pub(super) body: Body<'a>,
+    pub(crate) part: &'a str,
+    pub(crate) body: Body<'a>,
 }
 
 /// What replaces a marked function's body in a handout.
-pub(super) enum Body<'a> {
+pub(crate) enum Body<'a> {
     /// A `todo!` that says what to do.
     Todo,
     /// Nothing. The whole function is removed, because only our solution needs it.
@@ -28,26 +28,26 @@ pub(super) enum Body<'a> {
 }
 
 impl<'a> Mark<'a> {
-    /// Returns whether this line is meant as a mark, even a malformed one.
-    pub(super) fn is_meant(line: &str) -> bool {
+    /// Returns whether this line starts like a mark. It may still be malformed.
+    pub(crate) fn looks_like_mark(line: &str) -> bool {
         line.trim_start().starts_with(START)
     }
 
     /// Parses a line as a mark.
-    pub(super) fn parse(line: &'a str) -> Option<Self> {
+    pub(crate) fn parse(line: &'a str) -> Option<Self> {
         let rest = line.trim().strip_prefix(START)?.trim_start();
         let (part, body) = match rest.split_once(", ") {
             None => (rest, Body::Todo),
             Some((part, "helper")) => (part, Body::Helper),
             Some((part, more)) => (part, Body::UntilThen(more.strip_prefix("until then: ")?)),
         };
-        Lab::ALL.iter().any(|lab| lab.parts().contains(&part)).then_some(Mark { part, body })
+        Lab::of_part(part).is_some_and(Lab::has_guided_style).then_some(Mark { part, body })
     }
 }
 
 /// Returns the student's task: the first paragraph of a function's documentation as one line,
 /// without links and emphasis.
-pub(super) fn task(attributes: &[Attribute]) -> String {
+pub(crate) fn task(attributes: &[Attribute]) -> String {
     static LINK: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"\[(`?[^\]]*`?)\](\([^)]*\))?").expect("a valid expression"));
     let lines = attributes.iter().filter_map(documentation).take_while(|line| !line.is_empty());

@@ -1,100 +1,100 @@
-//! Generates a handout's README and task page, and lists the `make` targets that it lacks.
+//! Generates a handout's README and task page, and adapts the other pages to its scope.
 
 use std::path::Path;
 
-use super::{
-    blank, chapters,
-    cut::Stub,
-    scope::{Lab, Scope, Service, Style},
-};
+use crate::{KvraftKind, Lab, Scope, Stub, Style, blank, chapters};
 
-/// Returns the `make` targets of the omitted labs.
-pub(super) fn absent_targets(scope: &Scope) -> impl Iterator<Item = String> {
-    let verbs = |name: &str| {
-        ["test-NAME", "soak-NAME", "watch-NAME", "explore-NAME", "test-NAME-extra"]
-            .map(|target| target.replace("NAME", name))
-    };
-    scope.absent_names().into_iter().flat_map(verbs)
+/// Returns the `make` targets of the omitted labs, other than those that end in a part's name.
+pub(crate) fn omitted_course_targets(scope: &Scope) -> impl Iterator<Item = &'static str> {
+    scope.omitted_labs().flat_map(|lab| lab.row().course_targets).copied()
 }
 
-/// The first page of a handout.
-pub(super) fn readme(scope: &Scope) -> String {
-    let (lab, folder) = (scope.lab().pattern(), scope.lab().folder());
-    let (parts, first) = (scope.parts().join(", "), scope.parts()[0]);
+/// Returns the handout's README.
+pub(crate) fn readme(scope: &Scope) -> String {
+    let (lab, page) = (scope.lab(), scope.lab().task_page());
+    let (title, parts, first) = (lab.row().title, scope.parts().join(", "), scope.parts()[0]);
     let task = match scope.style() {
-        Style::Blank => {
-            "Its interface is there, and all the rest is yours to design and to write.".to_owned()
-        }
-        Style::Guided => {
-            format!(
-                "Part {parts} is yours to write: types and functions are there, without their bodies."
-            )
-        }
+        Style::Blank => "The lab's interface is provided. You design and write the rest.".into(),
+        Style::Guided => format!(
+            "You write part {parts}. Its types and functions are provided, without their bodies."
+        ),
+    };
+    let earlier = match lab.prerequisites().next() {
+        Some(_) => " The labs that it builds on are already solved.",
+        None => "",
     };
     format!(
-        "# Lab {lab}\n\n{task} What it builds on is finished, and later labs are left out.\n\n\
-         You need Linux or macOS (on Windows, use WSL), [Rust](https://rustup.rs) 1.93 or later, a C compiler, GNU make and 6 GB of disk. `make doctor` names what is missing.\n\n\
-         ```\nmake test-{first}     # fails, until you have written it\nmake help        # all commands\n```\n\n\
-         | page | what is in it |\n| --- | --- |\n\
-         | [HANDOUT.md](HANDOUT.md) | how to begin, and the pages to read |\n\
-         | [{folder}/README.md]({folder}/README.md) | the task: interface, rules, order of work |\n"
+        "# {lab}: {title}\n\n{task}{earlier}\n\n\
+         You need Linux or macOS (on Windows, use WSL), [Rust](https://rustup.rs) 1.93 or later, \
+         a C compiler, GNU make and 6 GB of disk space. `make doctor` tells you what is missing.\n\n\
+         ```\nmake test-{first:<8} # fails until you have written this part\n\
+         make help          # lists all commands\n```\n\n\
+         | page | contents |\n| --- | --- |\n\
+         | [HANDOUT.md](HANDOUT.md) | how to start, and which pages to read |\n\
+         | [{page}]({page}) | the task, the interface and the rules |\n"
     )
 }
 
-/// Replaces a page's paragraphs between `<!-- NAME -->` and `<!-- /NAME -->`, or keeps them if `by`
-/// is `None`. The markers are removed in either case.
-pub(super) fn replaced(text: &str, name: &str, by: Option<&str>) -> String {
+/// Replaces a page's paragraphs between `<!-- NAME -->` and `<!-- /NAME -->`, or keeps them if
+/// `replacement` is `None`. The markers are removed in either case.
+pub(crate) fn replace_section(text: &str, name: &str, replacement: Option<&str>) -> String {
     let (open, close) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->\n"));
     let (mut page, mut rest) = (String::new(), text);
     while let Some((before, from)) = rest.split_once(&open) {
-        let (inside, after) = from.split_once(&close).unwrap_or((from, ""));
-        page.extend([before, by.unwrap_or(inside)]);
+        let (section, after) = from.split_once(&close).unwrap_or((from, ""));
+        page.extend([before, replacement.unwrap_or(section)]);
         rest = after;
     }
     page + rest
 }
 
-/// Removes a page's paragraphs about omitted labs. For a blank handout, also removes those about
-/// the reference's functions, and points links to the handout's empty implementations.
-pub(super) fn of_scope(text: &str, scope: &Scope) -> String {
+/// Removes a page's sections about omitted labs. For a blank handout, also removes those about the
+/// reference's functions, and points links to the handout's empty implementation.
+pub(crate) fn adapt(text: &str, scope: &Scope) -> String {
     let is_blank = scope.style() == Style::Blank;
-    let mut kept = replaced(text, "guided", is_blank.then_some(""));
+    let mut text = replace_section(text, "guided", is_blank.then_some(""));
     for lab in Lab::ALL {
-        kept =
-            replaced(&kept, &format!("lab {}", lab.pattern()), (lab > scope.lab()).then_some(""));
+        let replacement = (!scope.contains(lab)).then_some("");
+        text = replace_section(&text, &format!("lab {}", lab.name()), replacement);
     }
     if is_blank {
-        kept = kept.replace(&format!("{}/", blank::PAGES), "");
+        let lab = scope.lab();
+        text = text.replace(&format!("{}/", blank::folder(lab)), &format!("{}/", lab.folder()));
     }
-    while kept.contains("\n\n\n") {
-        kept = kept.replace("\n\n\n", "\n\n");
+    while text.contains("\n\n\n") {
+        text = text.replace("\n\n\n", "\n\n");
     }
-    kept
+    text
 }
 
-/// Returns the task page, with the commands and all functions that are left to be written.
-pub(super) fn handout(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
-    let (folder, first) = (scope.lab().folder(), scope.parts()[0]);
-    let words = if scope.style() == Style::Blank { BLANK } else { WORDS };
-    let words = if scope.service() == Service::Course {
-        words.to_owned() + ON_COURSE
-    } else {
-        words.to_owned()
-    };
-    let words = format!(
-        "{}\n\n{}\n\n{}{}",
-        words.trim(),
-        COMMON.trim(),
-        TO_READ.trim_start(),
-        chapters::list(scope)
-    );
-    let mut page = format!("# Your task: Lab {}\n\n{words}\n\n", scope.lab().pattern());
-    page = page.replace("FOLDER", folder).replace("SUITE", scope.lab().course().suite_folder);
-    page = page.replace("PART  ", &format!("{first:<4}")).replace("PART", first);
-    if scope.style() == Style::Blank {
-        return page.trim_end().to_owned() + "\n";
+/// Returns `HANDOUT.md`, with the commands and all functions that are left to be written.
+pub(crate) fn task(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
+    let (lab, first) = (scope.lab(), scope.parts()[0]);
+    let mut steps = if scope.style() == Style::Blank { BLANK } else { GUIDED }.to_owned();
+    if lab.has_guided_style() || lab.original() != lab {
+        steps += if scope.style() == Style::Blank { INTERFACE_FILE } else { "" };
     }
+    if scope.kvraft() == KvraftKind::Course {
+        steps += PLAIN_KVRAFT;
+    }
+    let mut page = format!("# Your task: {lab}\n{steps}\n```\n");
+    let mut command = |command: &str, comment: &str| {
+        page += &format!("make {command:<16} # {comment}\n");
+    };
+    command("doctor", "checks that this machine has everything you need");
+    command("test-labgob", "tests the provided codec, and passes");
     for part in scope.parts() {
+        command(&format!("test-{part}"), "fails until you have written this part");
+    }
+    command(&format!("watch-{first}"), "runs the tests whenever you save, the failed ones first");
+    command("hint TEST=NAME", "explains what a test checks and why it usually fails");
+    command("hand-in", "creates the archive to submit, and shows its points");
+    page += &format!("```\n{ADVICE}{}", chapters::reading_list(scope));
+    let mut page = page
+        .replace("TASK_PAGE", &lab.task_page())
+        .replace("FOLDER", lab.folder())
+        .replace("SUITE", lab.row().suite_folder);
+    for part in scope.parts().iter().filter(|_| scope.style() == Style::Guided) {
         page +=
             &format!("\n## Part {part}\n\n| file | function | what to do |\n| --- | --- | --- |\n");
         for (file, stub) in stubs.iter().filter(|(_, stub)| stub.part == *part) {
@@ -105,41 +105,37 @@ pub(super) fn handout(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
     page
 }
 
-const WORDS: &str = "
-The lab page is [FOLDER/README.md](FOLDER/README.md). Every function below exists, with its arguments and its documentation; its body
-is a `todo!` that says what to do. The tests need only the interface in the lab page: if you prefer another design, delete the rest.
+const GUIDED: &str = "
+Read the lab page, [TASK_PAGE](TASK_PAGE), and then write the functions that are listed below. Each
+of them already has its signature and documentation, and a `todo!` that says what it must do. The
+tests use only the interface on the lab page, so you may delete the rest if you prefer another design.
 ";
 
 const BLANK: &str = "
-1. Read the lab page, [FOLDER/README.md](FOLDER/README.md): the task, its rules, and the interface, which is all that the tests need.
-2. Answer the questions of [FOLDER/STRUCTURE.md](FOLDER/STRUCTURE.md) on paper. They are the harder half of the lab.
-3. Write. `FOLDER/src/lib.rs` compiles and does nothing yet; the design is yours. `SUITE/src/interface.rs` shows how the tests call it.
+1. Read the lab page, [TASK_PAGE](TASK_PAGE). It describes the task, its rules, and the interface that the tests use.
+2. Answer the questions in [FOLDER/STRUCTURE.md](FOLDER/STRUCTURE.md) on paper. The design is the harder half of the lab.
+3. Write your solution in `FOLDER/src`. The code there compiles, but does nothing yet.
 ";
 
-const ON_COURSE: &str = "
-`kvraft` is a usual solution of Lab 3: keys and values, without layers that another service could use. Copy what you need from it, or from your own.
+const INTERFACE_FILE: &str = "
+`SUITE/src/interface.rs` shows how the tests call your code.
 ";
 
-const TO_READ: &str = "
-## To read
-
-The lab page says how many hours to expect and in which order to work. The other pages:
-
+const PLAIN_KVRAFT: &str = "
+The crate `kvraft` is a typical solution of Lab 3. It stores keys and values, and has no layers that
+another service could reuse. You may copy code from it, or from your own solution of Lab 3.
 ";
 
-const COMMON: &str = "
-```
-make doctor           # what this machine lacks, if anything
-make test-labgob      # the codec, which is finished: passes
-make test-PART          # fails until you have written it
-make watch-PART         # the same at every save, last failures first
-make hint TEST=NAME   # what a test checks, and what is usually wrong; no code
-make hand-in          # when you are done: the archive to hand in, and its points
-```
+const ADVICE: &str = "
+Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace, because cargo
+confuses crates of the same name. If you have done another lab on this machine,
+`make reuse FROM=../its-folder` copies its compiled dependencies, which halves the first build.
 
-Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace, because cargo confuses crates of the same name.
-If you have done another lab on this machine, `make reuse FROM=../its-folder` copies the third-party crates that are built there, which saves half of a first build.
+The line `unused` in `Cargo.toml`, under `[workspace.lints.rust]`, turns off warnings about code that
+nothing calls yet. Delete it when you are done.
 
-A line `unused` in Cargo.toml (`[workspace.lints.rust]`) switches off warnings about code that nothing calls yet. Delete it when you are done.
-Courses that use these labs ask their students not to publish solutions: keep yours private.
+Keep your solution private. Courses that use these labs ask students not to publish solutions.
+
+## Further reading
+
 ";

@@ -2,26 +2,26 @@
 
 use std::path::Path;
 
-use super::{pages, workspace::Files};
+use crate::{Files, pages};
 
-/// Where a handout has the policy.
+/// The policy file's path in a handout.
 pub const POLICY: &str = "policy.toml";
 /// The page that describes the policy.
 const PAGE: &str = "docs/src/hand-in.md";
 
-/// What students may know of a policy.
+/// The part of a policy that students may see.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rules {
     /// The policy as TOML, for `lab grade`.
     pub policy: String,
     /// A description of the policy, as Markdown.
-    pub words: String,
+    pub description: String,
 }
 
 /// Adds the rules to a handout's files.
-pub(super) fn add(files: &mut Files, rules: &Rules) {
+pub(crate) fn add(files: &mut Files, rules: &Rules) {
     files.insert(POLICY.into(), rules.policy.clone().into_bytes());
     let Some(page) = files.get_mut(Path::new(PAGE)) else { return };
     *page =
-        pages::replaced(&String::from_utf8_lossy(page), "policy", Some(&rules.words)).into_bytes();
+        pages::replace_section(&String::from_utf8_lossy(page), "policy", Some(&rules.description)).into_bytes();
 }

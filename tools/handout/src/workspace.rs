@@ -1,4 +1,4 @@
-//! Where the reference is, and which of its files are handed out.
+//! Finds the full workspace, and reads the files that are handed out.
 
 use std::{
     collections::BTreeMap,
@@ -8,14 +8,10 @@ use std::{
 
 use runner::workspace::sources;
 
-use super::{
-    chapters,
-    gated::Module,
-    scope::{Lab, Scope},
-};
+use crate::{Lab, Scope, chapters, modules::Module};
 
 /// The page that only a handout has.
-pub(super) const PAGE: &str = "HANDOUT.md";
+pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
 
 /// The workspace's own files that are handed out. The others concern the reference, not a lab.
 const FILES: &[&str] = &[
@@ -33,28 +29,18 @@ const FILES: &[&str] = &[
 
 /// The entries of a crate's folder that are handed out. Anything else, including anything added
 /// later, concerns the reference: other solutions, tests of the framework, and maintainers' tools.
-const OF_A_CRATE: [&str; 9] = [
-    "Cargo.toml",
-    "README.md",
-    "benches",
-    "examples",
-    "given",
-    "programs",
-    "server",
-    "src",
-    "wire",
-];
+const CRATE_ENTRIES: [&str; 5] = ["Cargo.toml", "README.md", "benches", "examples", "src"];
 
 /// An in-memory log that replaces Raft: `make test-3A RAFT=stand-in`.
 const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
 
 /// The crates that replace the labs when each server has its own process: `make test-2A ISOLATE=1`.
-const ISOLATED: &str = "tests/isolation/stand-ins";
+const STAND_INS: &str = "tests/isolation/stand-ins";
 
 /// The folder of a crate's own tests. It is handed out unless the crate is in `WITHOUT_TESTS`.
 const OWN_TESTS: &str = "tests";
 /// The crates whose tests are omitted, because they cover the framework or the whole documentation.
-pub(super) const WITHOUT_TESTS: [&str; 9] = [
+pub(crate) const WITHOUT_TESTS: [&str; 9] = [
     "tools/xtask",
     "tools/lab",
     "tools/watch",
@@ -68,26 +54,26 @@ pub(super) const WITHOUT_TESTS: [&str; 9] = [
 /// The folder of policy files, which grading reads.
 const POLICIES: &str = "tools/grading/policy";
 
-/// The text of files by their path inside the workspace.
-pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
+/// The contents of files, by their paths relative to the workspace.
+pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// Returns the workspace that this command was built from. If that no longer exists, returns the
 /// one that contains the current folder.
 pub fn find() -> Option<PathBuf> {
     let built_from =
         Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|folder| is_workspace(folder));
-    built_from.map(Path::to_path_buf).or_else(around)
+    built_from.map(Path::to_path_buf).or_else(enclosing_workspace)
 }
 
 /// Returns the workspace that contains the current folder.
-pub fn around() -> Option<PathBuf> {
+pub fn enclosing_workspace() -> Option<PathBuf> {
     let here = env::current_dir().ok()?;
     here.ancestors().find(|folder| is_workspace(folder)).map(Path::to_path_buf)
 }
 
 /// Returns whether this workspace is a handout, and so lacks the solution of its last lab.
 pub fn is_handout(workspace: &Path) -> bool {
-    workspace.join(PAGE).exists()
+    workspace.join(TASK_PAGE).exists()
 }
 
 fn is_workspace(folder: &Path) -> bool {
@@ -97,7 +83,7 @@ fn is_workspace(folder: &Path) -> bool {
 }
 
 /// Reads the files that are handed out, unchanged. This needs neither git nor a repository.
-pub(super) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
+pub(crate) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
     let mut files = Files::new();
     for name in FILES {
         if workspace.join(name).is_file() {
@@ -105,66 +91,62 @@ pub(super) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
         }
     }
     for folder in scope.folders() {
-        let own_tests = (!WITHOUT_TESTS.contains(&folder.as_str())).then_some(OWN_TESTS);
-        for name in OF_A_CRATE.into_iter().chain(own_tests) {
-            read_all(workspace, Path::new(&folder).join(name), &mut files)?;
+        let own_tests = (!WITHOUT_TESTS.contains(&folder)).then_some(OWN_TESTS);
+        for name in CRATE_ENTRIES.into_iter().chain(own_tests) {
+            read_all(workspace, Path::new(folder).join(name), &mut files)?;
         }
     }
     read_all(workspace, POLICIES.into(), &mut files)?;
-    for page in chapters::pages(scope) {
+    for page in chapters::files(scope) {
         read_all(workspace, page, &mut files)?;
     }
-    if scope.has_in_memory_log() {
+    if scope.builds_on(Lab::RAFT) {
         read_all(workspace, IN_MEMORY_LOG.into(), &mut files)?;
     }
-    for lab in Lab::ALL.into_iter().filter(|lab| scope.can_isolate() && *lab <= scope.lab()) {
-        read_all(workspace, Path::new(ISOLATED).join(lab.folder()), &mut files)?;
+    for lab in Lab::ALL.into_iter().filter(|lab| lab.supports_isolation() && scope.contains(*lab)) {
+        read_all(workspace, Path::new(STAND_INS).join(lab.folder()), &mut files)?;
     }
     Ok(files)
 }
 
-/// Returns the paths of all files below a folder, relative to it.
-pub(super) fn all_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+/// Reads all files below a folder. Their paths are relative to it.
+pub(crate) fn read_folder(folder: &Path) -> io::Result<Files> {
     let mut files = Files::new();
     read_all(folder, PathBuf::new(), &mut files)?;
-    Ok(files.into_keys().collect())
+    Ok(files)
 }
 
 /// Reads a file, or a folder recursively. Does nothing if the path does not exist.
 fn read_all(workspace: &Path, path: PathBuf, files: &mut Files) -> io::Result<()> {
-    let place = workspace.join(&path);
-    if place.is_dir() {
-        for inner in sources(&place)? {
+    let full_path = workspace.join(&path);
+    if full_path.is_dir() {
+        for inner in sources(&full_path)? {
             read_all(workspace, path.join(inner.file_name().unwrap_or_default()), files)?;
         }
-    } else if place.is_file() {
-        files.insert(path, fs::read(place)?);
+    } else if full_path.is_file() {
+        files.insert(path, fs::read(full_path)?);
     }
     Ok(())
 }
 
 /// Removes a module's files. `file` is where the module was declared.
-pub(super) fn remove_module(files: &mut Files, file: &Path, module: &Module) {
-    let places = places(file, module);
-    files.retain(|path, _| !places.iter().any(|place| path.starts_with(place)));
+pub(crate) fn remove_module(files: &mut Files, file: &Path, module: &Module) {
+    let paths = module_paths(file, module);
+    files.retain(|path, _| !paths.iter().any(|own| path.starts_with(own)));
 }
 
-/// The texts of a module's files, one after the other.
-pub(super) fn module_text(files: &Files, file: &Path, module: &Module) -> String {
-    let places = places(file, module);
-    let own = files.iter().filter(|(path, _)| places.iter().any(|place| path.starts_with(place)));
+/// Returns the concatenated text of a module's files.
+pub(crate) fn module_text(files: &Files, file: &Path, module: &Module) -> String {
+    let paths = module_paths(file, module);
+    let own = files.iter().filter(|(path, _)| paths.iter().any(|own| path.starts_with(own)));
     own.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect()
 }
 
 /// Returns the file and the folder in which a module's source may be.
-fn places(file: &Path, module: &Module) -> [PathBuf; 2] {
+fn module_paths(file: &Path, module: &Module) -> [PathBuf; 2] {
     let folder_of_file = file.parent().unwrap_or(Path::new(""));
     let is_root =
         matches!(file.file_stem().and_then(|stem| stem.to_str()), Some("lib" | "main" | "mod"));
-    let inside = if is_root { folder_of_file.to_path_buf() } else { file.with_extension("") };
-    let own = match &module.path {
-        Some(path) => folder_of_file.join(path),
-        None => inside.join(format!("{}.rs", module.name)),
-    };
-    [own, inside.join(&module.name)]
+    let parent = if is_root { folder_of_file.to_path_buf() } else { file.with_extension("") };
+    [parent.join(format!("{}.rs", module.name)), parent.join(&module.name)]
 }

@@ -26,7 +26,7 @@ struct Cli {
 pub(crate) enum Command {
     /// Write a workspace in which one lab is to be written
     #[command(after_help = handout::command::HELP)]
-    Handout(hand_out::Question),
+    Handout(hand_out::Options),
     /// Mutation tests: break the reference in one classic way after the other, and see which test detects it
     #[command(after_help = ZOO)]
     Zoo(Zoo),

@@ -6,19 +6,19 @@ use clap::Args;
 use handout::command;
 use runner::{exit::USAGE, output::note};
 
-/// `lab handout`.
+/// The options of `lab handout`.
 #[derive(Args)]
-pub(crate) struct Question {
+pub(crate) struct Options {
     #[command(flatten)]
-    handout: command::Question,
-    /// Give students what they may know of this policy: points, runs, late days; `make hand-in` grades by it
+    handout: command::Options,
+    /// Include the public part of this policy (points, runs and late days), for `make hand-in`
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
 }
 
 /// Makes the handout that was asked for, and returns the exit code.
-pub(crate) fn hand_out(options: &Question) -> io::Result<u8> {
-    let lab = options.handout.lab();
+pub(crate) fn hand_out(options: &Options) -> io::Result<u8> {
+    let lab = options.handout.lab;
     let rules =
         options.policy.as_deref().map(|file| grading::rules_for_students(file, lab)).transpose();
     match rules {

@@ -85,7 +85,7 @@ impl Stage {
             submissions: self.path("in"),
             out: self.path("out"),
             policy: Some(self.path("policy.toml")),
-            lab: vec![handout::Lab::Two],
+            lab: vec![handout::Lab::RAFT],
             jobs: std::num::NonZeroUsize::new(3),
             class: None,
             shard: shard.parse().expect("a shard"),

@@ -6,7 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use handout::GIVEN;
+use handout::ORIGINAL_FILES;
 use tempfile::TempDir;
 
 use crate::submission::archive;
@@ -25,7 +25,7 @@ impl Given {
     /// # Errors
     /// If they can no longer be read.
     pub(super) fn of(workspace: &Path) -> io::Result<Self> {
-        let packed = workspace.join(GIVEN);
+        let packed = workspace.join(ORIGINAL_FILES);
         if !packed.is_file() {
             return Ok(Self::Here(workspace.to_owned()));
         }

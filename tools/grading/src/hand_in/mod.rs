@@ -26,7 +26,7 @@ use zip::{ZipWriter, write::SimpleFileOptions};
 use super::{
     CACHE,
     files::{read_report, replace},
-    manifest::Manifest,
+    student_files::StudentFiles,
     options,
     order::Order,
     policy::Policy,
@@ -77,12 +77,12 @@ pub struct Options {
 /// # Errors
 /// If a file cannot be written, or a system operation fails.
 pub fn hand_in(options: &Options) -> io::Result<u8> {
-    let Some(workspace) = handout::around().or_else(handout::find) else {
+    let Some(workspace) = handout::enclosing_workspace().or_else(handout::find) else {
         return refuse("the workspace is not here: call this from inside it".into());
     };
     let given = Given::of(&workspace)?;
-    let manifest = Manifest::shipped();
-    let mut submission = Submission::find(&workspace, &manifest);
+    let student_files = StudentFiles::load();
+    let mut submission = Submission::find(&workspace);
     let policy = options
         .policy
         .clone()
@@ -92,7 +92,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         Err(problem) => return refuse(problem),
     };
     let pristine = scratch::pristine(given.folder())?;
-    let taken = submission.take(&labs, &manifest, &pristine, given.folder());
+    let taken = submission.take(&labs, &student_files, &pristine, given.folder());
     let closed = submission
         .closed
         .first()
@@ -104,7 +104,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     let archive = options.out.join(format!("{}.zip", name(&labs)));
     fs::create_dir_all(&options.out)?;
     replace(&archive, &packed(&submission.files)?)?;
-    line(&output::archive(&archive, &submission, &labs, &manifest))?;
+    line(&output::archive(&archive, &submission, &labs))?;
     if !handout::is_handout(&workspace) {
         note(
             "note: this folder came with our solutions, and courses do not accept those. To write a lab yourself: make handout",
@@ -142,14 +142,15 @@ fn labs(
     policy: Option<&Path>,
     submission: &Submission,
 ) -> Result<Vec<Lab>, String> {
-    let policy = policy.map(|file| Policy::read(Some(file), None, &suites::cases())).transpose()?;
+    let likely = [&options.lab[..], &submission.default_labs()].concat();
+    let read = |file| Policy::read(Some(file), None, &suites::cases(), &likely);
+    let policy = policy.map(read).transpose()?;
     let said = Some(options.lab.clone()).filter(|labs| !labs.is_empty());
     let labs = said.or(policy.and_then(|policy| policy.labs));
-    let labs = labs.unwrap_or_else(|| submission.present.last().copied().into_iter().collect());
+    let labs = labs.unwrap_or_else(|| submission.main_lab().into_iter().collect());
     match labs.iter().find(|lab| !submission.present.contains(lab)) {
         Some(absent) => Err(format!(
-            "Lab {} is not here: there is no {}/src",
-            absent.pattern(),
+            "{absent} is not in this workspace: there is no folder {}/src",
             absent.folder()
         )),
         None => Ok(labs),
@@ -158,7 +159,7 @@ fn labs(
 
 /// What the archive is called.
 fn name(labs: &[Lab]) -> String {
-    labs.iter().fold("lab".to_owned(), |name, lab| format!("{name}-{}", lab.pattern()))
+    labs.iter().fold("lab".to_owned(), |name, lab| format!("{name}-{}", lab.name()))
 }
 
 /// Packs the files reproducibly, so the same files always give the same bytes.

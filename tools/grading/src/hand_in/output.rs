@@ -6,7 +6,7 @@ use handout::Lab;
 use itertools::Itertools;
 
 use crate::{
-    manifest::Manifest,
+    student_files::source_folder,
     result::{Grade, Status},
     submission::Submission,
     text::{self, clean, first_line},
@@ -17,7 +17,6 @@ pub(super) fn archive(
     archive: &Path,
     submission: &Submission,
     labs: &[Lab],
-    manifest: &Manifest,
 ) -> String {
     let files = &submission.files;
     let bytes: usize = files.values().map(Vec::len).sum();
@@ -26,7 +25,7 @@ pub(super) fn archive(
     let notes: String = submission.notes.iter().map(|note| format!("  {note}\n")).collect();
     let given: String =
         submission.given.iter().map(|path| format!("{}, ", path.display())).collect();
-    let folders = labs.iter().map(|&lab| manifest.folder(lab).display()).join(", ");
+    let folders = labs.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
     format!(
         "{}: hand in this file. Its contents, {kilobytes} KB:\n{contents}\
          Left out:\n{notes}  {given}everything outside of {folders}: the course has its own",
@@ -42,7 +41,7 @@ pub(super) fn points(grade: &Grade) -> String {
     let mut lines = Vec::new();
     for part in grade.parts() {
         let (got, most) = (text::points(part.totals.points), text::points(part.totals.points_max));
-        lines.push(format!("{:<3} {got} of {most}", part.name));
+        lines.push(format!("{:<8} {got} of {most}", part.name));
         for test in part.tests.iter().filter(|test| test.status != Status::Passed) {
             let why = test.failures().next().map_or("not run", |(_, failure)| &failure.message);
             lines.push(format!("    {}: {}", test.name, first_line(&clean(why))));

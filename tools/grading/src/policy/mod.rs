@@ -60,7 +60,8 @@ pub(super) struct Source<'a> {
 }
 
 impl Policy {
-    /// Reads the policy in `path`, or the default one.
+    /// Reads the policy in `path`, or the default one. It covers the tests of the default edition,
+    /// and those of the other editions that `labs` or the policy's own list of labs mention.
     ///
     /// # Errors
     /// Returns a message that says what is wrong with the policy.
@@ -68,6 +69,7 @@ impl Policy {
         path: Option<&Path>,
         hidden: Option<String>,
         all: &[TestCase],
+        labs: &[Lab],
     ) -> Result<Self, String> {
         let source = match path {
             None => Source {
@@ -94,7 +96,7 @@ impl Policy {
                 source.name
             ));
         }
-        plan::plan(&source, all)
+        plan::plan(&source, all, labs)
     }
 }
 
@@ -108,11 +110,6 @@ impl Source<'_> {
             + 1;
         format!("{}:{line}: {message}", self.name)
     }
-}
-
-/// Returns the lab that a part belongs to, or `None` if it belongs to no lab.
-pub(super) fn lab_of(part: &str) -> Option<Lab> {
-    Lab::ALL.into_iter().find(|lab| lab.parts().contains(&part))
 }
 
 #[cfg(test)]

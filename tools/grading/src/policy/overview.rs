@@ -1,6 +1,8 @@
 //! Summarizes a policy for `lab grade --check-policy FILE`.
 
-use super::{Planned, Policy, lab_of};
+use handout::Lab;
+
+use super::{Planned, Policy};
 use crate::{
     result::Visibility,
     summary::{Totals, parts},
@@ -12,7 +14,7 @@ impl Policy {
     pub(crate) fn overview(&self) -> String {
         let mut tests = self.tests.clone();
         if let Some(labs) = &self.labs {
-            tests.retain(|test| lab_of(test.case.part).is_some_and(|lab| labs.contains(&lab)));
+            tests.retain(|test| Lab::of_part(test.case.part).is_some_and(|lab| labs.contains(&lab)));
         }
         let mut text = line("part", ["points", "tests", "runs", "hidden runs", "hidden tests"]);
         text.extend(
@@ -38,5 +40,5 @@ fn row(name: &str, tests: &[Planned]) -> String {
 }
 
 fn line(name: &str, cells: [impl std::fmt::Display; 5]) -> String {
-    format!("{name:<4}{}\n", cells.map(|cell| format!("  {cell:>12}")).concat())
+    format!("{name:<8}{}\n", cells.map(|cell| format!("  {cell:>12}")).concat())
 }

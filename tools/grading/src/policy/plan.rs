@@ -5,7 +5,7 @@ use std::time::Duration;
 use itertools::Itertools;
 use protocol::{
     Clock, Kind, TestCase,
-    course::{MY_TESTS, is_my_test},
+    course::{Edition, MY_TESTS, edition_of, is_my_test},
 };
 use runner::select::most_alike;
 use toml::Spanned;
@@ -13,7 +13,6 @@ use toml::Spanned;
 use super::{
     DEFAULT, Policy, Rule, Source,
     file::{Entry, File},
-    lab_of,
     seeds::Seeds,
 };
 use crate::{
@@ -31,6 +30,9 @@ const SIZE_MAX: u64 = 1 << 24;
 /// its code is stuck, and that code keeps using the CPU meanwhile. A busy loop reaches both limits,
 /// and the verdict must not depend on which limit it reaches first.
 const LAST_WORDS: Duration = Duration::from_secs(20);
+
+/// The advice for an unknown test name, if the tests of Spring 2026 were not considered.
+const OTHER_EDITION: &str = "\nfor a test of Spring 2026, name its lab in the policy's `labs`";
 
 /// A seed, and whether students may know it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,8 +71,9 @@ impl Scored for Planned {
     }
 }
 
-/// Turns a policy into tests.
-pub(super) fn plan(source: &Source<'_>, all: &[TestCase]) -> Result<Policy, String> {
+/// Turns a policy into tests. The tests of a later edition are planned only if the policy's labs or
+/// `also` include a lab of that edition, so that they cannot make an existing policy invalid.
+pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy, String> {
     let file: File = toml::from_str(&source.text)
         .map_err(|error| format!("{}: {}", source.name, plainly(error.to_string().trim_end())))?;
     let general: File =
@@ -81,12 +84,18 @@ pub(super) fn plan(source: &Source<'_>, all: &[TestCase]) -> Result<Policy, Stri
         file: &file,
         general: &general,
     };
-    planner.check_names(all)?;
+    let labs = file.labs.as_ref().map(|labs| planner.labs(labs)).transpose()?;
+    let is_used = |edition| {
+        edition == Edition::default()
+            || labs.iter().flatten().chain(also).any(|lab| lab.edition() == edition)
+    };
+    let all = all.iter().filter(|case| is_used(edition_of(case.part))).copied().collect_vec();
+    planner.check_names(&all, is_used)?;
     let (limits, usual) = (&file.limits, &general.limits);
     Ok(Policy {
         text: source.text.clone(),
-        labs: file.labs.as_ref().map(|labs| planner.labs(labs)).transpose()?,
-        tests: planner.tests(all)?,
+        labs,
+        tests: planner.tests(&all)?,
         total: planner
             .seconds("total_seconds", either(&limits.total_seconds, &usual.total_seconds))?,
         build: planner
@@ -119,7 +128,7 @@ struct Planner<'a> {
 
 /// Returns the error message for an unknown test name.
 fn unknown(all: &[TestCase], name: &str) -> String {
-    let named = all.iter().filter(|case| lab_of(case.part).is_some()).map(|case| case.name);
+    let named = all.iter().filter(|case| Lab::of_part(case.part).is_some()).map(|case| case.name);
     let hint = most_alike(named, name)
         .map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
     if is_my_test(name) && !all.iter().any(|case| is_my_test(case.name)) {
@@ -133,12 +142,12 @@ fn unknown(all: &[TestCase], name: &str) -> String {
 impl Planner<'_> {
     /// Rejects unknown names of parts and tests, because a misspelled name would silently be
     /// ignored.
-    fn check_names(&self, all: &[TestCase]) -> Result<(), String> {
+    fn check_names(&self, all: &[TestCase], is_used: impl Fn(Edition) -> bool) -> Result<(), String> {
         for name in self.file.part.keys() {
-            if lab_of(name.get_ref()).is_none() {
+            if Lab::of_part(name.get_ref()).is_none() {
                 let known = Lab::ALL.iter().flat_map(|lab| lab.parts()).join(", ");
                 return Err(
-                    self.blame(name, &format!("there is no part {name}; parts are {known}"))
+                    self.blame(name, &format!("there is no part {name}; the parts are {known}"))
                 );
             }
         }
@@ -147,7 +156,8 @@ impl Planner<'_> {
                 all.iter().filter(|case| is_called(case, name.get_ref())).collect();
             let message = match found.as_slice() {
                 [_] => continue,
-                [] => unknown(all, name.get_ref()),
+                [] if Edition::ALL.into_iter().all(&is_used) => unknown(all, name.get_ref()),
+                [] => unknown(all, name.get_ref()) + OTHER_EDITION,
                 several => format!(
                     "several tests are called {name}; say {}",
                     several.iter().copied().map(full_name).join(" or ")
@@ -169,10 +179,9 @@ impl Planner<'_> {
 
     fn labs(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>, String> {
         let one = |name: &Spanned<String>| {
-            let lab =
-                Lab::ALL.into_iter().find(|lab| lab.pattern().eq_ignore_ascii_case(name.get_ref()));
-            lab.ok_or_else(|| {
-                self.blame(name, &format!("there is no lab {name}; labs are 1, 2, 3, 4A and 4B"))
+            Lab::named(name.get_ref()).ok_or_else(|| {
+                let known = Lab::ALL.map(Lab::name).join(", ");
+                self.blame(name, &format!("there is no lab {name}; the labs are {known}"))
             })
         };
         names.iter().map(one).collect()
@@ -181,14 +190,15 @@ impl Planner<'_> {
     fn tests(&self, all: &[TestCase]) -> Result<Vec<Planned>, String> {
         let extra = self.file.extra.unwrap_or(false);
         let wanted = |case: &&TestCase| {
-            lab_of(case.part).is_some()
+            Lab::of_part(case.part).is_some()
                 && (matches!(case.kind, Kind::Official | Kind::Threaded)
                     || case.kind == Kind::Extra && extra && !is_my_test(case.name)
                     || matches!(case.kind, Kind::Extra | Kind::World) && self.named(case).is_some())
                 && !self.entry(case).skip.unwrap_or(false)
         };
         // Reports have a section for each part.
-        let cases = all.iter().filter(wanted).sorted_by_key(|case| case.part).collect_vec();
+        let position = |part| Lab::ALL.iter().flat_map(|lab| lab.parts()).position(|p| *p == part);
+        let cases = all.iter().filter(wanted).sorted_by_key(|c| position(c.part)).collect_vec();
         let sharing =
             cases.iter().filter(|case| self.own_points(case).is_none()).counts_by(|case| case.part);
         cases
@@ -367,7 +377,7 @@ pub(crate) fn full_name(case: &TestCase) -> String {
 }
 
 fn is_called(case: &TestCase, name: &str) -> bool {
-    lab_of(case.part).is_some()
+    Lab::of_part(case.part).is_some()
         && case.kind != Kind::Fixture
         && name.split_once('/').map_or(case.name == name, |(part, test)| {
             case.part.eq_ignore_ascii_case(part) && case.name == test

@@ -8,7 +8,7 @@ use handout::{Lab, Rules};
 use itertools::Itertools;
 use protocol::{Kind, TestCase, course::is_my_test};
 
-use super::{Planned, Policy, Rule, lab_of, plan::full_name};
+use super::{Planned, Policy, Rule, plan::full_name};
 use crate::{
     result::Visibility,
     summary::{Totals, parts},
@@ -21,7 +21,7 @@ const LIMITS: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
 impl Policy {
     /// Returns the rules for this lab's handout. `all` lists every existing test.
     pub(crate) fn for_students(&self, lab: Lab, all: &[TestCase]) -> Rules {
-        let is_its = |case: &TestCase| lab_of(case.part) == Some(lab);
+        let is_its = |case: &TestCase| Lab::of_part(case.part) == Some(lab);
         let tests = self.tests.iter().filter(|test| is_its(&test.case));
         let (shown, hidden): (Vec<_>, Vec<_>) = tests.cloned().partition(is_shown);
         let is_left_out = |case: &&TestCase| {
@@ -32,7 +32,7 @@ impl Policy {
         let left_out: Vec<String> = all.iter().filter(is_left_out).map(full_name).collect();
         Rules {
             policy: self.text_of(lab, &shown, &left_out),
-            words: self.words_of(&shown, &hidden),
+            description: self.words_of(&shown, &hidden),
         }
     }
 
@@ -40,7 +40,7 @@ impl Policy {
         let mut text = format!(
             "# The rules of your course, as `make hand-in` reads them. In the place of its secret seeds there are as many further public ones.\n\
              labs = [\"{}\"]\n\n[seeds]\npublic = {:?}\n\n{LIMITS}\n[late]\npercent = {}\n\n# All others.\n[defaults]\nruns = 1\n",
-            lab.pattern(),
+            lab.name(),
             seeds(shown),
             self.late_percent
         );

@@ -26,7 +26,7 @@ fn points(tests: &[Planned], part: &str) -> Vec<f64> {
 fn the_default_grades_every_official_and_every_threaded_test_once() {
     let tests = planned(DEFAULT, None);
     let official = test_support::cases().into_iter().filter(|case| {
-        matches!(case.kind, Kind::Official | Kind::Threaded) && lab_of(case.part).is_some()
+        matches!(case.kind, Kind::Official | Kind::Threaded) && Lab::of_part(case.part).is_some()
     });
     assert_eq!(tests.len(), official.count());
     assert!(tests.iter().all(|test| test.points == 1.0 && test.rule == Rule::All));

@@ -87,7 +87,7 @@ mod tests {
     fn checked(theirs: &str, source: &str) -> Result<Option<String>, String> {
         let pristine = [("raft/Cargo.toml".into(), OURS.into())].into();
         check(
-            Lab::Two,
+            Lab::RAFT,
             Some(theirs.as_bytes()),
             &[("raft/src/lib.rs".into(), source.into())].into(),
             &pristine,

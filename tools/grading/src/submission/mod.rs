@@ -10,19 +10,19 @@ mod protected;
 mod walk;
 
 use std::{
-    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
 };
 
-use super::manifest::{Limits, Manifest};
-use handout::Lab;
+pub(super) use handout::Files;
+use handout::{Lab, Scope};
 use itertools::Itertools;
 pub(super) use protected::OURS_IS_USED;
+use protocol::course::Edition;
 pub(super) use walk::file as file_in;
+use xtask::old_layouts;
 
-/// File contents by path, relative to the workspace.
-pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
+use super::student_files::{Limits, StudentFiles, source_folder};
 
 /// How many levels of enclosing folders are searched for a workspace. `FOLDERS_MAX` limits the
 /// number of folders per level.
@@ -49,22 +49,45 @@ pub(super) struct Submission {
 
 impl Submission {
     /// Finds the workspace in `dir`, and the labs that it contains.
-    pub(super) fn find(dir: &Path, manifest: &Manifest) -> Self {
+    pub(super) fn find(dir: &Path) -> Self {
         // If there are several workspaces, we cannot tell which is meant, so none is graded.
-        let workspaces = workspaces(dir, manifest);
+        let workspaces = workspaces(dir);
         let root = if let [only] = workspaces.as_slice() { only.clone() } else { dir.to_owned() };
         let inner = root.strip_prefix(dir).ok().filter(|inner| !inner.as_os_str().is_empty());
         let note = inner.map(|inner| {
             format!("the workspace is the folder {} of the submission", inner.display())
         });
         Self {
-            present: present(&root, manifest),
+            present: present(&root),
             root,
             files: Files::new(),
             closed: Vec::new(),
             given: Vec::new(),
             notes: note.into_iter().collect(),
         }
+    }
+
+    /// Returns the lab that the submission's handout was made for, as far as the files tell.
+    pub(super) fn main_lab(&self) -> Option<Lab> {
+        let manifest = walk::file(&self.root, Path::new("Cargo.toml"), MANIFEST_BYTES_MAX);
+        let named = manifest.and_then(|manifest| handout::lab_of_handout(&manifest));
+        // The editions share some folders. A submission belongs to Spring 2026 only if it has a lab
+        // that is new in that edition, and no folder that the edition does not use.
+        let used: Vec<&str> = Lab::of_edition(Edition::Spring2026)
+            .flat_map(|lab| Scope::blank(lab).folders())
+            .collect();
+        let is_2026 = self.present.iter().any(|lab| lab.original().edition() == Edition::Spring2026)
+            && self.present.iter().all(|lab| used.contains(&lab.folder()));
+        let edition = if is_2026 { Edition::Spring2026 } else { Edition::default() };
+        let last = self.present.iter().copied().rfind(|lab| lab.edition() == edition);
+        named.filter(|lab| self.present.contains(lab)).or(last)
+    }
+
+    /// Returns the labs that are graded if neither the command line nor the policy names any: all
+    /// labs of the submission's edition that it contains.
+    pub(super) fn default_labs(&self) -> Vec<Lab> {
+        let edition = self.main_lab().map(Lab::edition);
+        self.present.iter().copied().filter(|lab| Some(lab.edition()) == edition).collect()
     }
 
     /// Reads the files that count for `labs`. `pristine` holds the original workspace's files, and
@@ -75,20 +98,20 @@ impl Submission {
     pub(super) fn take(
         &mut self,
         labs: &[Lab],
-        manifest: &Manifest,
+        student_files: &StudentFiles,
         pristine: &Files,
         workspace: &Path,
     ) -> Result<(), String> {
         let asked = if labs.is_empty() { &Lab::ALL } else { labs };
-        let labs: Vec<Lab> =
-            labs.iter().copied().filter(|lab| self.present.contains(lab)).collect();
+        let present = labs.iter().copied().filter(|lab| self.present.contains(lab));
+        let labs: Vec<Lab> = present.unique_by(|lab| lab.folder()).collect();
         if labs.is_empty() {
             let there = walk::walk(&self.root, Path::new(""), FOLDERS_MAX).unwrap_or_default();
             self.closed = there.closed;
-            return Err(self.nothing_there(asked, manifest));
+            return Err(self.nothing_there(asked));
         }
         for &lab in &labs {
-            self.take_folder(lab, manifest)?;
+            self.take_folder(lab, student_files)?;
         }
         let mut crates = Vec::new();
         for &lab in &labs {
@@ -97,9 +120,11 @@ impl Submission {
                 Path::new("Cargo.toml"),
                 MANIFEST_BYTES_MAX,
             );
-            crates.extend(dependencies::check(lab, theirs.as_deref(), &self.files, pristine)?);
+            let note = dependencies::check(lab, theirs.as_deref(), &self.files, pristine)?;
+            // An older manifest may list crates that ours no longer needs.
+            crates.extend(note.filter(|_| !self.is_from_older_handout()));
         }
-        let mut protected = protected::notes(&self.root, &labs, manifest, pristine, workspace);
+        let mut protected = self.ignored_changes(&labs, student_files, pristine, workspace);
         // A note about added crates replaces the less specific note that the manifest was edited.
         let is_said = |file: &str| crates.iter().any(|said| said.starts_with(file));
         protected
@@ -109,8 +134,8 @@ impl Submission {
     }
 
     /// Explains why none of the labs to be graded were found.
-    fn nothing_there(&self, asked: &[Lab], manifest: &Manifest) -> String {
-        let wanted = asked.iter().map(|&lab| manifest.folder(lab).display()).join(", ");
+    fn nothing_there(&self, asked: &[Lab]) -> String {
+        let wanted = asked.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
         let folders = walk::folders(&self.root).unwrap_or_default();
         let names: Vec<&str> =
             folders.iter().filter_map(|path| path.file_name()?.to_str()).collect();
@@ -121,7 +146,7 @@ impl Submission {
                 false => format!("{name} is written {folder}"),
             })
         });
-        let several = workspaces(&self.root, manifest);
+        let several = workspaces(&self.root);
         let several =
             several.iter().filter_map(|path| path.strip_prefix(&self.root).ok()?.to_str());
         let several: Vec<&str> = several.collect();
@@ -144,15 +169,15 @@ impl Submission {
         )
     }
 
-    fn take_folder(&mut self, lab: Lab, manifest: &Manifest) -> Result<(), String> {
-        let folder = manifest.folder(lab);
-        let limits = &manifest.limits;
+    fn take_folder(&mut self, lab: Lab, student_files: &StudentFiles) -> Result<(), String> {
+        let folder = &source_folder(lab);
+        let limits = &student_files.limits;
         let walk = walk::walk(&self.root, folder, limits.files * 4)
             .map_err(|error| format!("{}: {error}", folder.display()))?;
         for link in &walk.links {
             self.notes.push(format!("{}: a link, not followed", link.display()));
         }
-        let counts = |path: &&PathBuf| manifest.takes(lab, path) || self.root.join(path).is_dir();
+        let counts = |path: &&PathBuf| student_files.includes(lab, path) || self.root.join(path).is_dir();
         self.closed.extend(walk.closed.iter().filter(counts).cloned());
         for closed in &walk.closed {
             self.notes.push(format!(
@@ -160,17 +185,12 @@ impl Submission {
                 closed.display()
             ));
         }
-        let is_older =
-            !fs::read(self.root.join(folder).join("lib.rs")).is_ok_and(|text| names_given(&text));
         let (given, own): (Vec<_>, Vec<_>) =
-            walk.files.into_iter().partition(|(path, _)| is_older && manifest.is_given(lab, path));
-        self.given.extend(given.into_iter().filter_map(|(path, _)| {
-            let name = path.strip_prefix(folder).ok()?.components().next()?;
-            Some(folder.join(name))
-        }));
-        self.given.dedup();
+            walk.files.into_iter().partition(|(path, _)| student_files.given_path(path).is_some());
+        let given = given.iter().filter_map(|(path, _)| student_files.given_path(path));
+        self.given.extend(given.unique().map(Path::to_owned));
         let (taken, others): (Vec<_>, Vec<_>) =
-            own.into_iter().partition(|(path, _)| manifest.takes(lab, path));
+            own.into_iter().partition(|(path, _)| student_files.includes(lab, path));
         if let Some((path, _)) = others.first() {
             let more = match others.len() - 1 {
                 0 => String::new(),
@@ -181,7 +201,7 @@ impl Submission {
         if taken.is_empty() {
             return Err(format!("{} has no Rust files", folder.display()));
         }
-        check_size(&taken, walk.cut_off, folder, manifest)?;
+        check_size(&taken, walk.cut_off, folder, student_files)?;
         let is_there = |name: &str| taken.iter().any(|(path, _)| *path == folder.join(name));
         // Accept the submission even if the student copied the folder `src` into `src`.
         let doubled = folder.join("src");
@@ -205,14 +225,24 @@ impl Submission {
                 .map(|inner| folder.join(inner));
             self.files.insert(place.unwrap_or(path), bytes);
         }
+        if lab.original() == Lab::RAFT {
+            self.drop_old_provided_files(folder);
+        }
         Ok(())
     }
-}
 
-/// Returns whether a crate takes the provided files from a separate folder. Older handouts had them
-/// among the student's files.
-pub(super) fn names_given(lib: &[u8]) -> bool {
-    String::from_utf8_lossy(lib).contains("../given/")
+    /// Drops the storage and the apply channel from a Raft whose handout had them in `folder`. The
+    /// tests take their measurements through these files, so they must be ours.
+    fn drop_old_provided_files(&mut self, folder: &Path) {
+        let provided = old_layouts::PROVIDED_IN_SRC.map(|name| folder.join(name));
+        let is_provided = |path: &Path| provided.iter().any(|name| path.starts_with(name));
+        let own = self.files.iter().filter(|(path, _)| path.starts_with(folder) && !is_provided(path));
+        if old_layouts::expects_provided_in_src(own.map(|(_, bytes)| &**bytes)) {
+            let is_submitted = |name: &&PathBuf| self.files.keys().any(|path| path.starts_with(name));
+            self.given.extend(provided.iter().filter(is_submitted).cloned());
+            self.files.retain(|path, _| !is_provided(path));
+        }
+    }
 }
 
 /// Explains why archives among the files were not used. A single supported archive would have been
@@ -236,9 +266,9 @@ fn check_size(
     taken: &[(PathBuf, u64)],
     cut_off: bool,
     folder: &Path,
-    manifest: &Manifest,
+    student_files: &StudentFiles,
 ) -> Result<(), String> {
-    let (Limits { files, file_kb, total_kb }, folder) = (&manifest.limits, folder.display());
+    let (Limits { files, file_kb, total_kb }, folder) = (&student_files.limits, folder.display());
     if cut_off || taken.len() > *files {
         return Err(format!("{folder} has more than {files} files; hand in your own sources only"));
     }
@@ -260,11 +290,11 @@ fn check_size(
 
 /// Returns the least deeply nested folders that contain labs. Students and archives often wrap the
 /// workspace in other folders.
-fn workspaces(dir: &Path, manifest: &Manifest) -> Vec<PathBuf> {
+fn workspaces(dir: &Path) -> Vec<PathBuf> {
     let mut level = vec![dir.to_owned()];
     for _ in 0..=WRAPPED_MAX {
         let (with_labs, others): (Vec<_>, Vec<_>) =
-            level.into_iter().partition(|folder| !present(folder, manifest).is_empty());
+            level.into_iter().partition(|folder| !present(folder).is_empty());
         if !with_labs.is_empty() {
             return with_labs;
         }
@@ -276,8 +306,8 @@ fn workspaces(dir: &Path, manifest: &Manifest) -> Vec<PathBuf> {
 }
 
 /// The archive in a folder that has no labs itself, if there is just one.
-pub(super) fn packed(dir: &Path, manifest: &Manifest) -> Option<PathBuf> {
-    if !workspaces(dir, manifest).is_empty() {
+pub(super) fn packed(dir: &Path) -> Option<PathBuf> {
+    if !workspaces(dir).is_empty() {
         return None;
     }
     let found = walk::walk(dir, Path::new(""), FOLDERS_MAX).ok()?;
@@ -288,8 +318,8 @@ pub(super) fn packed(dir: &Path, manifest: &Manifest) -> Option<PathBuf> {
     (only.components().count() <= WRAPPED_MAX + 1).then(|| dir.join(only))
 }
 
-fn present(root: &Path, manifest: &Manifest) -> Vec<Lab> {
-    Lab::ALL.into_iter().filter(|&lab| walk::is_folder(root, manifest.folder(lab))).collect()
+fn present(root: &Path) -> Vec<Lab> {
+    Lab::ALL.into_iter().filter(|&lab| walk::is_folder(root, &source_folder(lab))).collect()
 }
 
 #[cfg(test)]

@@ -3,8 +3,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Files, Manifest, walk};
 use handout::{Handout, Lab, Scope};
+use itertools::Itertools;
+
+use super::{Files, Submission, walk};
+use crate::student_files::{StudentFiles, source_folder};
 
 /// The maximum number of files that are named individually.
 const NAMED_MAX: usize = 20;
@@ -14,96 +17,123 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 const BUILD_FILES: [&str; 4] =
     [".cargo/config.toml", ".cargo/config", "rust-toolchain", "build.rs"];
 
-/// Ends the note on a lab that somebody wrote, but that is not graded.
-pub(crate) const OURS_IS_USED: &str = "not graded, ours is used";
+/// The end of the note about a lab that the student has changed, but that is not graded.
+pub(crate) const OURS_IS_USED: &str = "not graded, so our solution is used";
+
+/// The note that replaces those about edits if we do not have the files that were handed out.
+const OLDER_HANDOUT: &str = "this submission comes from an older handout; its sources are built \
+                             with the current tests and manifests";
+
+/// Paths that only older handouts have.
+const OLDER_PATHS: [&str; 5] = [
+    "tests/commands",
+    "tests/runner",
+    "mapreduce/given",
+    "mapreduce/src/apps",
+    "raft/given",
+];
 
 /// The file that Cargo itself may change in any build.
-const BY_CARGO: &str = "Cargo.lock";
+const LOCK_FILE: &str = "Cargo.lock";
 
-/// Returns a note for each ignored change.
-pub(super) fn notes(
-    root: &Path,
-    labs: &[Lab],
-    manifest: &Manifest,
-    pristine: &Files,
-    workspace: &Path,
-) -> Vec<String> {
-    let mut notes = edited(root, manifest, pristine, workspace);
-    notes.extend(not_graded(root, labs, manifest, pristine));
-    let places = labs.iter().map(|lab| Path::new(lab.folder()).join("build.rs"));
-    for path in BUILD_FILES.iter().map(PathBuf::from).chain(places) {
-        if !pristine.contains_key(&path) && root.join(&path).symlink_metadata().is_ok() {
-            notes.push(format!("{}: has no say in the build, ignored", path.display()));
+impl Submission {
+    /// Returns whether the submission was written in a handout of an earlier version. Most of its
+    /// protected files then differ from ours, although the student has not edited them.
+    pub(super) fn is_from_older_handout(&self) -> bool {
+        let raft = source_folder(Lab::RAFT);
+        OLDER_PATHS.iter().any(|path| walk::is_folder(&self.root, Path::new(path)))
+            || self.given.iter().any(|path| path.starts_with(&raft))
+    }
+
+    /// Returns a note for each ignored change.
+    pub(super) fn ignored_changes(
+        &self,
+        labs: &[Lab],
+        rules: &StudentFiles,
+        pristine: &Files,
+        workspace: &Path,
+    ) -> Vec<String> {
+        let mut notes = if self.is_from_older_handout() {
+            vec![OLDER_HANDOUT.to_owned()]
+        } else {
+            self.edited(rules, pristine, workspace)
+        };
+        notes.extend(self.ungraded_labs(labs, rules, pristine));
+        let scripts = labs.iter().map(|lab| Path::new(lab.folder()).join("build.rs"));
+        for path in BUILD_FILES.iter().map(PathBuf::from).chain(scripts) {
+            if !pristine.contains_key(&path) && self.root.join(&path).symlink_metadata().is_ok() {
+                notes.push(format!("{}: ignored, because it would change the build", path.display()));
+            }
         }
+        notes
     }
-    notes
-}
 
-fn edited(root: &Path, manifest: &Manifest, pristine: &Files, workspace: &Path) -> Vec<String> {
-    let changed = |path: &Path, ours: &[u8]| {
-        let there = root.join(path).symlink_metadata().is_ok_and(|found| found.is_file());
-        there
-            && !walk::file(root, path, FILE_BYTES_MAX)
-                .is_some_and(|theirs| is_same_text(&theirs, ours))
-    };
-    let mut paths: Vec<&Path> = pristine
-        .iter()
-        .filter(|(path, bytes)| {
-            !manifest.is_students(path) && *path != Path::new(BY_CARGO) && changed(path, bytes)
-        })
-        .map(|(path, _)| path.as_path())
-        .collect();
-    // A handout differs from its source workspace, and those differences are not edits.
-    for scope in scopes(root) {
-        if !paths.is_empty() {
-            let handout = handed_out(workspace, &scope);
-            paths.retain(|path| handout.get(*path).is_none_or(|ours| changed(path, ours)));
-        }
-    }
-    let mut notes: Vec<String> = paths
-        .iter()
-        .take(NAMED_MAX)
-        .map(|path| format!("{}: edited, ignored: ours is used", path.display()))
-        .collect();
-    if paths.len() > NAMED_MAX {
-        notes.push(format!("{} more protected files: edited, ignored", paths.len() - NAMED_MAX));
-    }
-    notes
-}
-
-/// Compares two texts, ignoring line endings and byte order marks, which editors and archivers
-/// change.
-fn is_same_text(theirs: &[u8], ours: &[u8]) -> bool {
-    let plain =
-        |bytes: &[u8]| plain_text::decode(bytes).map(|text| text.replace("\r\n", "\n")).ok();
-    theirs == ours || plain(theirs).is_some_and(|theirs| Some(theirs) == plain(ours))
-}
-
-/// Returns the handouts that this submission may be based on. The starting part is ignored, because
-/// it does not affect protected files.
-fn scopes(root: &Path) -> impl Iterator<Item = Scope> {
-    let lab = Lab::ALL.into_iter().rev().find(|lab| walk::is_folder(root, Path::new(lab.folder())));
-    let kinds = |lab| {
-        [Scope::new(lab, None), Some(Scope::blank(lab)), Scope::blank(lab).on_course_service()]
-    };
-    lab.into_iter().flat_map(kinds).flatten()
-}
-
-fn handed_out(workspace: &Path, scope: &Scope) -> Files {
-    let Ok(handout) = Handout::new(workspace, scope) else { return Files::new() };
-    handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect()
-}
-
-/// Labs that somebody wrote, but that are not graded: ours is used instead.
-fn not_graded(root: &Path, labs: &[Lab], manifest: &Manifest, pristine: &Files) -> Vec<String> {
-    let others = Lab::ALL.into_iter().filter(|lab| !labs.contains(lab));
-    let changed = others.filter(|&lab| {
-        let ours = pristine.iter().filter(|(path, _)| manifest.takes(lab, path));
-        walk::is_folder(root, manifest.folder(lab))
-            && ours.into_iter().any(|(path, ours)| {
-                !walk::file(root, path, FILE_BYTES_MAX)
-                    .is_some_and(|theirs| is_same_text(&theirs, ours))
+    fn edited(&self, rules: &StudentFiles, pristine: &Files, workspace: &Path) -> Vec<String> {
+        let is_edited = |path: &Path, ours: &[u8]| {
+            self.root.join(path).symlink_metadata().is_ok_and(|found| found.is_file())
+                && !self.has_same(path, ours)
+        };
+        let mut paths: Vec<&Path> = pristine
+            .iter()
+            .filter(|(path, bytes)| {
+                !rules.is_students(path) && *path != Path::new(LOCK_FILE) && is_edited(path, bytes)
             })
-    });
-    changed.map(|lab| format!("{}: {OURS_IS_USED}", manifest.folder(lab).display())).collect()
+            .map(|(path, _)| path.as_path())
+            .collect();
+        // A handout differs from its source workspace, and those differences are not edits. The
+        // starting part is ignored, because it does not affect protected files.
+        for scope in self.main_lab().into_iter().flat_map(Scope::all_kinds) {
+            if !paths.is_empty() {
+                let handout = files_of(Handout::new(workspace, &scope));
+                paths.retain(|path| handout.get(*path).is_none_or(|ours| is_edited(path, ours)));
+            }
+        }
+        let mut notes: Vec<String> = paths
+            .iter()
+            .take(NAMED_MAX)
+            .map(|path| format!("{}: edited, but the original is used", path.display()))
+            .collect();
+        if paths.len() > NAMED_MAX {
+            let more = paths.len() - NAMED_MAX;
+            notes.push(format!("{more} more files: edited, but the original is used"));
+        }
+        notes
+    }
+
+    /// Returns a note for each lab that differs from our solution but is not graded.
+    fn ungraded_labs(
+        &self,
+        labs: &[Lab],
+        rules: &StudentFiles,
+        pristine: &Files,
+    ) -> Vec<String> {
+        let is_graded = |lab: &Lab| labs.iter().any(|graded| graded.folder() == lab.folder());
+        let others = self.present.iter().copied().filter(|lab| !is_graded(lab));
+        let is_ours = |&lab: &Lab| {
+            let mut ours = pristine.clone();
+            ours.retain(|path, _| rules.includes(lab, path));
+            let has_all = |ours: &Files| ours.iter().all(|(path, ours)| self.has_same(path, ours));
+            // A handout has our solution without the code of the real servers.
+            has_all(&ours)
+                || handout::remove_real_servers(&mut ours, Path::new(lab.folder()))
+                    .is_ok_and(|()| has_all(&ours))
+        };
+        let changed = others.unique_by(|lab| lab.folder()).filter(|lab| !is_ours(lab));
+        changed.map(|lab| format!("{}: {OURS_IS_USED}", source_folder(lab).display())).collect()
+    }
+
+    /// Returns whether the submission has this file with this text. Line endings and byte order
+    /// marks are ignored, because editors and archivers change them.
+    fn has_same(&self, path: &Path, ours: &[u8]) -> bool {
+        let normalized =
+            |bytes: &[u8]| plain_text::decode(bytes).map(|text| text.replace("\r\n", "\n")).ok();
+        walk::file(&self.root, path, FILE_BYTES_MAX).is_some_and(|theirs| {
+            theirs == ours || normalized(&theirs).is_some_and(|text| Some(text) == normalized(ours))
+        })
+    }
+}
+
+fn files_of(handout: Result<Handout, handout::Error>) -> Files {
+    let files = handout.iter().flat_map(Handout::files);
+    files.map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect()
 }

@@ -26,7 +26,6 @@ fn pristine() -> Files {
         ),
         ("raft/Cargo.toml", "[dependencies]\nbytes = \"1\"\n"),
         ("raft/src/lib.rs", "reference"),
-        ("raft/given/persister.rs", "ours"),
         ("kvraft/src/lib.rs", "reference"),
         ("tests/framework/simulator/src/lib.rs", "pristine"),
     ];
@@ -34,10 +33,10 @@ fn pristine() -> Files {
 }
 
 fn take(dir: &Path) -> Result<Submission, String> {
-    let manifest = Manifest::shipped();
-    let mut found = Submission::find(dir, &manifest);
-    let labs = found.present.clone();
-    found.take(&labs, &manifest, &pristine(), Path::new("/nowhere")).map(|()| found)
+    let student_files = StudentFiles::load();
+    let mut found = Submission::find(dir);
+    let labs = found.default_labs();
+    found.take(&labs, &student_files, &pristine(), Path::new("/nowhere")).map(|()| found)
 }
 
 fn refusal(dir: &Path) -> String {
@@ -55,15 +54,15 @@ fn only_the_sources_count_and_the_rest_is_named() {
         (".cargo/config.toml", "no"),
     ]);
     let found = take(dir.path()).expect("it is good");
-    assert_eq!(found.present, [Lab::Two]);
+    assert_eq!(found.default_labs(), [Lab::RAFT]);
     let names: Vec<_> = found.files.keys().map(|path| path.display().to_string()).collect();
     assert_eq!(names, ["raft/src/lib.rs", "raft/src/more/deep.rs"]);
     let notes = found.notes.join("\n");
     for part in [
         "data.txt: not taken",
-        "raft/build.rs: has no say",
+        "raft/build.rs: ignored",
         "tests/framework/simulator/src/lib.rs: edited",
-        ".cargo/config.toml: has no say",
+        ".cargo/config.toml: ignored",
     ] {
         assert!(notes.contains(part), "`{part}` is missing in\n{notes}");
     }
@@ -79,13 +78,11 @@ fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
     let found = take(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1, "{:?}", found.files);
     assert_eq!(found.given, [Path::new("raft/src/persister.rs")]);
-    let manifest = Manifest::shipped();
+    let student_files = StudentFiles::load();
     let built =
-        super::super::scratch::lay_over(&pristine(), &[Lab::Two], &found.files, |lab, path| {
-            manifest.takes(lab, path)
-        })
+        crate::overlay::overlay(&pristine(), &[Lab::RAFT], &found.files, &student_files)
         .expect("the manifests are there");
-    assert_eq!(built[Path::new("raft/src/persister.rs")], b"ours");
+    assert!(built[Path::new("raft/src/persister.rs")].ends_with(b"raft_storage::persister::*;\n"));
     assert_eq!(built[Path::new("raft/src/lib.rs")], b"mine");
 }
 
@@ -96,16 +93,48 @@ fn a_file_of_the_students_may_be_called_like_a_given_one() {
     let found = take(dir.path()).expect("it is good");
     assert_eq!(found.files[Path::new("raft/src/apply.rs")], b"mine");
     assert!(found.given.is_empty());
+    let lib = "pub use raft_storage::persister::Persister;\nmod apply;\n";
+    let dir = folder(&[("raft/src/lib.rs", lib), ("raft/src/apply.rs", "mine")]);
+    let found = take(dir.path()).expect("it is good");
+    assert_eq!(found.files[Path::new("raft/src/apply.rs")], b"mine");
+}
+
+#[test]
+fn files_of_an_older_handout_are_not_reported_as_edits() {
+    let dir = folder(&[
+        ("raft/src/lib.rs", "mine"),
+        ("raft/Cargo.toml", "[dependencies]\nbytes = \"1\"\nold = \"1\"\n"),
+        ("tests/commands/lab/src/main.rs", "older"),
+        ("tests/framework/simulator/src/lib.rs", "older"),
+    ]);
+    let notes = take(dir.path()).expect("it is good").notes;
+    assert!(notes.len() == 1 && notes[0].contains("from an older handout"), "{notes:?}");
+}
+
+#[test]
+fn the_folders_or_the_manifest_decide_the_edition() {
+    let default_labs = |folders: &[&str], manifest: &str| {
+        let files: Vec<String> = folders.iter().map(|name| format!("{name}/src/lib.rs")).collect();
+        let files = files.iter().map(|path| (path.as_str(), "")).chain([("Cargo.toml", manifest)]);
+        let dir = folder(&files.collect::<Vec<_>>());
+        Submission::find(dir.path()).default_labs().into_iter().map(Lab::name).join(" ")
+    };
+    assert_eq!(default_labs(&["mapreduce", "raft", "kvraft"], ""), "1 2 3");
+    assert_eq!(default_labs(&["raft"], "[workspace]\nmetadata = { lab = \"raft1\" }"), "raft1");
+    assert_eq!(default_labs(&["spring-2026/kvsrv1"], ""), "kvsrv1");
+    assert_eq!(default_labs(&["raft", "kvraft", "spring-2026/shardkv1"], ""), "raft1 shardkv1");
+    // A copy of the whole repository is graded as it was before Spring 2026 was added.
+    assert_eq!(default_labs(&Lab::ALL.map(Lab::folder), ""), "1 2 3 4A 4B");
 }
 
 #[test]
 fn a_lab_that_is_not_graded_is_ours() {
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("kvraft/src/lib.rs", "mine")]);
-    let manifest = Manifest::shipped();
-    let mut found = Submission::find(dir.path(), &manifest);
-    found.take(&[Lab::Three], &manifest, &pristine(), Path::new("/nowhere")).expect("it is good");
+    let student_files = StudentFiles::load();
+    let mut found = Submission::find(dir.path());
+    found.take(&[Lab::KVRAFT], &student_files, &pristine(), Path::new("/nowhere")).expect("it is good");
     assert_eq!(found.files.len(), 1);
-    assert_eq!(found.notes, ["raft/src: not graded, ours is used"]);
+    assert_eq!(found.notes, ["raft/src: not graded, so our solution is used"]);
 }
 
 #[test]
@@ -119,10 +148,9 @@ fn a_workspace_in_a_folder_is_found() {
 /// Platforms give out a folder for each student.
 #[test]
 fn an_archive_in_a_folder_is_found() {
-    let manifest = Manifest::shipped();
     let found = |files: &[(&str, &str)]| {
         let dir = folder(files);
-        packed(dir.path(), &manifest)
+        packed(dir.path())
             .map(|path| path.strip_prefix(dir.path()).expect("inside").to_owned())
     };
     assert_eq!(
@@ -184,7 +212,7 @@ fn junk_is_not_read() {
 /// Goal: an oddly packaged submission is either graded, or refused with an explanation.
 #[test]
 fn odd_shapes_are_taken_or_named() {
-    let manifest = Manifest::shipped();
+    let student_files = StudentFiles::load();
     for (file, said) in [
         ("raft/src/lib.rs", ""),
         ("ada/lab2/raft/src/lib.rs", ""),
@@ -194,8 +222,8 @@ fn odd_shapes_are_taken_or_named() {
         ("homework/notes.txt", "its folders are: homework"),
     ] {
         let dir = folder(&[(file, "fn f() {}")]);
-        let mut found = Submission::find(dir.path(), &manifest);
-        let taken = found.take(&[Lab::Two], &manifest, &pristine(), dir.path());
+        let mut found = Submission::find(dir.path());
+        let taken = found.take(&[Lab::RAFT], &student_files, &pristine(), dir.path());
         match taken {
             Ok(()) => assert_eq!((said, found.files.len()), ("", 1), "{file}"),
             Err(reason) => {

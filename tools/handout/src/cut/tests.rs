@@ -1,9 +1,9 @@
 use super::*;
-use crate::scope::Lab;
+use crate::Lab;
 
 /// Cuts a file whose modules all contain `calls(may())`.
-fn solve(source: &str, part: &str) -> CutFile {
-    let scope = Scope::new(Lab::Two, Some(part)).expect("a part of Lab 2");
+fn cut_from(source: &str, part: &str) -> CutFile {
+    let scope = Scope::guided(Lab::RAFT, Some(part)).expect("a part of Lab 2");
     solution(source, &scope, &|_| "fn it() { calls(may()) }".into()).expect("valid Rust")
 }
 
@@ -40,8 +40,8 @@ mod tests {
 ";
 
 #[test]
-fn bodies_go_and_the_rest_stays() {
-    let cut = solve(SOURCE, "2A");
+fn bodies_are_removed_and_the_rest_is_kept() {
+    let cut = cut_from(SOURCE, "2A");
     let expected = "\
 //! Module.
 
@@ -70,8 +70,8 @@ impl Core {
 }
 
 #[test]
-fn earlier_parts_stay_as_they_are() {
-    let cut = solve(SOURCE, "2B");
+fn earlier_parts_are_unchanged() {
+    let cut = cut_from(SOURCE, "2B");
     assert_eq!(
         cut.text,
         SOURCE.replace("{ self.log() }", "{\n        todo!(\"Lab 2B: Appends.\")\n    }")
@@ -80,7 +80,7 @@ fn earlier_parts_stay_as_they_are() {
 
 #[test]
 fn a_mark_that_cuts_nothing_is_refused() {
-    let scope = Scope::new(Lab::Two, None).expect("there is a Lab 2");
+    let scope = Scope::guided(Lab::RAFT, None).expect("there is a Lab 2");
     let misplaced = ["// lab: 2A\n", "// lab: 2A\n/// X.\nstruct A;", "/// X.\n// lab: 2A"];
     for mark in misplaced.into_iter().chain(["// lab: 2E", "// lab: 2A, helpr"]) {
         let cut = solution(&format!("{mark}\nfn x() {{}}\n"), &scope, &|_| String::new());
@@ -91,17 +91,17 @@ fn a_mark_that_cuts_nothing_is_refused() {
 #[test]
 fn unit_tests_stay_unless_they_call_a_helper() {
     let other = SOURCE.replace("core.may()", "core.vote(), \"may\"");
-    assert!(solve(&other, "2A").text.contains("mod tests"));
+    assert!(cut_from(&other, "2A").text.contains("mod tests"));
     let elsewhere =
-        "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\n#[path = \"x.rs\"]\nmod tests;\n";
-    let cut = solve(elsewhere, "2A");
+        "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\nmod tests;\n";
+    let cut = cut_from(elsewhere, "2A");
     assert_eq!(cut.text, "\n");
-    assert_eq!(cut.modules, [Module { name: "tests".into(), path: Some("x.rs".into()) }]);
-    assert!(solve(&elsewhere.replace("may", "other"), "2A").text.contains("mod tests"));
+    assert_eq!(cut.modules, [Module { name: "tests".into() }]);
+    assert!(cut_from(&elsewhere.replace("may", "other"), "2A").text.contains("mod tests"));
 }
 
 #[test]
-fn an_impl_of_helpers_goes_as_a_whole() {
+fn an_impl_with_only_helpers_is_removed() {
     let source = "struct A;\n\nimpl A {\n    // lab: 2A, helper\n    /// X.\n    fn x() {}\n}\n\nstruct B;\n";
-    assert_eq!(solve(source, "2A").text, "struct A;\n\nstruct B;\n");
+    assert_eq!(cut_from(source, "2A").text, "struct A;\n\nstruct B;\n");
 }

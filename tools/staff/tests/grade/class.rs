@@ -171,7 +171,7 @@ fn hand_in(all: &Path, scratch: &Path) {
     let log =
         "std::thread::spawn(move || std::fs::write(format!(\"{me}.log\"), \"started\").ok());";
     changed(&place("Cyd"), "lib.rs", make, &format!("{log}\n        {make}"));
-    let handout = Handout::new(&workspace(), &Scope::blank(Lab::Two)).expect("a handout");
+    let handout = Handout::new(&workspace(), &Scope::blank(Lab::RAFT)).expect("a handout");
     handout.write(&place("Dan")).expect("it is empty");
     write(&place("Eva_17_assignsubmission_file").join("raft.zip"), &zipped(scratch));
     write(&all.join("Fay van der Berg.tar.gz"), &tarred(scratch));

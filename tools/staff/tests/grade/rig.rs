@@ -79,7 +79,7 @@ impl Rig {
     /// A handout of Lab 2B, of which the student has written what 2A needs.
     pub(crate) fn half() -> Self {
         let rig = Self::empty();
-        let scope = Scope::new(Lab::Two, Some("2B")).expect("there is a part 2B");
+        let scope = Scope::guided(Lab::RAFT, Some("2B")).expect("there is a part 2B");
         let handout = Handout::new(&workspace(), &scope).expect("a handout");
         handout.write(&rig.submission()).expect("it can be written");
         let sources = rig.submission().join("raft/src");

@@ -88,12 +88,12 @@ fn all() -> Vec<(String, Scope)> {
     let mut all = Vec::new();
     for lab in Lab::ALL {
         let blank = Scope::blank(lab);
-        all.push((format!("blank-{}", lab.pattern()), blank));
+        all.push((format!("blank-{}", lab.name()), blank));
         all.extend(
-            blank.on_course_service().map(|scope| (format!("course-{}", lab.pattern()), scope)),
+            blank.with_plain_kvraft().map(|scope| (format!("course-{}", lab.name()), scope)),
         );
         for part in lab.parts() {
-            all.push(((*part).to_owned(), Scope::new(lab, Some(part)).expect("a part of the lab")));
+            all.push(((*part).to_owned(), Scope::guided(lab, Some(part)).expect("a part of the lab")));
         }
     }
     all

@@ -77,9 +77,9 @@ impl Place {
     /// Builds what `make test-…` and `make watch-…` build, and looks at all tests. Returns how many third-party crates were compiled once more.
     pub(super) fn compile(&self, scope: &Scope) -> usize {
         let lab = scope.lab();
-        let ends = [Lab::One, Lab::FourB].contains(&lab);
+        let ends = [Lab::MAPREDUCE, Lab::SHARDKV].contains(&lab);
         let below =
-            Lab::ALL.into_iter().filter(|&other| other <= lab && (other != Lab::One || ends));
+            Lab::ALL.into_iter().filter(|&other| other <= lab && (other != Lab::MAPREDUCE || ends));
         let programs = build::programs(below.map(Lab::suite).chain([
             "ground-suite",
             "lab",

@@ -19,11 +19,11 @@ pub(super) fn examine(place: &Place, scope: &Scope) -> Value {
     let is_first = parts.len() == lab.parts().len();
     let below = Lab::ALL.into_iter().filter(|&other| other < lab && is_first);
     let below = below.filter_map(|other| match other {
-        Lab::One => (lab == Lab::FourB).then_some("1/wc"),
-        other => Some(other.pattern()),
+        Lab::MAPREDUCE => (lab == Lab::SHARDKV).then_some("1/wc"),
+        other => Some(other.name()),
     });
     let ground = ["labrpc", "labgob"].into_iter().filter(|_| is_first);
-    let patterns: Vec<&str> = below.chain(ground).chain([lab.pattern()]).collect();
+    let patterns: Vec<&str> = below.chain(ground).chain([lab.name()]).collect();
     let runs = runs(place, &patterns);
     let (to_be_written, finished): (Vec<_>, Vec<_>) =
         runs.iter().partition(|run| parts.iter().any(|part| run["part"] == **part));

@@ -57,7 +57,7 @@ pub(super) fn examine(place: &Place, scope: &Scope, red: &Value) {
         let report = typed(2, &[&format!("test-{part}"), &one, &seed, "RAFT=stand-in"]);
         match scope.lab() {
             // Several groups are more than it can do, and it says so.
-            Lab::FourB => contains(&report, &["the in-memory log serves one group per process"]),
+            Lab::SHARDKV => contains(&report, &["the in-memory log serves one group per process"]),
             _ => red::is_reported_well(scope, &test, &report),
         }
     }
@@ -70,7 +70,7 @@ pub(super) fn examine(place: &Place, scope: &Scope, red: &Value) {
 /// `make shrink` and `make explore-…`. What is not written yet fails without any help; only where a solution is asked to save something, somebody must crash first.
 fn searched(place: &Place, scope: &Scope, red: &[&str]) {
     let part = scope.parts()[0];
-    if scope.lab() == Lab::One {
+    if scope.lab() == Lab::MAPREDUCE {
         // Its processes live by the real clock: no run can be done again.
         return assert!(typed(place, 2, &[&["shrink"], red].concat()).is_empty());
     }

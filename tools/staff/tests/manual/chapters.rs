@@ -57,11 +57,11 @@ fn every_file_of_the_reading_order_is_there() {
 #[test]
 fn pages_print_what_the_tests_need() {
     for lab in Lab::ALL {
-        let source = read(format!("{}/src/interface.rs", lab.course().suite_folder));
+        let source = read(format!("{}/src/interface.rs", lab.row().suite_folder));
         let imports = source.rfind("\nuse ").unwrap_or(0);
         let (_, items) = source[imports..].split_once("\n\n").expect("something follows");
         let wanted = items.split("\nimpl ").next().unwrap_or_default().trim_end();
-        let first = if lab == Lab::One { "pub const COORDINATOR" } else { "pub trait Server" };
+        let first = if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(wanted.contains(first), "{}: {wanted}", lab.suite());
         let page = format!("{}/README.md", lab.folder());
         assert!(

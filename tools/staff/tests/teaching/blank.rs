@@ -126,7 +126,7 @@ fn a_blank_handout_has_nothing_of_the_solution() {
         let page = handout
             .files()
             .find_map(|(path, bytes)| (path == page).then(|| String::from_utf8_lossy(bytes)));
-        let first = if lab == Lab::One { "pub const COORDINATOR" } else { "pub trait Server" };
+        let first = if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(page.is_some_and(|page| page.contains(first)), "{}: no interface", lab.folder());
         for (path, bytes) in handout.files() {
             let is_rust = path.extension().is_some_and(|extension| extension == "rs");

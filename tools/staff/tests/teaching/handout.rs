@@ -43,9 +43,9 @@ fn make_all() -> Vec<Made> {
     let parts =
         Lab::ALL.into_iter().flat_map(|lab| lab.parts().iter().map(move |part| (lab, *part)));
     let guided =
-        parts.map(|(lab, part)| (part, Scope::new(lab, Some(part)).expect("a part of the lab")));
-    let blank = Lab::ALL.into_iter().map(|lab| (lab.pattern(), Scope::blank(lab)));
-    let course = Lab::ALL.into_iter().filter_map(|lab| Scope::blank(lab).on_course_service());
+        parts.map(|(lab, part)| (part, Scope::guided(lab, Some(part)).expect("a part of the lab")));
+    let blank = Lab::ALL.into_iter().map(|lab| (lab.name(), Scope::blank(lab)));
+    let course = Lab::ALL.into_iter().filter_map(|lab| Scope::blank(lab).with_plain_kvraft());
     let course = course.map(|scope| ("course", scope));
     let made = guided.chain(blank).chain(course).map(|(part, scope)| {
         let handout =
@@ -252,12 +252,12 @@ const BENCH: &[&str] = &[
 fn what_is_about_the_reference_stays_out() {
     for (part, scope, handout) in all() {
         let labs = Lab::ALL.into_iter().filter(|lab| *lab <= scope.lab());
-        let suites = labs.clone().map(|lab| lab.course().suite_folder.to_owned());
+        let suites = labs.clone().map(|lab| lab.row().suite_folder.to_owned());
         let crates: Vec<String> = suites
             .chain(labs.map(|lab| lab.folder().to_owned()))
             .chain(BENCH.iter().map(|name| (*name).to_owned()))
             .collect();
-        let labs = Lab::ALL.into_iter().filter(|lab| *lab != Lab::One && *lab <= scope.lab());
+        let labs = Lab::ALL.into_iter().filter(|lab| *lab != Lab::MAPREDUCE && *lab <= scope.lab());
         let isolated: Vec<String> =
             labs.map(|lab| format!("tests/isolation/stand-ins/{}", lab.folder())).collect();
         for (path, _) in handout.files() {
@@ -266,7 +266,7 @@ fn what_is_about_the_reference_stays_out() {
             let is_known = match inside {
                 None => {
                     path.starts_with("tools/xtask") && !path.starts_with("tools/xtask/tests")
-                        || (scope.lab() > Lab::Two
+                        || (scope.lab() > Lab::RAFT
                             && path.starts_with("tests/solutions/stand-in-raft"))
                         || path.starts_with("tools/grading/policy")
                         || isolated.iter().any(|folder| path.starts_with(folder))
@@ -365,7 +365,7 @@ fn questions_come_before_our_ideas() {
 /// Goal: upper labs are absent, from everything that names files, crates or targets.
 #[test]
 fn upper_labs_are_left_out() {
-    let handout = made(Scope::new(Lab::Two, None).expect("Lab 2"));
+    let handout = made(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
     let texts = texts(handout);
     let text = |name: &str| &texts[Path::new(name)];
     for name in ["Cargo.toml", "Cargo.lock", "tests/framework/simulator/src/lib.rs", "README.md"] {
@@ -384,7 +384,7 @@ fn upper_labs_are_left_out() {
 /// Goal: `make` offers what a handout has, and nothing else, and cargo understands it. Method: ask both, there.
 #[test]
 fn make_and_cargo_know_what_is_there() {
-    let handout = made(Scope::new(Lab::Two, None).expect("Lab 2"));
+    let handout = made(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     handout.write(folder.path()).expect("it is empty");
     let mut make = Command::new("make");

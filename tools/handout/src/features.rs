@@ -13,27 +13,27 @@ use syn::{
     visit::{self, Visit},
 };
 
-use super::{
-    Refusal,
-    gated::{Module, module_of},
-    source::Edits,
+use crate::{
+    Error,
+    modules::{Module, module_of},
+    edits::Edits,
     workspace::{self, Files},
 };
 
 /// Removes the code that needs one of `features` from all files below a folder. [`TEST`] also
 /// counts as a feature.
-pub(super) fn leave_out(
+pub(crate) fn remove(
     files: &mut Files,
     folder: &Path,
     features: &[&str],
-) -> Result<(), Refusal> {
+) -> Result<(), Error> {
     let is_source =
         |path: &&PathBuf| path.starts_with(folder) && path.extension().is_some_and(|e| e == "rs");
     for path in files.keys().filter(is_source).cloned().collect::<Vec<_>>() {
         // The file may already have been removed with its module.
         let Some(bytes) = files.get(&path) else { continue };
         let (text, modules) = without_features(&String::from_utf8_lossy(bytes), features)
-            .map_err(|error| Refusal::Broken(path.clone(), error.to_string()))?;
+            .map_err(|error| Error::Invalid(path.clone(), error.to_string()))?;
         files.insert(path.clone(), text.into());
         modules.iter().for_each(|module| workspace::remove_module(files, &path, module));
     }
@@ -41,23 +41,23 @@ pub(super) fn leave_out(
 }
 
 /// The pseudo-feature that stands for unit tests.
-pub(super) const TEST: &str = "test";
+pub(crate) const TEST: &str = "test";
 
 /// Returns the text without the code that needs one of `features`, and the modules whose
 /// declarations were removed.
 fn without_features(text: &str, features: &[&str]) -> syn::Result<(String, Vec<Module>)> {
-    let asks = |feature: &&str| text.contains(&format!("feature = {feature:?}"));
-    if !features.contains(&TEST) && !features.iter().any(asks) {
+    let is_mentioned = |feature: &&str| text.contains(&format!("feature = {feature:?}"));
+    if !features.contains(&TEST) && !features.iter().any(is_mentioned) {
         return Ok((text.to_owned(), Vec::new()));
     }
     let file = syn::parse_file(text)?;
-    let mut search = Search { features, edits: Edits::new(text), modules: Vec::new() };
-    search.visit_file(&file);
-    Ok((closed(&search.edits.apply()), search.modules))
+    let mut remover = Remover { features, edits: Edits::new(text), modules: Vec::new() };
+    remover.visit_file(&file);
+    Ok((collapse_empty_blocks(&remover.edits.apply()), remover.modules))
 }
 
 /// Collapses blocks that have become empty, as rustfmt does.
-fn closed(text: &str) -> String {
+fn collapse_empty_blocks(text: &str) -> String {
     let mut closed = String::with_capacity(text.len());
     for line in text.lines() {
         if line.trim_start().starts_with('}') && closed.ends_with("{\n") {
@@ -71,18 +71,18 @@ fn closed(text: &str) -> String {
     closed
 }
 
-struct Search<'a> {
+struct Remover<'a> {
     features: &'a [&'a str],
     edits: Edits<'a>,
     modules: Vec<Module>,
 }
 
-impl Search<'_> {
+impl Remover<'_> {
     /// Removes `node` and returns true if it needs one of the features, so it need not be visited.
     /// Otherwise removes only its `cfg` attributes that are now always true.
     fn removes(&mut self, node: &(impl ToTokens + Spanned)) -> bool {
         for attribute in outer_attributes(node.to_token_stream()) {
-            match self.answer_to(&attribute) {
+            match self.evaluate_cfg(&attribute) {
                 Some(false) => {
                     self.edits.remove_lines(node.span().byte_range());
                     return true;
@@ -94,13 +94,13 @@ impl Search<'_> {
         false
     }
 
-    fn answer_to(&self, attribute: &Attribute) -> Option<bool> {
+    fn evaluate_cfg(&self, attribute: &Attribute) -> Option<bool> {
         let Meta::List(list) = &attribute.meta else { return None };
-        list.path.is_ident("cfg").then(|| self.holds(&list.parse_args().ok()?)).flatten()
+        list.path.is_ident("cfg").then(|| self.evaluate(&list.parse_args().ok()?)).flatten()
     }
 
-    /// Whether a condition holds without the features; `None` if it depends on something else.
-    fn holds(&self, condition: &Meta) -> Option<bool> {
+    /// Evaluates a condition with the features off. Returns `None` if it depends on something else.
+    fn evaluate(&self, condition: &Meta) -> Option<bool> {
         match condition {
             Meta::Path(path) if path.is_ident(TEST) => {
                 self.features.contains(&TEST).then_some(false)
@@ -112,12 +112,12 @@ impl Search<'_> {
             Meta::List(list) => {
                 let parts = Punctuated::<Meta, Token![,]>::parse_terminated;
                 let parts = list.parse_args_with(parts).ok()?;
-                let answers: Vec<_> = parts.iter().map(|part| self.holds(part)).collect();
-                let decided = |by: bool| answers.contains(&Some(by)).then_some(by);
+                let values: Vec<_> = parts.iter().map(|part| self.evaluate(part)).collect();
+                let decided = |by: bool| values.contains(&Some(by)).then_some(by);
                 let unanimous =
-                    |of: bool| answers.iter().all(|answer| *answer == Some(of)).then_some(of);
+                    |of: bool| values.iter().all(|value| *value == Some(of)).then_some(of);
                 if list.path.is_ident("not") {
-                    answers.first().copied().flatten().map(|answer| !answer)
+                    values.first().copied().flatten().map(|value| !value)
                 } else if list.path.is_ident("any") {
                     decided(true).or(unanimous(false))
                 } else {
@@ -150,7 +150,7 @@ macro_rules! visits {
     };
 }
 
-impl<'ast> Visit<'ast> for Search<'_> {
+impl<'ast> Visit<'ast> for Remover<'_> {
     visits! {
         visit_arm Arm
         visit_field Field
@@ -178,10 +178,10 @@ impl<'ast> Visit<'ast> for Search<'_> {
 
     fn visit_macro(&mut self, node: &'ast syn::Macro) {
         if node.path.is_ident("cfg")
-            && let Some(answer) =
-                node.parse_body().ok().and_then(|condition| self.holds(&condition))
+            && let Some(value) =
+                node.parse_body().ok().and_then(|condition| self.evaluate(&condition))
         {
-            self.edits.replace(node.span().byte_range(), answer.to_string());
+            self.edits.replace(node.span().byte_range(), value.to_string());
         }
     }
 }
@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whatever_needs_a_feature_goes() {
+    fn code_that_needs_a_feature_is_removed() {
         let text = r#"
 struct Store {
     bytes: Vec<u8>,
@@ -225,7 +225,7 @@ impl Store {
     }
 }
 "#;
-        let left = r#"
+        let expected = r#"
 struct Store {
     bytes: Vec<u8>,
 }
@@ -242,6 +242,6 @@ impl Store {
     fn wait(&self) {}
 }
 "#;
-        assert_eq!(without_features(text, &["disk", "faults"]).expect("it is Rust").0, left);
+        assert_eq!(without_features(text, &["disk", "faults"]).expect("valid Rust").0, expected);
     }
 }

@@ -6,13 +6,13 @@ use std::io;
 use flate2::{Compression, write::GzEncoder};
 use tar::{Builder, Header};
 
-use super::workspace::Files;
+use crate::Files;
 
 /// The archive's path in a handout.
-pub const GIVEN: &str = "tools/grading/given.tar.gz";
+pub const ORIGINAL_FILES: &str = "tools/grading/given.tar.gz";
 
 /// Builds the archive. The documentation is omitted, because it does not affect grading.
-pub(super) fn packed(files: &Files) -> io::Result<Vec<u8>> {
+pub(crate) fn pack(files: &Files) -> io::Result<Vec<u8>> {
     let mut archive = Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
     for (path, bytes) in files.iter().filter(|(path, _)| !path.starts_with("docs")) {
         let mut header = Header::new_gnu();

@@ -1,0 +1,211 @@
+//! Combines a submission with our workspace into the files that are built.
+
+use std::{io, path::{Path, PathBuf}};
+
+use handout::{Lab, Scope, remove_examples, white_box};
+use toml_edit::{DocumentMut, Item, Table, value};
+use xtask::old_layouts;
+
+use crate::{
+    scratch::{document, members},
+    student_files::{StudentFiles, source_folder},
+    submission::Files,
+};
+
+/// The modules of `mapreduce` that an older handout had in the folder `server`, outside the files
+/// that students submit.
+const MAPREDUCE_SERVER: [&str; 13] = [
+    "checkpoint",
+    "command",
+    "contents",
+    "descriptors",
+    "greeting",
+    "input",
+    "job",
+    "ownership",
+    "progress",
+    "sequential",
+    "signals",
+    "transport",
+    "workplace",
+];
+
+/// Overlays a submission on the workspace. The files that students write in `labs` come from
+/// `submitted`, and all others from `pristine`.
+///
+/// The student's crates may not use `unsafe`, which could read a run's secret from memory.
+pub(super) fn overlay(
+    pristine: &Files,
+    labs: &[Lab],
+    submitted: &Files,
+    rules: &StudentFiles,
+) -> io::Result<Files> {
+    let mut files = pristine.clone();
+    files.retain(|path, _| !labs.iter().any(|&lab| rules.includes(lab, path)));
+    files.extend(submitted.clone());
+    let mut with_own_design = Vec::new();
+    for lab in labs.iter().map(|lab| lab.original()) {
+        let path = Path::new(lab.folder()).join("Cargo.toml");
+        let manifest = without_unsafe(document(&files, &path)?);
+        files.insert(path, manifest.into_bytes());
+        if !lab.row().known_to.is_empty() && !is_guided(lab, &files, pristine, rules)? {
+            white_box::disable(&mut files, lab);
+            with_own_design.push(lab);
+        }
+        match lab {
+            Lab::MAPREDUCE => add_old_mapreduce_paths(&mut files, pristine),
+            Lab::RAFT => add_old_raft_paths(&mut files, submitted),
+            _ => {}
+        }
+    }
+    hide_other_crates(&mut files, labs, pristine)?;
+    // The staff's own tests share a crate with examples for all labs, and that crate must compile
+    // without the hidden labs.
+    let is_present = |other| labs.iter().any(|&lab| Scope::blank(lab).contains(other));
+    remove_examples(&mut files, is_present, |lab| with_own_design.contains(&lab));
+    Ok(files)
+}
+
+/// Returns whether a solution has all source files of a guided handout. If so, it was written by
+/// filling in the reference's functions, and white-box tests may use its internals.
+fn is_guided(lab: Lab, files: &Files, pristine: &Files, rules: &StudentFiles) -> io::Result<bool> {
+    let has_all = |sources: Vec<PathBuf>| sources.iter().all(|path| files.contains_key(path));
+    if rules.earlier_guided(lab).is_some_and(has_all) {
+        return Ok(true);
+    }
+    white_box::guided_sources(pristine, lab).map(has_all).map_err(io::Error::other)
+}
+
+/// Copies our modules to the folders `given` and `server`, where a MapReduce from an older handout
+/// expects them.
+fn add_old_mapreduce_paths(files: &mut Files, pristine: &Files) {
+    let folder = Path::new(Lab::MAPREDUCE.folder());
+    for (path, bytes) in pristine {
+        let Ok(name) = path.strip_prefix(source_folder(Lab::MAPREDUCE)) else { continue };
+        if name.starts_with("given") {
+            files.insert(folder.join(name), bytes.clone());
+        } else if MAPREDUCE_SERVER.iter().any(|module| name.with_extension("") == Path::new(module))
+        {
+            files.insert(folder.join("server").join(name), bytes.clone());
+        }
+    }
+}
+
+/// Adds the provided modules at the paths where a Raft from an older handout expects them.
+fn add_old_raft_paths(files: &mut Files, submitted: &Files) {
+    let sources = in_folder(submitted, Lab::RAFT).map(|(_, bytes)| &**bytes);
+    let in_src = old_layouts::expects_provided_in_src(sources);
+    for (name, text) in old_layouts::re_exports(in_src) {
+        files.insert(Path::new(Lab::RAFT.folder()).join(name), text.into());
+    }
+}
+
+/// Empties the source files of all crates that the handouts of these labs do not contain. A
+/// submission then cannot use another lab's solution, or make the compiler print it. The files
+/// remain, because Cargo looks for them.
+fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::Result<()> {
+    let mut needed: Vec<&str> = labs.iter().flat_map(|&lab| Scope::blank(lab).folders()).collect();
+    for &lab in labs {
+        // Staff try their policy on the reference solution, which may use further crates.
+        if in_folder(files, lab).eq(in_folder(pristine, lab)) {
+            needed.extend(lab.reference_uses().map(Lab::folder));
+        }
+    }
+    let mut hidden = members(files)?;
+    hidden.retain(|member| !needed.contains(&member.as_str()));
+    for (path, text) in files.iter_mut() {
+        let is_hidden = hidden.iter().any(|member| path.starts_with(member));
+        if is_hidden && path.extension().is_some_and(|extension| extension == "rs") {
+            text.clear();
+        }
+    }
+    Ok(())
+}
+
+/// Returns the files in the source folder of `lab`.
+fn in_folder(files: &Files, lab: Lab) -> impl Iterator<Item = (&PathBuf, &Vec<u8>)> {
+    let folder = source_folder(lab);
+    files.iter().filter(move |(path, _)| path.starts_with(&folder))
+}
+
+fn without_unsafe(mut manifest: DocumentMut) -> String {
+    let mut rust = Table::new();
+    rust["unsafe_code"] = value("forbid");
+    let mut lints = Table::new();
+    lints.set_implicit(true);
+    lints["rust"] = Item::Table(rust);
+    manifest["lints"] = Item::Table(lints);
+    manifest.to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use handout::Handout;
+
+    use super::*;
+    use crate::scratch::pristine;
+
+    fn workspace() -> (PathBuf, Files) {
+        let root = handout::find().expect("the tests run in the workspace");
+        let files = pristine(&root).expect("the workspace is readable");
+        (root, files)
+    }
+
+    /// Returns the files that are built if a student submits this handout unchanged.
+    fn overlay_of_handout((root, pristine): &(PathBuf, Files), scope: Scope) -> Files {
+        let (lab, rules) = (scope.lab(), StudentFiles::load());
+        let handout = Handout::lab_folder_only(root, &scope).expect("the handout can be made");
+        let sources = handout.files().filter(|(path, _)| rules.includes(lab, path));
+        let submitted = sources.map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
+        overlay(pristine, &[lab], &submitted, &rules).expect("the manifests are valid")
+    }
+
+    /// The reference has files that no handout has, such as those of the real servers. Their
+    /// absence must not turn the white-box tests off.
+    #[test]
+    fn white_box_tests_run_for_guided_submissions_only() {
+        let workspace = workspace();
+        for lab in Lab::ALL.into_iter().filter(|lab| !lab.row().known_to.is_empty()) {
+            let runs_white_box_tests = |scope| {
+                let manifest = Path::new(lab.row().suite_folder).join("Cargo.toml");
+                let manifest = overlay_of_handout(&workspace, scope).remove(&manifest);
+                String::from_utf8_lossy(&manifest.expect("it exists")).contains(r#"default = ["inside"]"#)
+            };
+            assert!(Scope::guided(lab, None).is_none_or(runs_white_box_tests), "{lab}");
+            assert!(!runs_white_box_tests(Scope::blank(lab)), "{lab}");
+        }
+    }
+
+    /// The reference `kvraft1` gets its `Rsm` from `kvraft`. A student must write it.
+    #[test]
+    fn only_the_reference_of_kvraft1_can_use_kvraft() {
+        let (workspace, rules) = (workspace(), StudentFiles::load());
+        let lab = Lab::named("kvraft1").expect("the lab exists");
+        let has_kvraft = |files: &Files| !files[Path::new("kvraft/src/rsm.rs")].is_empty();
+        assert!(!has_kvraft(&overlay_of_handout(&workspace, Scope::blank(lab))));
+        let mut reference = workspace.1.clone();
+        reference.retain(|path, _| rules.includes(lab, path));
+        let built = overlay(&workspace.1, &[lab], &reference, &rules);
+        assert!(has_kvraft(&built.expect("the manifests are valid")));
+    }
+
+    #[test]
+    fn the_applications_of_lab_1_are_always_ours() {
+        let workspace = workspace();
+        let built = overlay_of_handout(&workspace, Scope::blank(Lab::MAPREDUCE));
+        let ours = &workspace.1[Path::new("mapreduce/src/given/apps/timing.rs")];
+        for path in ["mapreduce/src/given/apps/timing.rs", "mapreduce/given/apps/timing.rs"] {
+            assert_eq!(&built[Path::new(path)], ours, "{path}");
+        }
+    }
+
+    #[test]
+    fn graded_crates_forbid_unsafe() {
+        let manifest = "[package]\nname = \"raft\"\n\n[lints]\nworkspace = true\n";
+        let changed = without_unsafe(manifest.parse().expect("valid TOML"));
+        assert_eq!(
+            changed,
+            "[package]\nname = \"raft\"\n\n[lints.rust]\nunsafe_code = \"forbid\"\n"
+        );
+    }
+}

@@ -1,0 +1,82 @@
+//! Defines which files students write, as set in `tools/grading/policy/student-files.toml`.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use handout::Lab;
+use serde::Deserialize;
+
+/// The rules for which files of a submission are graded.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct StudentFiles {
+    given: Vec<PathBuf>,
+    earlier_guided: BTreeMap<String, Vec<PathBuf>>,
+    pub(super) limits: Limits,
+}
+
+/// Size limits that no genuine submission exceeds.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Limits {
+    pub(super) files: usize,
+    pub(super) file_kb: u64,
+    pub(super) total_kb: u64,
+}
+
+/// Returns the folder that students of this lab write in.
+pub(super) fn source_folder(lab: Lab) -> PathBuf {
+    Path::new(lab.folder()).join("src")
+}
+
+impl StudentFiles {
+    /// Returns the rules that are compiled into this program.
+    pub(super) fn load() -> Self {
+        toml::from_str(include_str!("../policy/student-files.toml")).expect("the file is valid")
+    }
+
+    /// Returns whether a file may be a student's work for this lab.
+    pub(super) fn includes(&self, lab: Lab, file: &Path) -> bool {
+        file.starts_with(source_folder(lab))
+            && file.extension().is_some_and(|extension| extension == "rs")
+            && self.given_path(file).is_none()
+    }
+
+    /// Returns whether a file may be a student's work for any lab.
+    pub(super) fn is_students(&self, file: &Path) -> bool {
+        Lab::ALL.iter().any(|&lab| self.includes(lab, file))
+    }
+
+    /// Returns the provided file or folder that `file` belongs to, if there is one.
+    pub(super) fn given_path(&self, file: &Path) -> Option<&Path> {
+        self.given.iter().map(PathBuf::as_path).find(|given| file.starts_with(given))
+    }
+
+    /// Returns the source files of the lab's earlier guided handout, if white-box tests support it.
+    pub(super) fn earlier_guided(&self, lab: Lab) -> Option<Vec<PathBuf>> {
+        let names = self.earlier_guided.get(lab.solution())?;
+        Some(names.iter().map(|name| source_folder(lab).join(name)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_rust_files_in_src_count() {
+        let rules = StudentFiles::load();
+        for lab in Lab::ALL {
+            let includes = |name: &str| rules.includes(lab, &Path::new(lab.folder()).join(name));
+            assert!(includes("src/lib.rs") && includes("src/deep/er.rs"));
+            for other in ["build.rs", "Cargo.toml", "src/notes.txt", "tests/x.rs"] {
+                assert!(!includes(other), "{other}");
+            }
+            assert!(!rules.includes(lab, Path::new("tests/framework/simulator/src/lib.rs")));
+        }
+        // The tests of Lab 1 take their measurements through these applications.
+        assert!(!rules.is_students(Path::new("mapreduce/src/given/apps/timing.rs")));
+    }
+}

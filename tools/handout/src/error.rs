@@ -1,0 +1,43 @@
+//! The reasons why a handout cannot be made.
+
+use std::{io, path::PathBuf};
+
+use crate::Lab;
+
+/// Why a handout cannot be made.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The destination folder is not empty.
+    #[error("{} exists and is not empty", .0.display())]
+    NotEmpty(PathBuf),
+    /// The destination is not a folder.
+    #[error("{} is not a folder", .0.display())]
+    NotAFolder(PathBuf),
+    /// The workspace with the reference solutions was not found.
+    #[error("the workspace has moved since lab was built; run lab from inside the workspace")]
+    NoWorkspace,
+    /// The workspace that was found is itself a handout.
+    #[error("{} is itself a handout; make handouts in the full repository", .0.display())]
+    IsHandout(PathBuf),
+    /// The lab has no such part.
+    #[error("{lab} has no part {1}: its parts are {parts}", lab = .0, parts = .0.parts().join(", "))]
+    NoSuchPart(Lab, String),
+    /// A blank handout cannot start at a later part.
+    #[error("a blank handout of {0} covers the whole lab, so it cannot start at part {1}")]
+    BlankPart(Lab, String),
+    /// The lab has only a blank handout.
+    #[error("{0} has no guided handout; use the blank style, which is its default")]
+    NoGuidedStyle(Lab),
+    /// This handout cannot use the plain key/value service as Lab 3.
+    #[error("--kvraft=course works only for a blank handout of Lab 4A or 4B")]
+    NoPlainKvraft,
+    /// No function is marked for these parts.
+    #[error("part {} cannot be handed out, because no function is marked for it", .0.join(", "))]
+    NothingMarked(Vec<String>),
+    /// A file of the workspace is invalid.
+    #[error("{}: {}", .0.display(), .1)]
+    Invalid(PathBuf, String),
+    /// A file cannot be read or written.
+    #[error("{}: {}", .0.display(), .1)]
+    Io(PathBuf, io::Error),
+}

@@ -1,0 +1,79 @@
+//! Finds conditionally compiled items, and modules that have a file of their own.
+
+use std::ops::Range;
+
+use syn::{
+    Attribute, File, Item,
+    spanned::Spanned,
+    visit::{self, Visit},
+};
+
+/// A module with a file of its own.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Module {
+    pub(crate) name: String,
+}
+
+/// Returns whether this is a `cfg` that requires one of `conditions`, alone or inside `all(…)`.
+pub(crate) fn is_cfg(attribute: &Attribute, conditions: &[&str]) -> bool {
+    let tokens = match &attribute.meta {
+        syn::Meta::List(list) if list.path.is_ident("cfg") => list.tokens.to_string(),
+        _ => return false,
+    };
+    let mut required = tokens.split([' ', ',', '(', ')', '=']);
+    !tokens.contains("any") && !tokens.contains("not") && required.any(|word| conditions.contains(&word))
+}
+
+/// Collects the items that have a matching attribute.
+pub(crate) struct GatedItems<'a> {
+    is_gate: &'a dyn Fn(&Attribute) -> bool,
+    pub(crate) items: Vec<Range<usize>>,
+    /// The modules among the items whose code is in another file.
+    pub(crate) modules: Vec<Module>,
+}
+
+impl<'a> GatedItems<'a> {
+    pub(crate) fn of(file: &File, is_gate: &'a dyn Fn(&Attribute) -> bool) -> Self {
+        let mut gated = GatedItems { is_gate, items: Vec::new(), modules: Vec::new() };
+        gated.visit_file(file);
+        gated
+    }
+
+    /// Records `node` if it has a matching attribute, and returns whether it does.
+    fn records(&mut self, attributes: &[Attribute], node: &impl Spanned) -> bool {
+        let is_gated = attributes.iter().any(self.is_gate);
+        if is_gated {
+            self.items.push(node.span().byte_range());
+        }
+        is_gated
+    }
+}
+
+impl<'ast> Visit<'ast> for GatedItems<'_> {
+    fn visit_item(&mut self, item: &'ast Item) {
+        if !self.records(attributes_of(item), item) {
+            return visit::visit_item(self, item);
+        }
+        self.modules.extend(module_of(item));
+    }
+}
+
+/// Returns the module that `item` declares, if its code is in another file.
+pub(crate) fn module_of(item: &Item) -> Option<Module> {
+    let Item::Mod(module) = item else { return None };
+    module.content.is_none().then(|| Module { name: module.ident.to_string() })
+}
+
+fn attributes_of(item: &Item) -> &[Attribute] {
+    match item {
+        Item::Const(item) => &item.attrs,
+        Item::Enum(item) => &item.attrs,
+        Item::Fn(item) => &item.attrs,
+        Item::Impl(item) => &item.attrs,
+        Item::Mod(item) => &item.attrs,
+        Item::Static(item) => &item.attrs,
+        Item::Struct(item) => &item.attrs,
+        Item::Use(item) => &item.attrs,
+        _ => &[],
+    }
+}

@@ -1,0 +1,48 @@
+//! White-box tests, which depend on the reference solution's internals. They require their suite's
+//! feature `inside`, which is turned off when a solution with another design is tested.
+
+use std::path::{Path, PathBuf};
+
+use protocol::course::lab_with;
+use xtask::copy::without_white_box_tests;
+
+use crate::{Error, Files, Lab, features, real_servers};
+
+/// The white-box feature, and the feature for clients of the real servers.
+const FEATURES: [&str; 2] = ["inside", "redis"];
+
+/// Turns off the white-box tests of `lab`'s solution in the manifest of every suite that has some.
+pub fn disable(files: &mut Files, lab: Lab) {
+    for suite in lab.row().known_to.iter().filter_map(|suite| lab_with(suite)) {
+        disable_in(files, Path::new(suite.suite_folder));
+    }
+}
+
+fn disable_in(files: &mut Files, suite: &Path) {
+    if let Some(manifest) = files.get_mut(&suite.join("Cargo.toml")) {
+        *manifest = without_white_box_tests(&String::from_utf8_lossy(manifest)).into();
+    }
+}
+
+/// Removes the code of the white-box tests from the suite of `lab`.
+pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
+    let suite = Path::new(lab.row().suite_folder);
+    disable_in(files, suite);
+    features::remove(files, suite, &FEATURES)
+}
+
+/// Returns the source files that every solution from a guided handout of `lab` has. These are the
+/// files in the reference's `src`, except for unit tests and the real servers.
+///
+/// # Errors
+/// Fails if one of the lab's files in `workspace` is invalid.
+pub fn guided_sources(workspace: &Files, lab: Lab) -> Result<Vec<PathBuf>, Error> {
+    let folder = Path::new(lab.folder());
+    let mut files = workspace.clone();
+    files.retain(|path, _| {
+        path.starts_with(folder.join("src")) || *path == folder.join("Cargo.toml")
+    });
+    real_servers::remove(&mut files)?;
+    features::remove(&mut files, folder, &[features::TEST])?;
+    Ok(files.into_keys().filter(|path| path.starts_with(folder.join("src"))).collect())
+}

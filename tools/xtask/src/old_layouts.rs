@@ -1,0 +1,45 @@
+//! Lets a Raft that was written in an older handout build in this workspace.
+//!
+//! Raft's storage, apply channel and status type are in the crate `raft-storage`. Older handouts
+//! had them as files of the crate `raft`, either in `src` or in `given`, and solutions from those
+//! handouts declare them as modules. A one-line file at each old path re-exports today's module.
+
+/// The files in `src` that the oldest handouts provided. The folder `persister` held submodules.
+pub const PROVIDED_IN_SRC: [&str; 3] = ["apply.rs", "persister.rs", "persister"];
+
+/// Returns whether the Raft with these source files expects [`PROVIDED_IN_SRC`]. In any other Raft,
+/// a file with one of those names is the student's own.
+pub fn expects_provided_in_src<'a>(sources: impl IntoIterator<Item = &'a [u8]>) -> bool {
+    !sources.into_iter().map(String::from_utf8_lossy).any(|text| {
+        let mut code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        code.any(|line| line.contains("raft_storage") || line.contains("../given/"))
+    })
+}
+
+/// Returns the re-exporting files, each with its path relative to the crate `raft`.
+pub fn re_exports(provided_in_src: bool) -> Vec<(String, String)> {
+    let in_given = ["apply", "persister", "status"].map(|module| ("given", module));
+    let in_src = ["apply", "persister"].map(|module| ("src", module));
+    let all = in_given.into_iter().chain(in_src.into_iter().filter(|_| provided_in_src));
+    all.map(|(folder, module)| {
+        let text = format!(
+            "//! Re-exports a provided module at the path that an older handout used.\n\n\
+             #[allow(unreachable_pub)]\npub use raft_storage::{module}::*;\n"
+        );
+        (format!("{folder}/{module}.rs"), text)
+    })
+    .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_oldest_layout_has_provided_files_in_src() {
+        let expects = |lib: &str| expects_provided_in_src([lib.as_bytes()]);
+        assert!(expects("mod persister;\n// Newer handouts have raft_storage.\n"));
+        assert!(!expects("#[path = \"../given/persister.rs\"]\nmod persister;\n"));
+        assert!(!expects("pub use raft_storage::persister::Persister;\nmod apply;\n"));
+    }
+}
