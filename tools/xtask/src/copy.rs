@@ -9,9 +9,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::files::{self, Mirror, Origins};
+use crate::{
+    files::{self, Mirror, Origins},
+    old_layouts,
+};
 
 const MANIFEST: &str = "Cargo.toml";
+const RAFT: &str = "raft";
 /// Large folders that no build reads.
 const LEFT_OUT: [&str; 3] = ["docs/book", "tests/solutions", "tests/mutants"];
 
@@ -30,6 +34,8 @@ pub struct WorkspaceCopy {
     root: PathBuf,
     replaced: Vec<&'static str>,
     files: Origins,
+    /// Files that have no original, each with its text.
+    generated: Vec<(PathBuf, String)>,
 }
 
 impl WorkspaceCopy {
@@ -45,7 +51,9 @@ impl WorkspaceCopy {
         for Replacement { name, folder } in replacements {
             files.extend(files::list(&root.join(folder), Path::new(folder_of(name)), &|_| false)?);
         }
-        Ok(Self { root: root.to_owned(), replaced, files })
+        let generated = if replaced.contains(&RAFT) { raft_re_exports(&files) } else { Vec::new() };
+        files.retain(|name, _| generated.iter().all(|(generated, _)| generated != name));
+        Ok(Self { root: root.to_owned(), replaced, files, generated })
     }
 
     /// Returns the files of the copy and their originals.
@@ -80,6 +88,7 @@ impl WorkspaceCopy {
             }
             mirror.write(name, &content)?;
         }
+        self.generated.iter().try_for_each(|(name, text)| mirror.write(name, text.as_bytes()))?;
         mirror.finish().map(drop)
     }
 
@@ -91,10 +100,9 @@ impl WorkspaceCopy {
         if is_in("") {
             with_version_tag(manifest, tag)
         } else if self.replaced.iter().any(|name| is_in(folder_of(name))) {
-            with_features_of(
-                &fs::read_to_string(self.root.join(name)).unwrap_or_default(),
-                manifest,
-            )
+            let reference = fs::read_to_string(self.root.join(name)).unwrap_or_default();
+            let manifest = with_features_of(&reference, manifest);
+            if is_in(RAFT) { with_raft_storage(manifest) } else { manifest }
         } else if white_box_suites.any(|lab| is_in(lab.suite_folder)) {
             without_white_box_tests(manifest)
         } else {
@@ -106,6 +114,28 @@ impl WorkspaceCopy {
 /// Returns the folder of the reference solution with this crate name.
 fn folder_of(name: &'static str) -> &'static str {
     course::lab_with(name).map_or(name, |lab| lab.solution_folder)
+}
+
+/// Returns the files that a Raft from an older handout needs in order to use today's storage.
+fn raft_re_exports(files: &Origins) -> Vec<(PathBuf, String)> {
+    let src = Path::new(RAFT).join("src");
+    let is_provided = |name: &Path| {
+        old_layouts::PROVIDED_IN_SRC.iter().any(|provided| name.starts_with(src.join(provided)))
+    };
+    let own = files.iter().filter(|(name, _)| name.starts_with(&src) && !is_provided(name));
+    // A file that is gone was an editor's temporary file.
+    let sources: Vec<Vec<u8>> = own.filter_map(|(_, original)| fs::read(original).ok()).collect();
+    let in_src = old_layouts::expects_provided_in_src(sources.iter().map(Vec::as_slice));
+    let re_exports = old_layouts::re_exports(in_src).into_iter();
+    re_exports.map(|(name, text)| (Path::new(RAFT).join(name), text)).collect()
+}
+
+/// Adds the dependency on `raft-storage`, which the manifests of older handouts lack.
+fn with_raft_storage(manifest: String) -> String {
+    if manifest.lines().any(|line| line.contains("raft-storage") && !line.starts_with('#')) {
+        return manifest;
+    }
+    manifest + "\n[dependencies.raft-storage]\nworkspace = true\n"
 }
 
 /// Turns off the tests that rely on the reference's design in the manifest of a suite.

@@ -8,4 +8,5 @@ pub mod copy;
 pub mod files;
 mod json;
 pub mod labs;
+pub mod old_layouts;
 pub mod targets;

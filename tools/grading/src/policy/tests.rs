@@ -11,7 +11,7 @@ fn policy(text: &str, hidden: Option<&str>) -> Result<Policy, String> {
         folder: Path::new("/nowhere"),
         hidden: hidden.map(str::to_owned),
     };
-    plan::plan(&source, &test_support::cases())
+    plan::plan(&source, &test_support::cases(), &[])
 }
 
 fn planned(text: &str, hidden: Option<&str>) -> Vec<Planned> {

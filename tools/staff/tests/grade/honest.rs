@@ -105,7 +105,7 @@ fn what_is_not_the_students_is_named_and_ignored() {
     for part in [
         "tests/framework/simulator/src/lib.rs: edited",
         "raft/Cargo.toml: edited",
-        "raft/build.rs: has no say",
+        "raft/build.rs: ignored",
     ] {
         assert!(notes(&grade).contains(part), "`{part}` is missing in\n{}", notes(&grade));
     }

@@ -1,27 +1,30 @@
-//! `make check-handout`: builds handouts, and does in each what a student does. Not part of `cargo test`, for it takes minutes.
+//! `make check-handout`: builds the handouts, and does in each of them what a student would do. It
+//! takes minutes, so it is not part of `cargo test`.
 //!
-//! Goal: what is handed out compiles, is red for the right reason, stands on green ground, and every command that its pages name works. Method: for
-//! every lab and part, guided and blank, write the handout into the same folder (so that cargo builds again only what differs), build it as `make` there
-//! does, run the official tests of the parts to be written, of the earlier parts, and of what is below; then type the commands.
+//! Each handout must compile without warnings. The tests of the parts to be written must fail for
+//! the right reason, all other tests must pass, and the documented commands must work. All handouts
+//! are written into the same folder, so that cargo rebuilds only what differs.
 //!
-//! Labs below are the reference's byte for byte, as `handout.rs` finds. So it is enough to run each of their tests once per lab; and those
-//! of Lab 1, on which nobody builds and which take their time, in the highest handout only, and of them one.
+//! `teaching/handout.rs` shows that the earlier labs in a handout are the reference's. Their tests
+//! therefore run only in the first handout that has them.
 //!
-//! | file | its question |
+//! | module | job |
 //! | --- | --- |
-//! | `place` | where is it built, and what need not be built again? |
-//! | `absent` | what must cargo know of the crates that stay out? |
-//! | `red` | which tests fail there, and with which words? |
-//! | `tools` | do the other commands work? |
-//! | `played` | does the stage follow what is written there? |
-//! | `planted` | does a red test lead to its cause? |
+//! | `workspace` | writes and builds a handout |
+//! | `omitted` | keeps cargo's choice of features the same in all handouts |
+//! | `results` | checks which tests fail, and with which messages |
+//! | `commands` | checks the other commands |
+//! | `play` | checks that `make play-2A` follows the student's edits |
+//! | `planted_bugs` | checks that the report of a failed test leads to its cause |
+//! | `released` | builds solutions that were written in the handouts of earlier releases |
 
-mod absent;
-mod place;
-mod planted;
-mod played;
-mod red;
-mod tools;
+mod commands;
+mod omitted;
+mod planted_bugs;
+mod play;
+mod released;
+mod results;
+mod workspace;
 
 use std::{
     env,
@@ -34,72 +37,81 @@ use nix::sys::{
 };
 use staff::handout::{Handout, Lab, Scope};
 
-use place::Place;
+use workspace::Workspace;
 
 #[test]
-fn handouts_build_and_fail_with_what_is_to_be_done() {
-    let place = Place::new();
+fn handouts_build_and_their_unwritten_parts_fail() {
+    let workspace = Workspace::new();
+    let mut tested = Vec::new();
     for (name, scope) in all().into_iter().filter(|(name, _)| is_wanted(name)) {
-        let start = Costs::now();
-        let handout = Handout::new(&place.reference, &scope).expect("a handout");
-        place.write(&handout, &scope);
-        let from_outside = place.compile(&scope);
-        let built = start.since();
-        let first = red::examine(&place, &scope);
-        let examined = start.since();
-        tools::examine(&place, &scope, &first);
+        let start = Stopwatch::start();
+        let handout = Handout::new(&workspace.reference, &scope).expect("a handout");
+        workspace.write(handout.files(), &scope);
+        let third_party = workspace.compile(&scope);
+        let built = start.elapsed();
+        let failed_run = results::check(&workspace, &scope, &mut tested);
+        let tested = start.elapsed();
+        commands::check(&workspace, &scope, &failed_run);
         println!(
-            "{name}: built after {built} ({from_outside} third-party crates), tests run after {examined}, commands after {}",
-            start.since()
+            "{name}: built after {built} ({third_party} third-party crates), \
+             tested after {tested}, commands checked after {}",
+            start.elapsed()
         );
         if name == "blank-2" {
-            played::examine(&place);
-            println!("{name}: a solution written next to the stage after {}", start.since());
+            play::check(&workspace);
+            println!("{name}: make play-2A checked after {}", start.elapsed());
         }
         if name == "blank-4B" {
-            planted::examine(&place);
-            println!("{name}: from three mistakes to their causes after {}", start.since());
+            planted_bugs::check(&workspace);
+            println!("{name}: three bugs traced to their causes after {}", start.elapsed());
         }
+    }
+    if is_wanted("released") {
+        let start = Stopwatch::start();
+        released::check(&workspace);
+        println!("released: solutions of earlier releases built after {}", start.elapsed());
     }
 }
 
-/// Seconds on the wall, and of processor time in programs that have been started and have ended.
-struct Costs(Instant, Duration);
+/// Measures wall time, and the CPU time of child processes that have exited.
+struct Stopwatch(Instant, Duration);
 
-impl Costs {
-    fn now() -> Self {
-        Costs(Instant::now(), Costs::of_children())
+impl Stopwatch {
+    fn start() -> Self {
+        Stopwatch(Instant::now(), Stopwatch::cpu_time())
     }
 
-    fn of_children() -> Duration {
-        let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("a process has children's costs");
+    fn cpu_time() -> Duration {
+        let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("getrusage works");
         let times = [usage.user_time(), usage.system_time()];
         times.iter().map(|time| Duration::from_micros(time.num_microseconds().unsigned_abs())).sum()
     }
 
-    fn since(&self) -> String {
-        let processor = (Costs::of_children() - self.1).as_secs();
-        format!("{} s ({processor} s of processor time)", self.0.elapsed().as_secs())
+    fn elapsed(&self) -> String {
+        let cpu = (Stopwatch::cpu_time() - self.1).as_secs();
+        format!("{} s ({cpu} s of CPU time)", self.0.elapsed().as_secs())
     }
 }
 
-/// Every handout there is. Of a lab the blank one comes first: from the last guided one there is less to build for the next lab.
+/// Returns every handout with its name. A lab's guided handouts come last, because the next lab
+/// has the least to rebuild after them. Labs that share a solution are neighbours for the same
+/// reason.
 fn all() -> Vec<(String, Scope)> {
+    let mut labs = Lab::ALL;
+    labs.sort_by_key(|lab| (lab.original(), lab.original() == *lab));
     let mut all = Vec::new();
-    for lab in Lab::ALL {
+    for lab in labs {
         let blank = Scope::blank(lab);
         all.push((format!("blank-{}", lab.name()), blank));
-        all.extend(
-            blank.with_plain_kvraft().map(|scope| (format!("course-{}", lab.name()), scope)),
-        );
+        all.extend(blank.with_plain_kvraft().map(|scope| (format!("course-{}", lab.name()), scope)));
         for part in lab.parts() {
-            all.push(((*part).to_owned(), Scope::guided(lab, Some(part)).expect("a part of the lab")));
+            all.extend(Scope::guided(lab, Some(part)).map(|scope| ((*part).to_owned(), scope)));
         }
     }
     all
 }
 
-/// All, unless PARTS names some: PARTS='2A blank-3'.
+/// Returns true unless PARTS lists other checks, as in `PARTS='2A blank-3 released'`.
 fn is_wanted(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()

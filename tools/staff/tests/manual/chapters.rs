@@ -56,7 +56,7 @@ fn every_file_of_the_reading_order_is_there() {
 /// implementation.
 #[test]
 fn pages_print_what_the_tests_need() {
-    for lab in Lab::ALL {
+    for lab in Lab::ALL.into_iter().filter(|lab| lab.has_guided_style()) {
         let source = read(format!("{}/src/interface.rs", lab.row().suite_folder));
         let imports = source.rfind("\nuse ").unwrap_or(0);
         let (_, items) = source[imports..].split_once("\n\n").expect("something follows");

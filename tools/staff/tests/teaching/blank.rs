@@ -1,4 +1,4 @@
-//! Blank handouts: of our design there is nothing.
+//! Checks that blank handouts reveal nothing of our design.
 
 use std::{collections::HashMap, fs, path::Path, rc::Rc};
 
@@ -7,12 +7,12 @@ use regex_lite::Regex;
 use runner::workspace::sources;
 use staff::handout::{Lab, Scope, find};
 
-use super::handout::made;
+use super::handout::handout_of;
 
-/// So many tokens in a row are no coincidence.
+/// Two files that share this many consecutive tokens were not written independently.
 const TOKENS: usize = 30;
 
-/// Tokens as numbers. Most files are in several handouts, and are read once.
+/// Maps tokens to numbers. Files are cached, because most of them are in several handouts.
 #[derive(Default)]
 struct Tokens {
     names: Vec<String>,
@@ -21,7 +21,7 @@ struct Tokens {
 }
 
 impl Tokens {
-    /// All tokens of a file, one after the other. Comments are none.
+    /// Returns the tokens of a file, without its comments.
     fn of(&mut self, text: &str) -> Rc<[u32]> {
         if let Some(known) = self.files.get(text) {
             return known.clone();
@@ -32,7 +32,7 @@ impl Tokens {
             .flat_map(|line| [line, "\n"])
             .collect();
         let mut all = Vec::new();
-        self.add(code.parse().unwrap_or_else(|error| panic!("no Rust: {error}\n{text}")), &mut all);
+        self.add(code.parse().unwrap_or_else(|error| panic!("invalid Rust: {error}\n{text}")), &mut all);
         let all: Rc<[u32]> = all.into();
         self.files.insert(text.to_owned(), all.clone());
         all
@@ -52,7 +52,6 @@ impl Tokens {
                     self.add(group.stream(), all);
                     all.push(self.number(close));
                 }
-                // Documentation is prose; what stands in it is looked for as text.
                 other => all.push(self.number(&other.to_string())),
             }
         }
@@ -62,7 +61,7 @@ impl Tokens {
         if let Some(known) = self.numbers.get(token) {
             return *known;
         }
-        let number = u32::try_from(self.names.len()).expect("fewer words than that");
+        let number = u32::try_from(self.names.len()).expect("there are few distinct tokens");
         self.names.push(token.to_owned());
         self.numbers.insert(token.to_owned(), number);
         number
@@ -73,44 +72,51 @@ impl Tokens {
     }
 }
 
-/// The sources of a solution, by file.
-fn solution(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
+/// Appends the path and the text of each Rust file below `folder`.
+fn read_sources(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
     for place in sources(&root.join(folder)).expect("the solution can be read") {
         let path = folder.join(place.file_name().expect("a file has a name"));
         if place.is_dir() {
-            solution(root, &path, all);
+            read_sources(root, &path, all);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             all.push((path.display().to_string(), fs::read_to_string(place).expect("it is text")));
         }
     }
 }
 
-/// Goal: a blank handout gives nothing of our solution away, of this lab or of those above. Method: no thirty tokens in a row of any file are
-/// those of a file of the solution; only what the course gives is left out of the comparison.
+/// A blank handout reveals nothing of our solution, either of its own lab or of an omitted one. No
+/// file in it may share a run of `TOKENS` tokens with a file of those solutions. Only the code that
+/// the course provides is exempt.
 #[test]
 fn a_blank_handout_has_nothing_of_the_solution() {
-    // The stand-in for a Raft has them too. The last one has the types of the course's `common.go`.
-    const GIVEN: [&str; 5] = [
-        // What the judge has in the place of a lab: its interface, and a pipe.
+    const PROVIDED: [&str; 5] = [
+        // The crates that replace a lab in isolated runs repeat its interface.
         "tests/isolation/stand-ins/",
-        // Examples of tests, which the book shows too.
+        // The example tests, which the documentation shows too.
         "tests/suites/my-tests/",
-        "/given/",
-        "src/place.rs",
+        "mapreduce/src/given/",
+        "shardkv/src/place.rs",
+        // The types of the course's `common.go`.
         "shardctrler/src/config.rs",
     ];
     let root = find().expect("the tests run in the workspace");
     let mut tokens = Tokens::default();
-    // Any page that shows a type begins with the same words.
+    // Every `Display` implementation begins with the same tokens.
     let formatter = tokens.number("Formatter");
     for lab in Lab::ALL {
+        let scope = Scope::blank(lab);
+        let mut solved = scope.folders();
+        solved.retain(|folder| *folder != lab.folder());
         let mut ours = Vec::new();
-        for other in Lab::ALL.into_iter().filter(|other| *other >= lab) {
-            solution(&root, &Path::new(other.folder()).join("src"), &mut ours);
+        for other in Lab::ALL.into_iter().filter(|other| other.original() == *other) {
+            if !solved.contains(&other.folder()) {
+                read_sources(&root, &Path::new(other.folder()).join("src"), &mut ours);
+            }
         }
-        // The lab's service as a real process is none of the lab.
-        ours.retain(|(path, _)| !path.contains("/program/"));
-        ours.retain(|(path, _)| !GIVEN.iter().any(|given| path.contains(given)));
+        // The real servers are not part of any lab.
+        ours.retain(|(path, _)| !path.contains("/real_server"));
+        ours.retain(|(path, _)| path.starts_with("mapreduce") || !path.contains("/bin/"));
+        ours.retain(|(path, _)| !PROVIDED.iter().any(|provided| path.contains(provided)));
         let ours: Vec<(String, Rc<[u32]>)> =
             ours.into_iter().map(|(path, text)| (path, tokens.of(&text))).collect();
         assert!(
@@ -121,32 +127,30 @@ fn a_blank_handout_has_nothing_of_the_solution() {
             .iter()
             .flat_map(|(path, tokens)| tokens.windows(TOKENS).map(move |run| (run, path)));
         let windows: HashMap<&[u32], &String> = windows.collect();
-        let handout = made(Scope::blank(lab));
-        let page = Path::new(lab.folder()).join("README.md");
-        let page = handout
-            .files()
-            .find_map(|(path, bytes)| (path == page).then(|| String::from_utf8_lossy(bytes)));
+        let handout = handout_of(scope);
+        let page = handout.files().find_map(|(path, bytes)| {
+            (path == Path::new(&lab.task_page())).then(|| String::from_utf8_lossy(bytes))
+        });
+        let page = page.unwrap_or_else(|| panic!("{lab}: the task page is missing"));
         let first = if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
-        assert!(page.is_some_and(|page| page.contains(first)), "{}: no interface", lab.folder());
+        assert!(!lab.has_guided_style() || page.contains(first), "{lab}: no interface");
         for (path, bytes) in handout.files() {
             let is_rust = path.extension().is_some_and(|extension| extension == "rs");
-            // What it builds on is finished, and so ours.
-            let below = Lab::ALL.into_iter().filter(|other| *other < lab).map(Lab::folder);
-            let is_below = below.chain(["labgob", "labrpc"]).any(|folder| path.starts_with(folder));
+            // The labs that it builds on are handed out with our solutions.
+            let earlier = Lab::ALL.into_iter().map(Lab::folder).filter(|f| solved.contains(f));
+            let is_earlier = earlier.chain(["labgob", "labrpc"]).any(|f| path.starts_with(f));
             if !is_rust
-                || is_below
-                || GIVEN.iter().any(|given| path.to_string_lossy().contains(given))
+                || is_earlier
+                || PROVIDED.iter().any(|provided| path.to_string_lossy().contains(provided))
             {
                 continue;
             }
             let theirs = tokens.of(&String::from_utf8_lossy(bytes));
             for run in theirs.windows(TOKENS) {
                 let found = windows.get(run).filter(|_| !run.contains(&formatter));
-                // Where a given file is, every lab's crate has to say.
-                let found = found.filter(|_| !tokens.text(run).contains("../given/"));
                 assert!(
                     found.is_none(),
-                    "{}: {} stands in {}",
+                    "{}: `{}` is also in {}",
                     path.display(),
                     tokens.text(run),
                     found.expect("it is there")
@@ -156,21 +160,21 @@ fn a_blank_handout_has_nothing_of_the_solution() {
     }
 }
 
-/// Goal: the chapters of a blank handout name no function of ours, and no section that has gone or has lost its subject. Method: each `Type::function` must be
-/// in its code, and each link within a page must have its heading.
+/// The chapters of a blank handout mention only functions that are in its code, and link only to
+/// sections that still exist.
 #[test]
-fn its_chapters_name_what_it_has() {
+fn chapters_mention_only_what_the_handout_has() {
     let function = Regex::new(r"`([A-Z]\w+)::[a-z_]+").expect("a valid expression");
     let section = Regex::new(r"\]\(#([^)]+)\)").expect("a valid expression");
     for lab in Lab::ALL {
-        let handout = made(Scope::blank(lab));
+        let handout = handout_of(Scope::blank(lab));
         let texts = |kind: &'static str| {
             let files = handout
                 .files()
                 .filter(move |(path, _)| path.extension().is_some_and(|is| is == kind));
             files.map(|(path, bytes)| (path, String::from_utf8_lossy(bytes)))
         };
-        // The framework's invariants are called like types of the solution.
+        // The framework's invariants have the same names as some types of the solution.
         let code = texts("rs").filter(|(path, _)| !path.starts_with("tests/framework/trace"));
         let code: String = code.map(|(_, text)| text).collect();
         for (path, page) in texts("md").filter(|(path, _)| path.starts_with("docs")) {

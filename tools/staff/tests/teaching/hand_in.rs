@@ -51,7 +51,7 @@ fn the_archive_has_what_counts() {
     for words in [
         "hand-in/lab-2.zip: hand in this file",
         "raft/src/notes.txt: not taken, only Rust files are",
-        "tests/suites/raft-suite/src/lib.rs: edited, ignored",
+        "tests/suites/raft-suite/src/lib.rs: edited, but the original is used",
         "everything outside of raft/src: the course has its own",
     ] {
         assert!(printed.contains(words), "`{words}` is missing in\n{printed}");
@@ -106,7 +106,7 @@ fn what_the_course_would_refuse_is_refused() {
     fs::remove_dir_all(here.join("raft")).expect("it is ours");
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(2), "{}", text(&output.stdout));
-    assert!(text(&output.stderr).contains("Lab 2 is not here"), "{}", text(&output.stderr));
+    assert!(text(&output.stderr).contains("Lab 2 is not in this workspace"), "{}", text(&output.stderr));
 }
 
 /// Goal: students know the rules, and nothing that is secret. Method: read the page and the policy that they get; `lab grade` understands it.

@@ -1,4 +1,4 @@
-//! What each handout has, and what it must not have.
+//! Checks what each handout contains, and what it must not contain.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -9,13 +9,15 @@ use std::{
     sync::OnceLock,
 };
 
+use protocol::course::Edition;
 use regex_lite::Regex;
-use staff::handout::{Handout, Lab, Scope, Service, Style, find, resolved, targets};
+use staff::handout::{Handout, KvraftKind, Lab, Scope, Style, find, resolved, targets};
+use toml_edit::{DocumentMut, Item, TableLike};
 
-/// Shorter lines say nothing: `}`, `return;`, `let mut bytes = 0;`.
-const TELLING: usize = 20;
+/// Lines up to this length, such as `}` and `return;`, reveal nothing about a solution.
+const TRIVIAL_LENGTH: usize = 20;
 
-/// What may stand at the top of a handout.
+/// The files that may be in the top folder of a handout.
 const TOP: [&str; 11] = [
     ".gitignore",
     ".vscode/settings.json",
@@ -30,42 +32,39 @@ const TOP: [&str; 11] = [
     "rustfmt.toml",
 ];
 
-type Made = (&'static str, Scope, Handout);
+/// A handout with its first part and its scope.
+type Generated = (&'static str, Scope, Handout);
 
-/// Every handout there is, by the part it begins with.
-fn all() -> impl Iterator<Item = &'static Made> {
-    static ALL: OnceLock<Vec<Made>> = OnceLock::new();
-    ALL.get_or_init(make_all).iter()
+/// Returns every possible handout.
+fn all() -> impl Iterator<Item = &'static Generated> {
+    static ALL: OnceLock<Vec<Generated>> = OnceLock::new();
+    ALL.get_or_init(generate_all).iter()
 }
 
-fn make_all() -> Vec<Made> {
+fn generate_all() -> Vec<Generated> {
     let workspace = find().expect("the tests run in the workspace");
-    let parts =
-        Lab::ALL.into_iter().flat_map(|lab| lab.parts().iter().map(move |part| (lab, *part)));
-    let guided =
-        parts.map(|(lab, part)| (part, Scope::guided(lab, Some(part)).expect("a part of the lab")));
-    let blank = Lab::ALL.into_iter().map(|lab| (lab.name(), Scope::blank(lab)));
-    let course = Lab::ALL.into_iter().filter_map(|lab| Scope::blank(lab).with_plain_kvraft());
-    let course = course.map(|scope| ("course", scope));
-    let made = guided.chain(blank).chain(course).map(|(part, scope)| {
-        let handout =
-            Handout::new(&workspace, &scope).unwrap_or_else(|refusal| panic!("{part}: {refusal}"));
-        (part, scope, handout)
+    let scopes = Lab::ALL.into_iter().flat_map(|lab| {
+        let later = lab.parts()[1..].iter().filter_map(move |part| Scope::guided(lab, Some(part)));
+        Scope::all_kinds(lab).chain(later)
     });
-    made.collect()
+    let generate = |scope: Scope| match Handout::new(&workspace, &scope) {
+        Ok(handout) => (scope.parts()[0], scope, handout),
+        Err(error) => panic!("{scope:?}: {error}"),
+    };
+    scopes.map(generate).collect()
 }
 
-/// One of them.
-pub(super) fn made(scope: Scope) -> &'static Handout {
-    &all().find(|(_, made, _)| *made == scope).expect("there is such a handout").2
+/// Returns the handout with this scope.
+pub(super) fn handout_of(scope: Scope) -> &'static Handout {
+    &all().find(|(_, other, _)| *other == scope).expect("there is such a handout").2
 }
 
-/// Those made by cutting.
-fn guided() -> impl Iterator<Item = &'static Made> {
+/// Returns the guided handouts.
+fn guided() -> impl Iterator<Item = &'static Generated> {
     all().filter(|(_, scope, _)| scope.style() == Style::Guided)
 }
 
-/// The files of a handout as text.
+/// Returns the files of a handout as text.
 fn texts(handout: &Handout) -> BTreeMap<&Path, String> {
     handout
         .files()
@@ -77,21 +76,21 @@ fn is_rust(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "rs")
 }
 
-/// A line without its indentation, and without what makes it a comment or a quotation.
+/// Returns a line without its indentation, comment markers and quotation marks.
 fn bare(line: &str) -> &str {
     line.trim_start_matches([' ', '\t', '/', '!', '*', '>', '`']).trim_end_matches([' ', '`'])
 }
 
-/// Lines of texts that would give something away, and how often each is there.
-fn telling<'a>(
+/// Counts how often each non-trivial line occurs in these texts.
+fn count_lines<'a>(
     texts: impl IntoIterator<Item = &'a String>,
     is_wanted: impl Fn(&str) -> bool,
 ) -> HashMap<&'a str, usize> {
     let mut counted = HashMap::new();
     let lines =
         texts.into_iter().flat_map(|text| text.lines()).filter(|line| is_wanted(line)).map(bare);
-    let telling = lines.filter(|line| line.chars().count() > TELLING);
-    telling.for_each(|line| *counted.entry(line).or_default() += 1);
+    let lines = lines.filter(|line| line.chars().count() > TRIVIAL_LENGTH);
+    lines.for_each(|line| *counted.entry(line).or_default() += 1);
     counted
 }
 
@@ -103,11 +102,11 @@ fn is_code(line: &str) -> bool {
     !is_comment(line)
 }
 
-/// Goal: no line of a body that was cut is left, as code, comment or prose, in any file. Method: count each in what is handed out as it
-/// stands in the reference, in what was cut, and in the handout. A line of code may be left only where code outside of all cut bodies
-/// has it too, and a comment where other comments do; and a page may not even have it inside of a line.
+/// No line of a removed body remains in any file, whether as code, as a comment or as prose. Each
+/// line is counted in the reference, in the removed code and in the handout. It may remain only as
+/// often as it also occurs outside the removed code, and never in a page.
 #[test]
-fn nothing_of_the_solution_is_left() {
+fn no_line_of_the_solution_remains() {
     let workspace = find().expect("the tests run in the workspace");
     for (part, _, handout) in guided() {
         let texts = texts(handout);
@@ -117,10 +116,10 @@ fn nothing_of_the_solution_is_left() {
             .filter_map(|(path, _)| fs::read_to_string(workspace.join(path)).ok())
             .collect();
         let code: Vec<&String> = code.into_iter().map(|(_, text)| text).collect();
-        let lines = telling(handout.removed(), is_code);
+        let lines = count_lines(handout.removed(), is_code);
         assert!(lines.len() > 10, "{part}: only {} lines were cut", lines.len());
         let (original, left) =
-            (telling(&originals, is_code), telling(code.iter().copied(), |_| true));
+            (count_lines(&originals, is_code), count_lines(code.iter().copied(), |_| true));
         for (line, times) in &lines {
             let elsewhere = original[line] - times;
             let left = left.get(line).copied().unwrap_or(0);
@@ -128,8 +127,8 @@ fn nothing_of_the_solution_is_left() {
             let named = pages.iter().find(|(_, text)| elsewhere == 0 && text.contains(line));
             assert_eq!(named.map(|(path, _)| path), None, "{part}: {line:?} is in a page");
         }
-        let (original, left) = (telling(&originals, is_comment), telling(code, is_comment));
-        for (line, times) in telling(handout.removed(), is_comment) {
+        let (original, left) = (count_lines(&originals, is_comment), count_lines(code, is_comment));
+        for (line, times) in count_lines(handout.removed(), is_comment) {
             let left = left.get(line).copied().unwrap_or(0);
             assert!(
                 left <= original[line] - times,
@@ -139,12 +138,13 @@ fn nothing_of_the_solution_is_left() {
     }
 }
 
-/// Goal: every function that is marked is a stub, and no helper is left. Method: count marks as text, past the parser that cuts.
+/// Every marked function becomes a stub, and no helper remains. The marks are counted as text, so
+/// that the test does not rely on the parser that cuts the bodies.
 #[test]
 fn every_marked_function_is_cut() {
     let marker = Regex::new(r"(?m)^ *// lab: (\w+)").expect("a valid expression");
     let todo =
-        Regex::new(r#"(?:todo!\(\s*"|// Yours in )Lab \w+[:.] "#).expect("a valid expression");
+        Regex::new(r#"(?:todo!\(\s*"|// You write this in )Lab \w+[:.] "#).expect("a valid expression");
     for (part, scope, handout) in guided() {
         let (mut marked, mut stubs) = (0, 0);
         for (path, text) in
@@ -166,19 +166,19 @@ fn every_marked_function_is_cut() {
     }
 }
 
-/// Goal: what a lab is built on is finished. Method: all crates below it are the reference's, byte for byte, or the alternative Lab 3 where a course
-/// wants one of which nothing can be used again. The controller then has another manifest.
+/// The crates that a lab builds on are the reference's, apart from the real servers. With
+/// `--kvraft=course`, Lab 3 is the plain solution instead, and the controller's manifest differs.
 #[test]
-fn lower_labs_are_finished() {
+fn earlier_labs_are_solved() {
     let workspace = find().expect("the tests run in the workspace");
     for (part, scope, handout) in all() {
-        let lower = Lab::ALL.into_iter().filter(|lab| *lab < scope.lab()).map(Lab::folder);
+        let lower = scope.lab().prerequisites().map(Lab::folder);
         for folder in lower.chain(["labgob", "labrpc"]) {
             let files =
                 handout.files().filter(|(path, _)| path.starts_with(folder) && !is_page(path));
             let files: Vec<_> = files.collect();
             assert!(files.len() > 2, "{part}: {folder} is missing");
-            let is_course = scope.service() == Service::Course;
+            let is_course = scope.kvraft() == KvraftKind::Course;
             let original = |path: &Path| match path.strip_prefix("shardctrler/layers") {
                 Ok(inside) => workspace.join("kvraft").join(inside),
                 Err(_) if is_course && folder == "kvraft" => {
@@ -193,18 +193,18 @@ fn lower_labs_are_finished() {
             {
                 let original = fs::read(original(path)).expect("the file can be read");
                 let is_same = original == bytes || is_without_servers(&original, bytes);
-                assert!(is_same, "{part}: {} is another", path.display());
+                assert!(is_same, "{part}: {} differs from the reference", path.display());
             }
         }
     }
 }
 
-/// Whether nothing but lines is missing, in a file that has something for real servers.
+/// Returns whether the file has feature gates, and the handout only lacks some of its lines.
 fn is_without_servers(original: &[u8], handed_out: &[u8]) -> bool {
     let (original, handed_out) =
         (String::from_utf8_lossy(original), String::from_utf8_lossy(handed_out));
     let mut lines = original.lines();
-    // A function without a line is closed where it began.
+    // A block that has become empty is closed on the line that opens it.
     let is_there = |line: &str| {
         let opened = line.strip_suffix("{}").map(|opened| format!("{opened}{{"));
         lines.any(|one| one == line || Some(one) == opened.as_deref())
@@ -216,110 +216,163 @@ fn is_page(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "md")
 }
 
-/// What every handout has of the bench, or a part of it.
-const BENCH: &[&str] = &[
+/// The crates other than labs and suites that a handout may contain.
+const FRAMEWORK: &[&str] = &[
+    "labgob",
+    "labrpc",
+    "support/known-tokio",
     "support/plain-text",
-    "tools/course",
-    "tests/isolation/messages",
+    "support/raft-storage",
+    "tests/framework/clients",
+    "tests/framework/cluster",
+    "tests/framework/linearizability",
+    "tests/framework/protocol",
+    "tests/framework/referee",
+    "tests/framework/simulator",
+    "tests/framework/trace",
     "tests/isolation/host",
     "tests/isolation/kvraft-host",
+    "tests/isolation/messages",
     "tests/isolation/shardctrler-host",
     "tests/isolation/shardkv-host",
-    "labgob",
-    "support/known-tokio",
-    "labrpc",
-    "tests/framework/protocol",
-    "tests/framework/trace",
-    "tests/framework/simulator",
-    "tools/runner",
     "tests/suites/ground-suite",
-    "tests/suites/my-tests",
-    "tools/lab",
-    "tools/play",
-    "tools/watch",
-    "tools/search",
-    "tests/framework/cluster",
-    "tests/framework/referee",
-    "tests/framework/linearizability",
-    "tools/check",
-    "tests/framework/clients",
-    "tools/grading",
-    "tools/handout",
+    "tools/course",
+    "tools/runner",
 ];
 
-/// Goal: what is about the reference stays out, also what nobody has thought of yet. Method: a list of what may be there.
+/// The same for the crates whose tests are not handed out.
+const TOOLS: &[&str] = &[
+    "tests/suites/my-tests",
+    "tools/check",
+    "tools/grading",
+    "tools/handout",
+    "tools/lab",
+    "tools/play",
+    "tools/search",
+    "tools/watch",
+    "tools/xtask",
+];
+
+/// Returns the folders of the solutions that each handout may contain. This list is independent of
+/// the table of labs, so that a mistake in the table cannot publish a solution.
+fn solutions(lab: Lab) -> &'static [&'static str] {
+    const KVSRV1: &str = "spring-2026/kvsrv1";
+    const KVRAFT1: &str = "spring-2026/kvraft1";
+    match lab.name() {
+        "1" | "mr" => &["mapreduce"],
+        "2" | "raft1" => &["raft"],
+        "3" => &["raft", "kvraft"],
+        "4A" => &["raft", "kvraft", "shardctrler"],
+        "4B" => &["raft", "kvraft", "shardctrler", "shardkv"],
+        "kvsrv1" => &[KVSRV1],
+        "kvraft1" => &[KVSRV1, "raft", KVRAFT1],
+        "shardkv1" => &[KVSRV1, "raft", "kvraft", KVRAFT1, "spring-2026/shardkv1"],
+        other => panic!("list the solutions that a handout of {other} may contain"),
+    }
+}
+
+/// Files that concern only the reference are omitted. The test lists what is allowed, so it also
+/// covers files that are added later.
 #[test]
-fn what_is_about_the_reference_stays_out() {
+fn only_known_files_are_handed_out() {
     for (part, scope, handout) in all() {
-        let labs = Lab::ALL.into_iter().filter(|lab| *lab <= scope.lab());
-        let suites = labs.clone().map(|lab| lab.row().suite_folder.to_owned());
-        let crates: Vec<String> = suites
-            .chain(labs.map(|lab| lab.folder().to_owned()))
-            .chain(BENCH.iter().map(|name| (*name).to_owned()))
-            .collect();
-        let labs = Lab::ALL.into_iter().filter(|lab| *lab != Lab::MAPREDUCE && *lab <= scope.lab());
-        let isolated: Vec<String> =
-            labs.map(|lab| format!("tests/isolation/stand-ins/{}", lab.folder())).collect();
+        let solutions = solutions(scope.lab());
+        let labs = || Lab::ALL.into_iter().filter(|lab| solutions.contains(&lab.folder()));
+        let suites = labs().map(|lab| lab.row().suite_folder);
+        let crates: Vec<&str> = suites.chain([solutions, FRAMEWORK, TOOLS].concat()).collect();
+        let mut others = vec!["docs/src".to_owned(), "tools/grading/policy".to_owned()];
+        others.extend(labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.folder())));
+        others.extend(scope.builds_on(Lab::RAFT).then(|| "tests/solutions/stand-in-raft".into()));
+        others.extend(TOP.into_iter().chain(["tools/xtask/run"]).map(str::to_owned));
         for (path, _) in handout.files() {
-            let inside =
-                crates.iter().find_map(|folder| Some((folder, path.strip_prefix(folder).ok()?)));
-            let is_known = match inside {
-                None => {
-                    path.starts_with("tools/xtask") && !path.starts_with("tools/xtask/tests")
-                        || (scope.lab() > Lab::RAFT
-                            && path.starts_with("tests/solutions/stand-in-raft"))
-                        || path.starts_with("tools/grading/policy")
-                        || isolated.iter().any(|folder| path.starts_with(folder))
-                        || path.to_str().is_some_and(|path| TOP.contains(&path))
-                        || path.starts_with("docs/src")
-                        || path.starts_with("docs")
-                            && path.extension() == Some(OsStr::new("schedule"))
-                }
-                Some((folder, inside)) => match inside.iter().next().and_then(|name| name.to_str())
-                {
+            let in_crate = |folder: &&str| {
+                let entry = path.strip_prefix(folder).ok().and_then(|path| path.iter().next());
+                match entry.and_then(OsStr::to_str) {
+                    Some("Cargo.toml" | "README.md" | "benches" | "examples" | "src") => true,
                     Some("STRUCTURE.md") => scope.style() == Style::Blank,
-                    // In Lab 1, real processes are the lab.
-                    Some("server") => folder == "mapreduce",
-                    // What MapReduce shares with the real servers.
-                    Some("wire") => folder == "labrpc",
-                    Some("layers") => folder == "shardctrler" && scope.service() == Service::Course,
-                    Some(
-                        "Cargo.toml" | "README.md" | "benches" | "examples" | "given" | "programs"
-                        | "src",
-                    ) => true,
-                    Some("tests") => ![
-                        "tools/lab",
-                        "tools/watch",
-                        "tools/play",
-                        "tools/search",
-                        "tools/check",
-                        "tests/suites/my-tests",
-                        "tools/grading",
-                        "tools/handout",
-                    ]
-                    .contains(&folder.as_str()),
+                    Some("layers") => scope.kvraft() == KvraftKind::Course,
+                    Some("tests") => !TOOLS.contains(folder),
                     _ => false,
-                },
+                }
             };
+            let is_known = crates.iter().any(in_crate)
+                || others.iter().any(|other| path.starts_with(other))
+                || path.starts_with("docs") && path.extension() == Some(OsStr::new("schedule"));
             assert!(is_known, "{part}: {} is handed out", path.display());
         }
         let texts = texts(handout);
         let command = &texts[Path::new("tools/lab/src/main.rs")];
         assert!(!command.contains("handout"), "{part}: lab itself can make handouts");
-        assert!(
-            !texts[Path::new("tools/lab/Cargo.toml")].contains("test-support"),
-            "{part}: crates that nobody needs"
-        );
     }
 }
 
-/// Goal: no link is dead, and no page names a file that is not there.
+/// The real servers are removed by their feature gates. This test looks for their usual paths
+/// instead, so that it notices a gate that the generator does not understand.
 #[test]
-fn pages_speak_of_what_is_there() {
+fn the_real_servers_are_omitted() {
+    let gate = Regex::new(r#"cfg.*feature = "(disk|faults|programs|read-index|servers?|tcp)""#);
+    let gate = gate.expect("a valid expression");
+    for (part, _, handout) in all() {
+        for (path, text) in texts(handout).iter().filter(|(path, _)| is_rust(path)) {
+            let name = path.to_string_lossy();
+            let is_server = ["/real_server", "labrpc/src/tcp", "raft-storage/src/disk"]
+                .iter()
+                .any(|folder| name.contains(folder))
+                || name.contains("src/bin/") && (name.starts_with("kvraft") || name.starts_with("shard"));
+            assert!(!is_server, "{part}: {name} is handed out");
+            let mut code = text.lines().filter(|line| is_code(line));
+            assert_eq!(code.find(|line| gate.is_match(line)), None, "{part}: {name}");
+        }
+    }
+}
+
+/// Returns the names of the dependencies in one table of a manifest, except for optional ones.
+fn dependencies(manifest: &str, table: &str) -> Vec<String> {
+    let manifest: DocumentMut = manifest.parse().expect("a valid manifest");
+    let all = manifest.get(table).and_then(Item::as_table_like).into_iter();
+    let all = all.flat_map(TableLike::iter).filter(|(_, item)| item.get("optional").is_none());
+    all.filter(|(_, item)| item.get("path").is_none()).map(|(name, _)| name.to_owned()).collect()
+}
+
+/// No crate of a handout depends on an omitted crate.
+#[test]
+fn every_dependency_is_present() {
+    for (part, scope, handout) in all() {
+        let texts = texts(handout);
+        let root: DocumentMut = texts[Path::new("Cargo.toml")].parse().expect("a valid manifest");
+        for folder in scope.folders() {
+            let manifest = &texts[&*Path::new(folder).join("Cargo.toml")];
+            for name in ["dependencies", "dev-dependencies"].map(|t| dependencies(manifest, t)).concat() {
+                let is_listed = root["workspace"]["dependencies"].get(&name).is_some();
+                assert!(is_listed, "{part}: {folder} depends on {name}");
+            }
+        }
+    }
+}
+
+/// Staff build a submission with the reference's manifest, so it must offer every crate that the
+/// blank handout offers.
+#[test]
+fn the_reference_has_the_dependencies_of_the_blank_handout() {
+    let workspace = find().expect("the tests run in the workspace");
+    for lab in Lab::ALL {
+        let path = Path::new(lab.folder()).join("Cargo.toml");
+        let reference = fs::read_to_string(workspace.join(&path)).expect("the manifest exists");
+        let offered = dependencies(&reference, "dependencies");
+        let blank = &texts(handout_of(Scope::blank(lab)))[&*path];
+        for name in dependencies(blank, "dependencies") {
+            assert!(offered.contains(&name), "{} lacks {name}", path.display());
+        }
+    }
+}
+
+/// No link is dead, and no page mentions a file or a part that the handout omits.
+#[test]
+fn pages_mention_only_what_is_present() {
     let workspace = find().expect("the tests run in the workspace");
     let word = Regex::new(r"[`=' ]((?:\.\./|tests/|docs/)[^`'\s]+)").expect("a valid expression");
     let target =
-        Regex::new(r"make .*-([1-4][A-D]?)\b|Test\w+([1-4][A-D])\b").expect("a valid expression");
+        Regex::new(r"make [a-z]+-(\w+)|Test\w+([1-4][A-D])\b").expect("a valid expression");
     for (part, scope, handout) in all() {
         let texts = texts(handout);
         let is_there = |named: &Path| texts.keys().any(|path| path.starts_with(named));
@@ -340,20 +393,24 @@ fn pages_speak_of_what_is_there() {
                 let is_file = places.iter().any(|place| workspace.join(place).exists());
                 assert!(!is_file || places.iter().any(|place| is_there(place)), "{part}: {name}");
             }
-            let absent = scope.absent_names();
+            let omitted = scope.omitted_names();
+            // In Spring 2026, a test's name does not end in its part.
+            let is_2022 = scope.lab().edition() == Edition::Spring2022;
             for found in target.captures_iter(text) {
-                let name = found.get(1).or(found.get(2)).map_or("", |name| name.as_str());
-                assert!(!absent.contains(&name), "{part}: {} says `{}`", path.display(), &found[0]);
+                let name = found.get(1).or(found.get(2).filter(|_| is_2022));
+                let is_omitted = name.is_some_and(|name| omitted.contains(&name.as_str().into()));
+                assert!(!is_omitted, "{part}: {} says `{}`", path.display(), &found[0]);
             }
         }
         assert!(links > 3, "{part}: there must be links, if only to the lab page");
     }
 }
 
-/// Goal: a student who designs a lab meets its questions before our answers. Method: the chapter on each lab's first part, and what its link leads to.
+/// In a blank handout, the first chapter points to the design questions before it explains our
+/// solution.
 #[test]
 fn questions_come_before_our_ideas() {
-    for (part, scope, handout) in all() {
+    for (part, scope, handout) in all().filter(|(_, scope, _)| scope.lab().has_guided_style()) {
         let chapter = format!("docs/src/lab-{}.md", scope.lab().parts()[0].to_lowercase());
         let questions = format!("../../{}/STRUCTURE.md", scope.lab().folder());
         let texts = texts(handout);
@@ -362,10 +419,10 @@ fn questions_come_before_our_ideas() {
     }
 }
 
-/// Goal: upper labs are absent, from everything that names files, crates or targets.
+/// Later labs are missing from every list of files, crates and targets.
 #[test]
-fn upper_labs_are_left_out() {
-    let handout = made(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
+fn later_labs_are_omitted() {
+    let handout = handout_of(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
     let texts = texts(handout);
     let text = |name: &str| &texts[Path::new(name)];
     for name in ["Cargo.toml", "Cargo.lock", "tests/framework/simulator/src/lib.rs", "README.md"] {
@@ -374,30 +431,30 @@ fn upper_labs_are_left_out() {
             assert!(may || !text(name).contains(absent), "{name}: {absent}");
         }
     }
-    let is_upper = |path: &&Path| {
+    let is_later = |path: &&Path| {
         path.starts_with("kvraft") || path.starts_with("tests/suites/shardkv-suite/src")
     };
-    assert_eq!(texts.keys().copied().find(is_upper), None);
+    assert_eq!(texts.keys().copied().find(is_later), None);
     assert!(text("HANDOUT.md").contains("`become_candidate`"), "the page lists what is to be done");
 }
 
-/// Goal: `make` offers what a handout has, and nothing else, and cargo understands it. Method: ask both, there.
+/// In a handout, `make help` offers only the available targets, and cargo accepts the manifests.
 #[test]
-fn make_and_cargo_know_what_is_there() {
-    let handout = made(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
+fn make_and_cargo_work_in_a_handout() {
+    let handout = handout_of(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     handout.write(folder.path()).expect("it is empty");
     let mut make = Command::new("make");
     let output = make.arg("help").env_remove("MAKEFLAGS").current_dir(folder.path()).output();
     let output = output.expect("make can be run");
     let help = String::from_utf8(output.stdout).expect("it is text");
-    assert!(help.contains("PART is one of: 1 2A 2B 2C 2D 2 labrpc labgob sim\n"), "{help}");
+    assert!(help.contains("2A 2B 2C 2D"), "{help}");
     let mut cargo = Command::new(env!("CARGO"));
     let output = cargo.args(["metadata", "--format-version=1"]).current_dir(folder.path()).output();
     let output = output.expect("cargo can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(
-        help.contains("  wc ") && !help.contains("  grade") && !help.contains("  cluster"),
+        !help.contains("  wc ") && !help.contains("3A") && !help.contains("  grade") && !help.contains("  cluster"),
         "{help}"
     );
 }

@@ -1,4 +1,4 @@
-//! Where handouts are built.
+//! The folder in which handouts are built.
 
 use std::{
     fs::{self, File},
@@ -7,125 +7,123 @@ use std::{
 };
 
 use runner::build;
-use staff::handout::{Handout, Lab, Scope, find};
+use staff::handout::{Lab, Scope, find};
 use test_support::text;
 use toml_edit::{DocumentMut, value};
 use xtask::files::Mirror;
 
-use crate::absent;
+use crate::omitted;
 
-/// One folder for all handouts. Cargo's build directory is the reference's, so what comes from outside is there already; the crates of a handout
-/// have a version of their own, or cargo would take them for ours.
-pub(super) struct Place {
+/// The folder in which all handouts are built, one after the other. It shares the reference's build
+/// directory, which already has the third-party crates. The handout's crates get a version of their
+/// own, so that cargo does not confuse them with the reference's.
+pub(super) struct Workspace {
     pub(super) reference: PathBuf,
-    pub(super) workspace: PathBuf,
+    pub(super) folder: PathBuf,
     build: PathBuf,
     target: PathBuf,
-    /// Any other check of handouts in this workspace waits.
-    _ours: File,
+    /// Makes any other check of handouts wait.
+    _lock: File,
 }
 
-impl Place {
+impl Workspace {
     pub(super) fn new() -> Self {
         let reference = find().expect("the tests run in the workspace");
         let directories = build::directories(&reference).expect("cargo knows the workspace");
-        // As odd as what students call their folders.
+        // Students' folder names contain such characters too.
         let own = directories.target_dir.join("hand outs it's ü");
-        fs::create_dir_all(&own).expect("there is room");
-        let ours = File::create(own.join("lock")).expect("there is room");
-        ours.lock().expect("files can be locked");
-        Place {
+        fs::create_dir_all(&own).expect("the folder is writable");
+        let lock = File::create(own.join("lock")).expect("the folder is writable");
+        lock.lock().expect("files can be locked");
+        Workspace {
             reference,
-            workspace: own.join("workspace"),
+            folder: own.join("workspace"),
             build: directories.build_dir,
             target: own.join("target"),
-            _ours: ours,
+            _lock: lock,
         }
     }
 
-    /// Writes what differs, and removes what is too many.
-    pub(super) fn write(&self, handout: &Handout, scope: &Scope) {
-        let mut mirror = Mirror::new(&self.workspace);
+    /// Makes the folder contain exactly these files. Unchanged files are not touched.
+    pub(super) fn write<'a>(&self, files: impl Iterator<Item = (&'a Path, &'a [u8])>, scope: &Scope) {
+        let mut mirror = Mirror::new(&self.folder);
         let mut write =
             |name: &Path, bytes: &[u8]| mirror.write(name, bytes).expect("a file can be written");
-        for (path, bytes) in handout.files() {
+        for (path, bytes) in files {
             if path != Path::new("Cargo.toml") {
                 write(path, bytes);
                 continue;
             }
             let mut manifest: DocumentMut = text(bytes).parse().expect("a manifest");
             manifest["workspace"]["package"]["version"] = value("0.1.1");
-            for (path, text) in absent::add(&self.reference, &mut manifest) {
+            for (path, text) in omitted::add(&self.reference, &mut manifest) {
                 write(Path::new(&path), text.as_bytes());
             }
             write(path, manifest.to_string().as_bytes());
         }
         mirror.finish().expect("other files can be removed");
-        self.remove_programs_of_others(scope);
+        self.remove_omitted_suites(scope);
     }
 
-    /// Suites of labs that this handout has not: `lab` would take them for its own.
-    fn remove_programs_of_others(&self, scope: &Scope) {
-        for suite in scope.absent().map(Lab::suite) {
+    /// Removes the suites that earlier handouts built and this one omits, because `lab` would run
+    /// them.
+    fn remove_omitted_suites(&self, scope: &Scope) {
+        for suite in scope.omitted_labs().map(Lab::suite) {
             let program = self.target.join("debug").join(suite);
             if program.exists() {
-                fs::remove_file(program).expect("it is ours");
+                fs::remove_file(program).expect("the file can be removed");
             }
         }
     }
 
-    /// Builds what `make test-…` and `make watch-…` build, and looks at all tests. Returns how many third-party crates were compiled once more.
+    /// Builds the programs of `make test-…` and `make watch-…`, and type-checks all tests. Returns
+    /// how many third-party crates had to be compiled again.
     pub(super) fn compile(&self, scope: &Scope) -> usize {
         let lab = scope.lab();
-        let ends = [Lab::MAPREDUCE, Lab::SHARDKV].contains(&lab);
-        let below =
-            Lab::ALL.into_iter().filter(|&other| other <= lab && (other != Lab::MAPREDUCE || ends));
-        let programs = build::programs(below.map(Lab::suite).chain([
-            "ground-suite",
-            "lab",
-            "lab-watch",
-            "lab-search",
-        ]));
-        self.cargo(&["fmt", "-p", lab.folder(), "-p", lab.suite(), "--check"]);
+        let suites = lab.prerequisites().chain([lab]).map(Lab::suite);
+        let programs =
+            build::programs(suites.chain(["ground-suite", "lab", "lab-watch", "lab-search"]));
+        self.cargo(&["fmt", "-p", lab.solution(), "-p", lab.suite(), "--check"]);
         let printed = self.cargo(&build::arguments(&programs));
-        // What `make test` begins with.
+        // `make test` begins with this.
         self.cargo(&["check", "--workspace", "--all-targets"]);
-        // Those of a workspace say where they are.
+        // Cargo prints the path of a workspace's own crates in parentheses.
         printed
             .lines()
             .filter(|line| line.trim_start().starts_with("Compiling ") && !line.ends_with(')'))
             .count()
     }
 
-    fn cargo(&self, arguments: &[&str]) -> String {
-        self.cargo_in(&self.workspace, arguments)
+    /// Runs cargo in the handout, as `cargo_in` does.
+    pub(super) fn cargo(&self, arguments: &[&str]) -> String {
+        self.cargo_in(&self.folder, arguments)
     }
 
-    /// The copy of the handout that `RAFT=…` and its like have made.
+    /// Returns the copy of the handout that a variable such as `RAFT=…` has created.
     pub(super) fn copy_with(&self, others: &str) -> PathBuf {
         self.target.join("with-labs").join(others).join("workspace")
     }
 
-    /// Calls cargo in a workspace. It must end well, and without a warning. Returns what it has printed.
+    /// Runs cargo in a workspace and returns its standard error. It must succeed without a warning.
     pub(super) fn cargo_in(&self, workspace: &Path, arguments: &[&str]) -> String {
         let mut cargo = self.command(env!("CARGO"));
         let output =
             cargo.current_dir(workspace).args(arguments).output().expect("cargo can be started");
         let printed = text(&output.stderr);
-        let is_well = output.status.success() && !printed.contains("warning");
-        assert!(is_well, "cargo {}:\n{printed}{}", arguments.join(" "), text(&output.stdout));
+        let is_clean = output.status.success() && !printed.contains("warning");
+        assert!(is_clean, "cargo {}:\n{printed}{}", arguments.join(" "), text(&output.stdout));
         printed
     }
 
-    /// A program in the handout, which builds where the others do.
+    /// Returns a command that runs in the handout and uses the shared build directory.
     pub(super) fn command(&self, program: &str) -> Command {
         let mut command = Command::new(program);
-        command.current_dir(&self.workspace).stdin(Stdio::null());
+        command.current_dir(&self.folder).stdin(Stdio::null());
         command.env("CARGO_BUILD_BUILD_DIR", &self.build).env("CARGO_TARGET_DIR", &self.target);
         command.env("CARGO_NET_OFFLINE", "true").env("CARGO_TERM_COLOR", "never");
-        // It is built to be looked at, and not to run for long.
+        // The programs run only briefly, so build them as quickly as possible.
         command.env("CARGO_PROFILE_DEV_DEBUG", "none").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
-        // Each handout differs a little from the one before, so it pays to keep what the compiler knows, also in CI.
+        // Each handout differs little from the previous one, so incremental builds help even in CI.
         command.env("CARGO_INCREMENTAL", "1");
         // Backtraces make reports long.
         for name in [
@@ -142,7 +140,7 @@ impl Place {
         command
     }
 
-    /// The handout's own `lab`.
+    /// Runs the handout's own `lab`.
     pub(super) fn lab(&self, arguments: &[&str]) -> Output {
         let program = self.target.join("debug/lab");
         let mut command = self.command(program.to_str().expect("the path is UTF-8"));

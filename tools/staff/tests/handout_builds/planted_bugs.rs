@@ -1,18 +1,19 @@
-//! From a red test to its cause, in a blank handout of Lab 4B.
+//! Checks that the commands in a failure report lead to the cause, in a blank handout of Lab 4B.
 //!
-//! Goal: the commands that the report of a red test names lead to the cause, also where a solution tells nothing of itself. Method: the classic shardkv is
-//! saved over the empty one, with three mistakes that students make; then the commands are typed as the report says them.
+//! This must work even for a solution that writes no events. The test saves the classic shardkv
+//! over the empty one, adds three typical bugs, and runs the commands that the report suggests.
 
 use std::fs;
 
 use test_support::text;
 
 use crate::{
-    place::Place,
-    played::{read, save_solution},
+    workspace::Workspace,
+    play::{read, save_solution},
 };
 
-/// A file, what is there once, and what takes its place. All are built together: MISTAKE says which mistake a run has.
+/// Each edit has a file, a text that occurs once in it, and its replacement. All bugs are built
+/// together, and the environment variable MISTAKE selects one at run time.
 const EDITS: [[&str; 3]; 7] = [
     [
         "lib.rs",
@@ -43,8 +44,8 @@ const EDITS: [[&str; 3]; 7] = [
     ["state.rs", "next.num != self.config.num + 1", "next.num <= self.config.num"],
 ];
 
-/// A mistake, a test that it fails, what the test's hint says of it, and what the report, the first wrong event, exploration and the smallest run say: one
-/// of these sentences. The smallest run is another one on a slower machine.
+/// Each bug has a name, a test that detects it, a sentence from that test's hint, and the possible
+/// descriptions of the cause. There are several, because shrinking depends on the machine's speed.
 const MISTAKES: [(&str, &str, &str, &[&str]); 3] = [
     (
         "early",
@@ -61,10 +62,10 @@ const MISTAKES: [(&str, &str, &str, &[&str]); 3] = [
     ("skipped", "TestMissChange", "jumps to the newest configuration", &["none may be skipped"]),
 ];
 
-/// Plants them, and goes from each to its cause.
-pub(super) fn examine(place: &Place) {
-    let solution = place.workspace.join("shardkv/src");
-    save_solution(&place.reference.join("tests/solutions/classic-shardkv/src"), &solution);
+/// Plants the bugs, and follows the report of each to its cause.
+pub(super) fn check(workspace: &Workspace) {
+    let solution = workspace.folder.join("shardkv/src");
+    save_solution(&workspace.reference.join("tests/solutions/classic-shardkv/src"), &solution);
     for [file, find, replace] in EDITS {
         let text = read(&solution.join(file));
         assert_eq!(text.matches(find).count(), 1, "{file}: {find}");
@@ -72,7 +73,7 @@ pub(super) fn examine(place: &Place) {
     }
     for (mistake, test, hint, cause) in MISTAKES {
         let says = |line: &str, sentences: &[&str]| {
-            let output = place.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();
+            let output = workspace.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();
             let output = output.expect("there is a shell");
             let printed = text(&output.stdout) + &text(&output.stderr);
             let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");

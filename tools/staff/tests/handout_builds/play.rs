@@ -1,24 +1,25 @@
-//! `make play-2A` in a blank handout, while somebody writes a solution there.
+//! Checks `make play-2A` in a blank handout, while a solution is being written there.
 //!
-//! Goal: at every save the page builds, and shows what the new code does: of a solution that has nothing but the interface, too. What does not build is reported
-//! with file and line, and a run that is kept as a test fails and passes as it did on the stage. Method: the classic Raft is saved over the empty one, then
-//! broken, and repaired; a mouse does the rest.
+//! After every save the page must rebuild and show the new code's behaviour, even if the solution
+//! has nothing but the interface. A compile error must be shown with its file and line. A run that
+//! is saved as a test must give the same result as in the browser. The test saves the classic Raft
+//! over the empty one, breaks it, and repairs it.
 
 use std::{fs, path::Path};
 
 use test_support::{Served, Stage, contains};
 
-use crate::{place::Place, tools::typed};
+use crate::{workspace::Workspace, commands::make};
 
-/// A step too far: the new leader panics.
-const MISTAKE: [&str; 2] =
+/// An edit that makes a new leader panic with an index out of bounds.
+const BUG: [&str; 2] =
     ["state.next_index.fill(next);", "state.next_index[self.peers.len()] = next;"];
 
-/// Does all of it, if there is a browser.
-pub(super) fn examine(place: &Place) {
-    let mut make = place.command("make");
-    make.args(["play-2A", "ARGS=--no-browser"]);
-    let served = Served::by(make);
+/// Runs the check, or does nothing if there is no browser.
+pub(super) fn check(workspace: &Workspace) {
+    let mut command = workspace.command("make");
+    command.args(["play-2A", "ARGS=--no-browser"]);
+    let served = Served::by(command);
     let Some(mut stage) = Stage::open(&served) else { return };
     stage.stands_still();
     assert_eq!(
@@ -27,10 +28,10 @@ pub(super) fn examine(place: &Place) {
         "nothing is written, and nothing is wrong"
     );
 
-    let raft = place.workspace.join("raft/src");
-    save_solution(&place.reference.join("tests/solutions/classic-raft/src"), &raft);
+    let raft = workspace.folder.join("raft/src");
+    save_solution(&workspace.reference.join("tests/solutions/classic-raft/src"), &raft);
     stage.shows("messages.send.length > 0");
-    another_leader(&mut stage);
+    replace_leader(&mut stage);
 
     let (library, election) = (raft.join("lib.rs"), raft.join("election.rs"));
     let (text, rules) = (read(&library), read(&election));
@@ -40,20 +41,20 @@ pub(super) fn examine(place: &Place) {
     stage.shows(&format!("element('compiler').textContent.includes('raft/src/lib.rs:{line}')"));
 
     fs::write(&library, text).expect("it can be written");
-    fs::write(&election, rules.replace(MISTAKE[0], MISTAKE[1])).expect("it can be written");
+    fs::write(&election, rules.replace(BUG[0], BUG[1])).expect("it can be written");
     stage.shows("element('outcome').textContent.includes('index out of bounds')");
     contains(&stage.text("#outcome"), &["raft/src/election.rs:"]);
 
-    let test = keep(&mut stage);
+    let test = save_as_test(&mut stage);
     let test: Vec<&str> = test.split_whitespace().skip(1).collect();
-    contains(&typed(place, 2, &test), &["index out of bounds"]);
+    contains(&make(workspace, 2, &test), &["index out of bounds"]);
     fs::write(&election, rules).expect("it can be written");
     stage.shows("element('outcome').className === ''");
-    contains(&typed(place, 0, &test), &["... Passed"]);
+    contains(&make(workspace, 0, &test), &["... Passed"]);
 
-    // This solution writes no events: they come from its `status()`.
-    typed(place, 0, &["test-2B", "TEST=TestRejoin2B", "SEED=1", "TRACE=target/rejoin.jsonl"]);
-    let logs = typed(place, 0, &["logs", "FILE=target/rejoin.jsonl", "ARGS=--list --index 2"]);
+    // This solution writes no events itself. They are derived from its `status()`.
+    make(workspace, 0, &["test-2B", "TEST=TestRejoin2B", "SEED=1", "TRACE=target/rejoin.jsonl"]);
+    let logs = make(workspace, 0, &["logs", "FILE=target/rejoin.jsonl", "ARGS=--list --index 2"]);
     contains(&logs, &["log ends with entry 2 of term", "committed up to 2", "applied up to 2"]);
 }
 
@@ -61,7 +62,7 @@ pub(super) fn read(file: &Path) -> String {
     fs::read_to_string(file).expect("it is there")
 }
 
-/// All that is not linked from the reference: that the handout has.
+/// Copies a solution's source files over those of the handout.
 pub(super) fn save_solution(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).expect("it is there") {
         let entry = entry.expect("it is there");
@@ -71,8 +72,8 @@ pub(super) fn save_solution(from: &Path, to: &Path) {
     }
 }
 
-/// Only messages say who leads.
-fn another_leader(stage: &mut Stage) {
+/// Crashes the leader and waits for another. The page must recognise leaders by their messages.
+fn replace_leader(stage: &mut Stage) {
     let leader = "document.querySelector('.server.leader')?.dataset.server";
     stage.steps_until(leader);
     let first = stage.leader();
@@ -80,8 +81,8 @@ fn another_leader(stage: &mut Stage) {
     stage.steps_until(&format!("({leader} ?? '{first}') !== '{first}'"));
 }
 
-/// Keeps the run as a test. The command that runs it.
-fn keep(stage: &mut Stage) -> String {
+/// Saves the run as a test, and returns the command that runs it.
+fn save_as_test(stage: &mut Stage) -> String {
     stage.visit.click("#save-test");
     stage.visit.write("one step too far");
     stage.visit.press("Enter");

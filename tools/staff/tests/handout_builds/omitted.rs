@@ -1,32 +1,33 @@
-//! The crates that a handout lacks, as far as cargo must know of them.
+//! Adds placeholders for the crates that a handout omits, so that nothing is compiled twice.
 //!
-//! Cargo compiles a crate from outside once for every set of features, and that set is what all crates of a workspace ask for together. Without those
-//! that stay out it would be another one, and tokio and all above it would be compiled once more for every lab. So each of them has a manifest here,
-//! with its dependencies from outside, and no code.
+//! Cargo compiles a third-party crate with the union of the features that all crates in the
+//! workspace request. Without the omitted crates that union would differ, and tokio and everything
+//! that depends on it would be compiled again for every lab. Each placeholder therefore has the
+//! third-party dependencies of the omitted crate, and no code.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
 use toml_edit::{Array, DocumentMut, TableLike, Value};
 
-/// Where they stand in the handout.
-const FOLDER: &str = "absent";
-/// What is left of a manifest.
+/// The folder of the placeholders in the handout.
+const FOLDER: &str = "omitted";
+/// The tables of a manifest that a placeholder keeps.
 const KEPT: [&str; 4] = ["package", "dependencies", "dev-dependencies", "target"];
 
-/// Adds them to the members of the handout's workspace. Returns their files.
+/// Adds the placeholders to the members of the handout's workspace, and returns their files.
 pub(super) fn add(reference: &Path, manifest: &mut DocumentMut) -> BTreeMap<String, String> {
     let all = members(&read(&reference.join("Cargo.toml")));
-    let there = members(manifest);
+    let present = members(manifest);
     let own: Vec<String> =
         all.iter().map(|member| name(&read(&reference.join(member).join("Cargo.toml")))).collect();
     let mut files = BTreeMap::new();
-    for member in all.iter().filter(|member| !there.iter().any(|folder| folder == *member)) {
-        let mut absent = read(&reference.join(member).join("Cargo.toml"));
-        absent.retain(|key, _| KEPT.contains(&key));
-        without(absent.as_table_mut(), &own);
-        let folder = format!("{FOLDER}/{}", name(&absent));
-        files.insert(format!("{folder}/Cargo.toml"), absent.to_string());
-        files.insert(format!("{folder}/src/lib.rs"), "//! Stays out.\n".into());
+    for member in all.iter().filter(|member| !present.iter().any(|folder| folder == *member)) {
+        let mut placeholder = read(&reference.join(member).join("Cargo.toml"));
+        placeholder.retain(|key, _| KEPT.contains(&key));
+        remove_own_crates(placeholder.as_table_mut(), &own);
+        let folder = format!("{FOLDER}/{}", name(&placeholder));
+        files.insert(format!("{folder}/Cargo.toml"), placeholder.to_string());
+        files.insert(format!("{folder}/src/lib.rs"), "//! A placeholder.\n".into());
         let members =
             manifest["workspace"]["members"].as_array_mut().expect("a workspace has members");
         members.push(folder);
@@ -34,8 +35,8 @@ pub(super) fn add(reference: &Path, manifest: &mut DocumentMut) -> BTreeMap<Stri
     files
 }
 
-/// Takes the workspace's own crates out of all lists of dependencies.
-fn without(table: &mut dyn TableLike, own: &[String]) {
+/// Removes the workspace's own crates from all lists of dependencies.
+fn remove_own_crates(table: &mut dyn TableLike, own: &[String]) {
     for (key, item) in table.iter_mut() {
         let is_list = key.ends_with("dependencies");
         let Some(inner) = item.as_table_like_mut() else { continue };
@@ -43,7 +44,7 @@ fn without(table: &mut dyn TableLike, own: &[String]) {
             own.iter().for_each(|name| drop(inner.remove(name)));
         } else if key != "package" {
             // `[target.'cfg(…)'.dependencies]`
-            without(inner, own);
+            remove_own_crates(inner, own);
         }
     }
 }
@@ -59,7 +60,7 @@ fn members(manifest: &DocumentMut) -> Vec<String> {
     members.into_iter().flat_map(Array::iter).filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
-/// What a crate is called; its folder may have another name.
+/// Returns a crate's name, which may differ from that of its folder.
 fn name(manifest: &DocumentMut) -> String {
     manifest["package"]["name"].as_str().expect("a crate has a name").to_owned()
 }

@@ -1,0 +1,159 @@
+//! Checks the commands that a student uses besides `make test-…`.
+
+use std::{
+    fs::{self, File},
+    os::unix::process::CommandExt,
+    path::Path,
+    process::Command,
+    thread,
+    time::{Duration, Instant},
+};
+
+use nix::{
+    sys::signal::{Signal, killpg},
+    unistd::Pid,
+};
+use regex_lite::Regex;
+use serde_json::Value;
+use staff::handout::{Lab, Scope, Style};
+use test_support::{contains, text};
+
+use crate::{workspace::Workspace, results};
+
+/// The time limit for the first round of `make watch-…` on a busy machine, with nothing to build.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Runs each command on one failed test, and checks that it does what its page says.
+pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
+    let (part, test) =
+        (scope.parts()[0], failed["test"].as_str().expect("a run has a test").replace(' ', "."));
+    // Include the part, as the report does, because two labs may have a test of the same name.
+    let (one, seed) = (format!("TEST={part}/{test}"), format!("SEED={}", failed["seed"]));
+    let make = |code, words: &[&str]| make(workspace, code, words);
+    let report = make(2, &[&format!("test-{part}"), &one, &seed]);
+    results::assert_clear_report(scope, &test, &report);
+    // On the real clock, a trace is written only on request.
+    let trace = match trace(&report) {
+        Some(trace) => format!("FILE={trace}"),
+        None => {
+            make(2, &[&format!("test-{part}"), &one, &seed, "TRACE=events.jsonl"]);
+            "FILE=events.jsonl".into()
+        }
+    };
+    make(2, &[&format!("soak-{part}"), &one, "RUNS=2"]);
+    check_watch(workspace, part, &one);
+    check_search(workspace, scope, &[&one, &seed]);
+    contains(&make(0, &["doctor"]), &["this machine is ready", &format!("make test-{part}")]);
+    make(0, &["hint", &one, "LEVEL=2"]);
+    contains(&make(0, &["hand-in", "ARGS=--only-archive"]), &["hand in this file", "/src/lib.rs"]);
+    for part in scope.parts() {
+        assert_hinted_files_exist(workspace, &make(0, &["hint", &format!("TEST={part}"), "LEVEL=all"]));
+    }
+    contains(&make(0, &["logs", &trace, "ARGS=--first-bad"]), &[">>> "]);
+    make(0, &["view", &trace, "OUT=page.html"]);
+    let page = fs::read_to_string(workspace.folder.join("page.html")).expect("it is drawn");
+    assert!(page.starts_with("<!DOCTYPE html>"), "{test}");
+    if scope.builds_on(Lab::RAFT) && scope.lab().has_guided_style() {
+        let report = make(2, &[&format!("test-{part}"), &one, &seed, "RAFT=stand-in"]);
+        match scope.lab() {
+            // The in-memory log cannot serve several groups, and the report says so.
+            Lab::SHARDKV => contains(&report, &["the in-memory log serves one group per process"]),
+            _ => results::assert_clear_report(scope, &test, &report),
+        }
+    }
+    // This is the smallest handout in which Lab 3 is solved.
+    if part == "4A" && scope.style() == Style::Guided {
+        check_stand_in_raft(workspace);
+    }
+}
+
+/// Checks `make shrink` and `make explore-…`. Unwritten code fails without any injected fault.
+fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
+    let part = scope.parts()[0];
+    if !scope.lab().row().simulated {
+        // Its processes use the real clock, so a run cannot be replayed.
+        return assert!(make(workspace, 2, &[&["shrink"], failed].concat()).is_empty());
+    }
+    let shrunk = make(workspace, 2, &[&["shrink"], failed].concat());
+    contains(
+        &shrunk,
+        &["--- FAIL: Test", "(without any fault", "schedule: target/lab/", "replay: make test-"],
+    );
+    if !scope.lab().row().is_playable() {
+        return;
+    }
+    let explored = make(workspace, 2, &[&format!("explore-{part}"), "FAULTS=1"]);
+    contains(&explored, &["--- FAIL: TestWorld", "schedule: target/lab/", "replay: make test-"]);
+}
+
+/// Checks that Lab 3 passes with `RAFT=stand-in`, and runs the stand-in's own tests. It has no
+/// majorities, so the test of a server in a minority is left out.
+fn check_stand_in_raft(workspace: &Workspace) {
+    const TESTS: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
+    make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TESTS]);
+    let copy = workspace.copy_with("tests-solutions-stand-in-raft");
+    workspace.cargo_in(&copy, &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"]);
+    workspace.cargo_in(&copy, &["test", "--workspace", "--test", "stand_in"]);
+}
+
+/// Runs `make` in the handout, asserts its exit code, and returns its standard output.
+#[track_caller]
+pub(super) fn make(workspace: &Workspace, code: i32, words: &[&str]) -> String {
+    let output = workspace.command("make").args(words).output().expect("make can be started");
+    let printed = text(&output.stdout);
+    assert_eq!(
+        output.status.code(),
+        Some(code),
+        "make {}\n{printed}{}",
+        words.join(" "),
+        text(&output.stderr)
+    );
+    printed
+}
+
+/// Returns the path of the trace that a report names.
+fn trace(report: &str) -> Option<&str> {
+    let path = Regex::new(r"target/lab/\S+\.jsonl").expect("a valid expression");
+    path.find(report).map(|found| found.as_str())
+}
+
+/// Asserts that the hints mention only files in the handout.
+fn assert_hinted_files_exist(workspace: &Workspace, hints: &str) {
+    let file = Regex::new(r"[\w./-]+/[\w./-]+\.(?:rs|md)\b").expect("a valid expression");
+    for name in file.find_iter(hints).map(|found| found.as_str()) {
+        assert!(workspace.folder.join(name).exists(), "a hint names {name}:\n{hints}");
+    }
+}
+
+/// Checks that `make watch-…` builds, reports the failed test, and then waits until Ctrl-C.
+fn check_watch(workspace: &Workspace, part: &str, test: &str) {
+    let path = workspace.folder.join("target/watched");
+    fs::create_dir_all(path.parent().expect("it is in a folder")).expect("it can be made");
+    let output = File::create(&path).expect("it can be written");
+    let mut command: Command = workspace.command("make");
+    command.args([&format!("watch-{part}"), test]).process_group(0);
+    command.stdout(output.try_clone().expect("it is open")).stderr(output);
+    let mut command = command.spawn().expect("make can be started");
+    let printed = until(&path, "waiting for a file to be saved");
+    let group = Pid::from_raw(command.id().try_into().expect("a valid process ID"));
+    killpg(group, Signal::SIGINT).expect("make is running");
+    command.wait().expect("it is ours");
+    let printed = printed
+        .unwrap_or_else(|printed| panic!("make watch-{part} {test} does not wait\n{printed}"));
+    contains(&printed, &["--- building", "FAIL  "]);
+}
+
+/// Waits until a file contains `words`, and returns its text. On timeout the text is the error.
+fn until(path: &Path, words: &str) -> Result<String, String> {
+    let start = Instant::now();
+    loop {
+        let printed = fs::read_to_string(path).unwrap_or_default();
+        if printed.contains(words) {
+            return Ok(printed);
+        }
+        if start.elapsed() > WATCH_TIMEOUT {
+            return Err(printed);
+        }
+        thread::sleep(Duration::from_millis(20));
+    }
+}

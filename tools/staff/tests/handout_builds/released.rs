@@ -1,0 +1,156 @@
+//! Checks that solutions from the handouts of earlier releases still compile when they are graded.
+//!
+//! The sources come from the git history. A release's reference solution stands for a finished
+//! guided handout, and its empty implementation for a blank one. Each submission has all five labs,
+//! and is combined with today's workspace by the grader's own code.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use staff::handout::{Files, Lab, Scope, Style, remove_real_servers};
+use test_support::text;
+use xtask::copy::{Replacement, WorkspaceCopy};
+
+use crate::workspace::Workspace;
+
+/// An earlier release.
+struct Release {
+    commit: &'static str,
+    /// The folder of its empty implementations.
+    blank_solutions: &'static str,
+    /// Whether its handouts omitted the code of the real servers.
+    omits_real_servers: bool,
+    /// The labs for which the white-box tests must run, if the handout was guided.
+    white_box: &'static [Lab],
+}
+
+const RELEASES: [Release; 3] = [
+    Release {
+        commit: "d9b76f1",
+        blank_solutions: "tests/blank",
+        omits_real_servers: false,
+        white_box: &[],
+    },
+    Release {
+        commit: "c895a2b",
+        blank_solutions: "tests/teaching/handout/blank-solutions",
+        omits_real_servers: false,
+        white_box: &[Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
+    },
+    Release {
+        commit: "1494174",
+        blank_solutions: "tests/teaching/handout/blank-solutions",
+        omits_real_servers: true,
+        white_box: &[Lab::MAPREDUCE, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV],
+    },
+];
+
+const LABS: [Lab; 5] = [Lab::MAPREDUCE, Lab::RAFT, Lab::KVRAFT, Lab::SHARDCTRLER, Lab::SHARDKV];
+
+/// The paths in a lab's folder that a blank handout took from the reference, in any release.
+const PROVIDED: [&str; 13] = [
+    "mapreduce/given",
+    "mapreduce/src/app.rs",
+    "mapreduce/src/apps",
+    "mapreduce/src/corpus.rs",
+    "mapreduce/src/journal.rs",
+    "mapreduce/src/values.rs",
+    "mapreduce/src/words.rs",
+    "raft/given",
+    "raft/src/apply.rs",
+    "raft/src/persister",
+    "raft/src/persister.rs",
+    "raft/src/status.rs",
+    "shardkv/src/place.rs",
+];
+
+/// Type-checks the programs that grading would build for each release and style.
+pub(super) fn check(workspace: &Workspace) {
+    let mut programs = runner::build::programs(LABS.map(Lab::suite));
+    programs.extend(LABS.iter().flat_map(|lab| lab.row().server_programs));
+    let mut arguments = runner::build::arguments(&programs);
+    arguments[0] = "check";
+    for style in [Style::Guided, Style::Blank] {
+        for release in &RELEASES {
+            let name = format!("{} {style:?}", release.commit);
+            let submission = release.submission(&workspace.reference, style);
+            let prepared = grading::prepare(submission.path(), &workspace.reference);
+            let prepared = prepared.unwrap_or_else(|error| panic!("{name}: {error}"));
+            let is_about_age = |note: &String| note.contains("from an older handout");
+            assert!(prepared.notes.iter().all(is_about_age), "{name}: {:#?}", prepared.notes);
+            for lab in LABS.into_iter().filter(|lab| *lab != Lab::RAFT) {
+                let manifest = Path::new(lab.row().suite_folder).join("Cargo.toml");
+                let is_on = text(&prepared.files[&manifest]).contains(r#"default = ["inside"]"#);
+                let expected = style == Style::Guided && release.white_box.contains(&lab);
+                assert_eq!(is_on, expected, "{name}: the white-box tests of {lab}");
+            }
+            let files = prepared.files.iter().map(|(path, bytes)| (&**path, &**bytes));
+            workspace.write(files, &Scope::blank(Lab::SHARDKV));
+            assert_compiles(workspace, &name, &arguments);
+            if style == Style::Blank {
+                check_as_replacement(workspace, &name, &submission.path().join("raft"));
+            }
+        }
+    }
+}
+
+/// Type-checks the tests of Lab 2 in the workspace that `make test-2A RAFT=folder` would build.
+fn check_as_replacement(workspace: &Workspace, name: &str, raft: &Path) {
+    let replacement = Replacement { name: "raft", folder: raft.to_owned() };
+    let copy = WorkspaceCopy::new(&workspace.reference, &[replacement]).expect("it is readable");
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    copy.write(folder.path(), "old", &|path| fs::read(path)).expect("the copy can be written");
+    let files = read(folder.path());
+    let files = files.iter().map(|(path, bytes)| (&**path, &**bytes));
+    workspace.write(files, &Scope::blank(Lab::SHARDKV));
+    let arguments = ["check", "--workspace", "--bin", Lab::RAFT.suite()];
+    assert_compiles(workspace, &format!("{name} as RAFT="), &arguments);
+}
+
+/// Runs cargo. Warnings are allowed, because grading ignores them too.
+fn assert_compiles(workspace: &Workspace, name: &str, arguments: &[&str]) {
+    let mut cargo = workspace.command(env!("CARGO"));
+    let output = cargo.args(arguments).arg("--message-format=short").output();
+    let output = output.expect("cargo can be started");
+    assert!(output.status.success(), "{name} does not compile:\n{}", text(&output.stderr));
+}
+
+impl Release {
+    /// Returns a folder with the files that a student of this release would submit.
+    fn submission(&self, repository: &Path, style: Style) -> tempfile::TempDir {
+        let mut git = Command::new("git");
+        let output = git.args(["archive", self.commit]).current_dir(repository).output();
+        let output = output.expect("git can be started");
+        assert!(output.status.success(), "this test needs the history: {}", text(&output.stderr));
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
+        for lab in LABS {
+            let lab_folder = folder.path().join(lab.folder());
+            let mut files = read(&lab_folder);
+            if style == Style::Blank {
+                let is_provided = |path: &PathBuf| {
+                    PROVIDED.iter().any(|name| Path::new(lab.folder()).join(path).starts_with(name))
+                };
+                files.retain(|path, _| is_provided(path));
+                files.extend(read(&folder.path().join(self.blank_solutions).join(lab.folder())));
+            } else if self.omits_real_servers {
+                remove_real_servers(&mut files, Path::new("src")).expect("valid Rust");
+            }
+            let mut mirror = xtask::files::Mirror::new(&lab_folder);
+            for (path, bytes) in &files {
+                mirror.write(path, bytes).expect("a file can be written");
+            }
+            mirror.finish().expect("other files can be removed");
+        }
+        folder
+    }
+}
+
+/// Reads the files below a folder. Their paths are relative to it.
+fn read(folder: &Path) -> Files {
+    let paths = xtask::files::list(folder, Path::new(""), &|_| false).expect("it is readable");
+    paths.into_iter().map(|(name, path)| (name, fs::read(path).expect("it is readable"))).collect()
+}

@@ -1,0 +1,121 @@
+//! Checks which tests fail in a handout, and how the failures are reported.
+
+use std::fs;
+
+use regex_lite::Regex;
+use serde_json::Value;
+use staff::handout::{KvraftKind, Lab, Scope, Style};
+use test_support::text;
+
+use crate::workspace::Workspace;
+
+/// A student will not read a longer report.
+const REPORT_LINES_MAX: usize = 40;
+
+/// Runs the tests of the handout's lab, and of the earlier labs that are not yet in `tested`, and
+/// checks each result. Returns a failed run of the first part, on the virtual clock if possible.
+pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'static str>) -> Value {
+    let (lab, parts) = (scope.lab(), scope.parts());
+    let mut earlier: Vec<&str> = lab.prerequisites().map(Lab::name).chain(["labrpc"]).collect();
+    // With `--kvraft=course` the earlier labs are other code, which must pass as well.
+    if scope.kvraft() == KvraftKind::Course {
+        earlier.retain(|name| *name != Lab::RAFT.name() && *name != "labrpc");
+    } else {
+        earlier.retain(|name| !tested.contains(name));
+        tested.extend(&earlier);
+    }
+    let parts_of = |name| Lab::named(name).map_or(vec![name], |lab| lab.parts().to_vec());
+    // HANDOUT.md promises that `make test-labgob` passes.
+    let patterns: Vec<&str> =
+        earlier.into_iter().chain(["labgob", lab.name()]).flat_map(parts_of).collect();
+    let runs = runs(workspace, &patterns);
+    let (to_be_written, finished): (Vec<_>, Vec<_>) =
+        runs.iter().partition(|run| parts.iter().any(|part| run["part"] == **part));
+    for run in &finished {
+        assert_eq!(run["status"], "passed", "{}: {run:#}", parts[0]);
+    }
+    assert!(!finished.is_empty(), "{}: nothing else was run", parts[0]);
+    for part in parts {
+        let first = to_be_written.iter().find(|run| run["part"] == **part);
+        let first = first.unwrap_or_else(|| panic!("{part}: nothing was run"));
+        assert_eq!(first["status"], "failed", "{part}: {first:#}");
+    }
+    for run in &to_be_written {
+        match scope.style() {
+            Style::Guided if parts[0] == "2C" && has_no_restart(run) => {
+                assert_eq!(run["status"], "passed", "{run:#}");
+            }
+            Style::Guided
+                if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
+            Style::Guided => assert_fails_in_todo(workspace, lab, run),
+            Style::Blank if run["status"] == "passed" => {}
+            Style::Blank => assert_fails_in_check(run),
+        }
+    }
+    let of_first_part =
+        || to_be_written.iter().filter(|run| run["part"] == *parts[0] && run["status"] == "failed");
+    let failed = of_first_part().find(|run| run["clock"] == "virtual").or(of_first_part().next());
+    (*failed.expect("one of each part was run")).clone()
+}
+
+/// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes no
+/// server in `TestReliableChurn2C`.
+fn runs(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
+    let output = workspace.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
+    let printed = text(&output.stdout);
+    let lines =
+        printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));
+    lines.filter(|line| line["status"].is_string()).collect()
+}
+
+/// Returns whether this test of 2C never restarts a server, and so passes without persistence.
+fn has_no_restart(run: &Value) -> bool {
+    ["TestUnreliableAgree2C", "TestFigure8Unreliable2C"].iter().any(|name| run["test"] == *name)
+}
+
+/// Returns whether this test of 2C restarts servers at random. One run in ninety restarts none.
+fn restarts_by_chance(run: &Value) -> bool {
+    ["TestReliableChurn2C", "TestUnreliableChurn2C"].iter().any(|name| run["test"] == *name)
+}
+
+/// Asserts that the run failed in a `todo!` of the lab, and that the failure gives its location.
+fn assert_fails_in_todo(workspace: &Workspace, lab: Lab, run: &Value) {
+    let failure = &run["failure"];
+    let message = failure["message"].as_str().unwrap_or_default();
+    let own = lab.parts().iter().map(|part| format!("not yet implemented: Lab {part}: "));
+    let is_todo =
+        failure["kind"] == "panic" && own.into_iter().any(|words| message.starts_with(&words));
+    assert!(is_todo, "{run:#}");
+    let file = failure["file"].as_str().unwrap_or_default();
+    let text = fs::read_to_string(workspace.folder.join(file)).unwrap_or_default();
+    let line =
+        failure["line"].as_u64().and_then(|line| text.lines().nth(usize::try_from(line).ok()? - 1));
+    let is_there =
+        file.starts_with(lab.folder()) && line.is_some_and(|line| line.contains("todo!("));
+    assert!(is_there, "{file} has no todo! there: {run:#}");
+}
+
+/// Asserts that one of the test's own checks failed, because an empty implementation must not
+/// panic or hang.
+fn assert_fails_in_check(run: &Value) {
+    assert_eq!(run["failure"]["kind"], "check", "{run:#}");
+}
+
+/// Asserts that the report of a failed test is short. In a guided handout it must also name the
+/// unwritten function exactly once.
+pub(super) fn assert_clear_report(scope: &Scope, test: &str, report: &str) {
+    assert!(report.lines().count() <= REPORT_LINES_MAX, "{test}: a long report\n{report}");
+    if scope.style() == Style::Guided {
+        let location = format!(
+            r"(?m)^    {}/src/[\w/]+\.rs:\d+: not yet implemented: Lab ",
+            scope.lab().folder()
+        );
+        let location = Regex::new(&location).expect("a valid expression");
+        assert!(location.is_match(report), "{test}: no {location} in\n{report}");
+        assert_eq!(
+            report.matches("not yet implemented").count(),
+            1,
+            "{test}: reported more than once\n{report}"
+        );
+    }
+}
