@@ -10,11 +10,7 @@ use handout::Lab;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use super::{
-    cores,
-    policy::Policy,
-    result::Grade,
-};
+use super::{cores, policy::Policy, result::Grade};
 
 /// The log of grading times, relative to the workspace. It has one line per submission.
 const FILE: &str = "target/gradings.jsonl";

@@ -25,14 +25,16 @@ use crate::{
     confine::GAP,
     cores, duration, files, hidden_seeds,
     judge::Judge,
-    student_files::{StudentFiles, source_folder},
     options::{Isolate, Options},
-    outlives, overlay::overlay, own_lines,
+    outlives,
+    overlay::overlay,
+    own_lines,
     policy::Policy,
     report,
     result::{Build, Grade, Version},
     runtime, scratch,
     sheet::Sheet,
+    student_files::{StudentFiles, source_folder},
     submission::{self, Files, Submission, archive},
 };
 
@@ -200,8 +202,9 @@ impl<'a> Order<'a> {
             policy: files::version([("policy.toml", &self.policy.text), ("--isolate", &isolate)]),
         };
         // If the submission contains no lab, list all tests of the policy, with zero points.
-        let wanted =
-            |part: &str| labs.is_empty() || Lab::of_part(part).is_some_and(|lab| labs.contains(&lab));
+        let wanted = |part: &str| {
+            labs.is_empty() || Lab::of_part(part).is_some_and(|lab| labs.contains(&lab))
+        };
         let tests =
             self.policy.tests.iter().filter(|test| wanted(test.case.part)).cloned().collect();
         Sheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)

@@ -1,8 +1,12 @@
 //! Combines a submission with our workspace into the files that are built.
 
-use std::{io, path::{Path, PathBuf}};
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
 use handout::{Lab, Scope, remove_examples, white_box};
+use protocol::course::Edition;
 use toml_edit::{DocumentMut, Item, Table, value};
 use xtask::old_layouts;
 
@@ -58,12 +62,21 @@ pub(super) fn overlay(
             _ => {}
         }
     }
-    hide_other_crates(&mut files, labs, pristine)?;
+    let visible = with_earlier_labs(labs);
+    hide_other_crates(&mut files, &visible, pristine)?;
     // The staff's own tests share a crate with examples for all labs, and that crate must compile
     // without the hidden labs.
-    let is_present = |other| labs.iter().any(|&lab| Scope::blank(lab).contains(other));
+    let is_present = |other| visible.iter().any(|&lab| Scope::blank(lab).contains(other));
     remove_examples(&mut files, is_present, |lab| with_own_design.contains(&lab));
     Ok(files)
+}
+
+/// Returns `labs` and the labs of the default edition that come before one of them. The staff's own
+/// tests may use the suite of any earlier lab, even one that the graded lab does not build on.
+fn with_earlier_labs(labs: &[Lab]) -> Vec<Lab> {
+    let is_default = |lab: &Lab| lab.edition() == Edition::default();
+    let is_earlier = |other: &Lab| labs.iter().any(|lab| is_default(lab) && other < lab);
+    Lab::ALL.into_iter().filter(|lab| labs.contains(lab) || is_earlier(lab)).collect()
 }
 
 /// Returns whether a solution has all source files of a guided handout. If so, it was written by
@@ -169,7 +182,8 @@ mod tests {
             let runs_white_box_tests = |scope| {
                 let manifest = Path::new(lab.row().suite_folder).join("Cargo.toml");
                 let manifest = overlay_of_handout(&workspace, scope).remove(&manifest);
-                String::from_utf8_lossy(&manifest.expect("it exists")).contains(r#"default = ["inside"]"#)
+                String::from_utf8_lossy(&manifest.expect("it exists"))
+                    .contains(r#"default = ["inside"]"#)
             };
             assert!(Scope::guided(lab, None).is_none_or(runs_white_box_tests), "{lab}");
             assert!(!runs_white_box_tests(Scope::blank(lab)), "{lab}");

@@ -131,7 +131,8 @@ mod tests {
             said(of_lab(&other, "tests/solutions/classic-raft/src"))
                 .is_some_and(|said| said.ends_with(name))
         );
-        for scope in [Scope::guided(Lab::RAFT, None).expect("there is a Lab 2"), Scope::blank(Lab::RAFT)]
+        for scope in
+            [Scope::guided(Lab::RAFT, None).expect("there is a Lab 2"), Scope::blank(Lab::RAFT)]
         {
             let handout = Handout::new(&root, &scope).expect("a handout");
             let files =

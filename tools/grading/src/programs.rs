@@ -75,8 +75,9 @@ impl Conductor {
         // The submission may use items of its own Raft that ours lacks, so explain next to the
         // compiler's errors that ours was used.
         let ours = sheet.grade.notes.iter().filter(|note| note.ends_with(OURS_IS_USED));
-        let ours: String =
-            ours.map(|note| format!("note: {note}, and may lack what yours has\n")).collect();
+        let ours: String = ours
+            .map(|note| format!("note: {note}, which may lack items that yours has\n"))
+            .collect();
         sheet.grade.build = Build::Failed(ours + &errors);
         sheet.finish().map(|()| false)
     }

@@ -38,7 +38,10 @@ const SCHEDULES: [(Lab, &str); 3] = [
 
 fn general_chapters(scope: &Scope) -> impl Iterator<Item = Chapter> {
     let lab = scope.lab().original().row();
-    COMMON.into_iter().chain(lab.is_playable().then_some(PLAY)).chain(lab.simulated.then_some(SEARCH))
+    COMMON
+        .into_iter()
+        .chain(lab.is_playable().then_some(PLAY))
+        .chain(lab.simulated.then_some(SEARCH))
 }
 
 /// Returns the files to be handed out: chapters, all pictures, and schedules.
@@ -46,7 +49,7 @@ pub(crate) fn files(scope: &Scope) -> Vec<PathBuf> {
     let lab = scope.lab();
     // The pages of the earlier labs of Spring 2026 stand in for the READMEs that those crates lack.
     let earlier = lab.prerequisites().map(Lab::task_page);
-    let own = lab.row().pages.iter().chain(lab.original().row().pages).map(|page| page.to_string());
+    let own = lab.row().pages.iter().chain(lab.original().row().pages).map(ToString::to_string);
     let general = general_chapters(scope).map(|(name, ..)| format!("{FOLDER}/{name}.md"));
     let schedules = SCHEDULES.iter().filter(|(lab, _)| scope.contains(*lab));
     let pages = own.chain(earlier).chain(general).map(PathBuf::from);

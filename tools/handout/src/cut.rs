@@ -10,10 +10,10 @@ use syn::{
 };
 
 use crate::{
-    modules::{GatedItems, Module, is_cfg},
-    mark::{self, Body, Mark},
-    scope::Scope,
     edits::Edits,
+    mark::{self, Body, Mark},
+    modules::{GatedItems, Module, is_cfg},
+    scope::Scope,
 };
 
 /// The maximum line width of the code that replaces a body.
@@ -62,8 +62,9 @@ pub(crate) fn solution(
         marks: Vec::new(),
     };
     cutter.visit_file(&file);
-    let is_stray =
-        |(number, line): &(usize, &str)| Mark::looks_like_mark(line) && !cutter.marks.contains(number);
+    let is_stray = |(number, line): &(usize, &str)| {
+        Mark::looks_like_mark(line) && !cutter.marks.contains(number)
+    };
     if let Some((number, line)) = (1..).zip(text.lines()).find(is_stray) {
         let problem = format!(
             "line {number}: `{}` is misspelled, or is not directly above a function's documentation",

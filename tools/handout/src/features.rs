@@ -15,18 +15,14 @@ use syn::{
 
 use crate::{
     Error,
-    modules::{Module, module_of},
     edits::Edits,
+    modules::{Module, module_of},
     workspace::{self, Files},
 };
 
 /// Removes the code that needs one of `features` from all files below a folder. [`TEST`] also
 /// counts as a feature.
-pub(crate) fn remove(
-    files: &mut Files,
-    folder: &Path,
-    features: &[&str],
-) -> Result<(), Error> {
+pub(crate) fn remove(files: &mut Files, folder: &Path, features: &[&str]) -> Result<(), Error> {
     let is_source =
         |path: &&PathBuf| path.starts_with(folder) && path.extension().is_some_and(|e| e == "rs");
     for path in files.keys().filter(is_source).cloned().collect::<Vec<_>>() {

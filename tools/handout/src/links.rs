@@ -59,7 +59,9 @@ pub(crate) fn without_omitted(text: &str, page: &Path, omitted: &Omitted<'_>) ->
         let has_table = all.iter().any(|item| item.starts_with("| --- "));
         let is_empty =
             left.iter().all(|item| item.starts_with("```")) || has_table && left.len() == 2;
-        if !block.is_empty() && (mentions_omitted(&others.join("\n")) || is_empty || previous_was_removed) {
+        if !block.is_empty()
+            && (mentions_omitted(&others.join("\n")) || is_empty || previous_was_removed)
+        {
             previous_was_removed = true;
             // Also remove a paragraph that ends in a colon, which introduced the removed block.
             if kept.last().is_some_and(|last| last.ends_with(':')) {
@@ -97,7 +99,7 @@ fn items(block: &str) -> Vec<String> {
     for line in block.lines() {
         match items.last_mut() {
             Some(last) if last.starts_with("* ") && line.starts_with("  ") => {
-                *last += &format!("\n{line}")
+                *last += &format!("\n{line}");
             }
             _ => items.push(line.to_owned()),
         }

@@ -21,7 +21,9 @@ pub(crate) fn is_cfg(attribute: &Attribute, conditions: &[&str]) -> bool {
         _ => return false,
     };
     let mut required = tokens.split([' ', ',', '(', ')', '=']);
-    !tokens.contains("any") && !tokens.contains("not") && required.any(|word| conditions.contains(&word))
+    !tokens.contains("any")
+        && !tokens.contains("not")
+        && required.any(|word| conditions.contains(&word))
 }
 
 /// Collects the items that have a matching attribute.

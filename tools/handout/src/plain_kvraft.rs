@@ -37,7 +37,9 @@ fn keep_layers(files: &mut Files) -> Result<(), Error> {
         manifest["package"]["name"] = value(LAYERS_NAME);
         ["bin", "test", "bench"].iter().for_each(|key| drop(manifest.remove(key)));
     })?;
-    edit(files, Path::new("shardctrler/Cargo.toml"), |manifest| depend_on_layers(manifest, "layers"))?;
+    edit(files, Path::new("shardctrler/Cargo.toml"), |manifest| {
+        depend_on_layers(manifest, "layers");
+    })?;
     let suite = Path::new(Lab::SHARDKV.row().suite_folder).join("Cargo.toml");
     edit(files, &suite, |manifest| depend_on_layers(manifest, &format!("../../../{LAYERS}")))
 }

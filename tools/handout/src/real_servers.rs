@@ -50,13 +50,16 @@ fn has_server_feature(features: &dyn TableLike) -> bool {
 /// their files.
 fn remove_targets(document: &mut DocumentMut) -> Vec<PathBuf> {
     let mut removed = Vec::new();
-    for (kind, folder) in [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")] {
+    for (kind, folder) in
+        [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")]
+    {
         let Some(programs) = document.get_mut(kind).and_then(Item::as_array_of_tables_mut) else {
             continue;
         };
         programs.retain(|program| {
             let required = program.get("required-features").and_then(Item::as_array);
-            let is_removed = required.is_some_and(|required| required.iter().any(is_server_feature));
+            let is_removed =
+                required.is_some_and(|required| required.iter().any(is_server_feature));
             if is_removed {
                 let text = |key: &str| program.get(key).and_then(Item::as_str).unwrap_or_default();
                 let name = text("name");
@@ -82,8 +85,10 @@ fn remove_features(document: &mut DocumentMut) {
     for feature in FEATURES {
         let enabled =
             features.remove(feature).and_then(|item| item.as_array().cloned()).unwrap_or_default();
-        let enabled =
-            enabled.iter().filter_map(Value::as_str).filter_map(|enabled| enabled.strip_prefix("dep:"));
+        let enabled = enabled
+            .iter()
+            .filter_map(Value::as_str)
+            .filter_map(|enabled| enabled.strip_prefix("dep:"));
         unused.extend(enabled.map(str::to_owned));
     }
     for (_, enabled) in features.iter_mut() {

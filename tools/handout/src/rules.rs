@@ -23,5 +23,6 @@ pub(crate) fn add(files: &mut Files, rules: &Rules) {
     files.insert(POLICY.into(), rules.policy.clone().into_bytes());
     let Some(page) = files.get_mut(Path::new(PAGE)) else { return };
     *page =
-        pages::replace_section(&String::from_utf8_lossy(page), "policy", Some(&rules.description)).into_bytes();
+        pages::replace_section(&String::from_utf8_lossy(page), "policy", Some(&rules.description))
+            .into_bytes();
 }

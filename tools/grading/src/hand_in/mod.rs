@@ -26,13 +26,13 @@ use zip::{ZipWriter, write::SimpleFileOptions};
 use super::{
     CACHE,
     files::{read_report, replace},
-    student_files::StudentFiles,
     options,
     order::Order,
     policy::Policy,
     refuse,
     report::{COMPLETE, PAGE},
     scratch,
+    student_files::StudentFiles,
     submission::{Files, Submission},
 };
 use given::Given;

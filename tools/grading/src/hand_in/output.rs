@@ -6,18 +6,14 @@ use handout::Lab;
 use itertools::Itertools;
 
 use crate::{
-    student_files::source_folder,
     result::{Grade, Status},
+    student_files::source_folder,
     submission::Submission,
     text::{self, clean, first_line},
 };
 
 /// Lists what the archive contains, and what was left out and why.
-pub(super) fn archive(
-    archive: &Path,
-    submission: &Submission,
-    labs: &[Lab],
-) -> String {
+pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab]) -> String {
     let files = &submission.files;
     let bytes: usize = files.values().map(Vec::len).sum();
     let kilobytes = bytes.div_ceil(1 << 10);
@@ -25,7 +21,8 @@ pub(super) fn archive(
     let notes: String = submission.notes.iter().map(|note| format!("  {note}\n")).collect();
     let given: String =
         submission.given.iter().map(|path| format!("{}, ", path.display())).collect();
-    let folders = labs.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
+    let folders =
+        labs.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
     format!(
         "{}: hand in this file. Its contents, {kilobytes} KB:\n{contents}\
          Left out:\n{notes}  {given}everything outside of {folders}: the course has its own",

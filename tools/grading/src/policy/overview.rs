@@ -14,7 +14,8 @@ impl Policy {
     pub(crate) fn overview(&self) -> String {
         let mut tests = self.tests.clone();
         if let Some(labs) = &self.labs {
-            tests.retain(|test| Lab::of_part(test.case.part).is_some_and(|lab| labs.contains(&lab)));
+            tests
+                .retain(|test| Lab::of_part(test.case.part).is_some_and(|lab| labs.contains(&lab)));
         }
         let mut text = line("part", ["points", "tests", "runs", "hidden runs", "hidden tests"]);
         text.extend(

@@ -142,7 +142,11 @@ fn unknown(all: &[TestCase], name: &str) -> String {
 impl Planner<'_> {
     /// Rejects unknown names of parts and tests, because a misspelled name would silently be
     /// ignored.
-    fn check_names(&self, all: &[TestCase], is_used: impl Fn(Edition) -> bool) -> Result<(), String> {
+    fn check_names(
+        &self,
+        all: &[TestCase],
+        is_used: impl Fn(Edition) -> bool,
+    ) -> Result<(), String> {
         for name in self.file.part.keys() {
             if Lab::of_part(name.get_ref()).is_none() {
                 let known = Lab::ALL.iter().flat_map(|lab| lab.parts()).join(", ");

@@ -1,6 +1,9 @@
 //! Tests of how a policy is turned into planned tests.
 
-use protocol::{Clock, Kind, course::is_my_test};
+use protocol::{
+    Clock, Kind,
+    course::{Edition, is_my_test},
+};
 
 use super::*;
 
@@ -26,7 +29,8 @@ fn points(tests: &[Planned], part: &str) -> Vec<f64> {
 fn the_default_grades_every_official_and_every_threaded_test_once() {
     let tests = planned(DEFAULT, None);
     let official = test_support::cases().into_iter().filter(|case| {
-        matches!(case.kind, Kind::Official | Kind::Threaded) && Lab::of_part(case.part).is_some()
+        matches!(case.kind, Kind::Official | Kind::Threaded)
+            && Lab::of_part(case.part).is_some_and(|lab| lab.edition() == Edition::Spring2022)
     });
     assert_eq!(tests.len(), official.count());
     assert!(tests.iter().all(|test| test.points == 1.0 && test.rule == Rule::All));
@@ -40,6 +44,18 @@ fn the_default_grades_every_official_and_every_threaded_test_once() {
         assert_eq!((test.seeds.len(), test.clock), (runs, clock), "{}", test.case.name);
     }
     assert_eq!(planned("", None).len(), tests.len(), "an empty policy is the default one");
+}
+
+#[test]
+fn spring_2026_is_planned_only_if_the_policy_names_one_of_its_labs() {
+    let tests = planned("labs = [\"mr\", \"kvsrv1\"]\n[part.lock1]\npoints = 12\n", None);
+    assert_eq!(points(&tests, "lock1"), [2.0; 6]);
+    let runs = |part| tests.iter().find(|test| test.case.part == part).map(|test| test.seeds.len());
+    assert_eq!((runs("mr"), runs("kvsrv1")), (Some(1), Some(20)));
+    // This policy has too few seeds for the 20 runs that the tests of Spring 2026 would get.
+    let parts = ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"];
+    let older = parts.map(|part| format!("[part.{part}]\nruns = 1\n")).concat();
+    assert!(points(&planned(&(older + "[seeds]\npublic = [7]\n"), None), "kvsrv1").is_empty());
 }
 
 #[test]

@@ -76,8 +76,9 @@ impl Submission {
         let used: Vec<&str> = Lab::of_edition(Edition::Spring2026)
             .flat_map(|lab| Scope::blank(lab).folders())
             .collect();
-        let is_2026 = self.present.iter().any(|lab| lab.original().edition() == Edition::Spring2026)
-            && self.present.iter().all(|lab| used.contains(&lab.folder()));
+        let is_2026 =
+            self.present.iter().any(|lab| lab.original().edition() == Edition::Spring2026)
+                && self.present.iter().all(|lab| used.contains(&lab.folder()));
         let edition = if is_2026 { Edition::Spring2026 } else { Edition::default() };
         let last = self.present.iter().copied().rfind(|lab| lab.edition() == edition);
         named.filter(|lab| self.present.contains(lab)).or(last)
@@ -135,7 +136,8 @@ impl Submission {
 
     /// Explains why none of the labs to be graded were found.
     fn nothing_there(&self, asked: &[Lab]) -> String {
-        let wanted = asked.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
+        let wanted =
+            asked.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
         let folders = walk::folders(&self.root).unwrap_or_default();
         let names: Vec<&str> =
             folders.iter().filter_map(|path| path.file_name()?.to_str()).collect();
@@ -177,7 +179,8 @@ impl Submission {
         for link in &walk.links {
             self.notes.push(format!("{}: a link, not followed", link.display()));
         }
-        let counts = |path: &&PathBuf| student_files.includes(lab, path) || self.root.join(path).is_dir();
+        let counts =
+            |path: &&PathBuf| student_files.includes(lab, path) || self.root.join(path).is_dir();
         self.closed.extend(walk.closed.iter().filter(counts).cloned());
         for closed in &walk.closed {
             self.notes.push(format!(
@@ -236,9 +239,11 @@ impl Submission {
     fn drop_old_provided_files(&mut self, folder: &Path) {
         let provided = old_layouts::PROVIDED_IN_SRC.map(|name| folder.join(name));
         let is_provided = |path: &Path| provided.iter().any(|name| path.starts_with(name));
-        let own = self.files.iter().filter(|(path, _)| path.starts_with(folder) && !is_provided(path));
+        let own =
+            self.files.iter().filter(|(path, _)| path.starts_with(folder) && !is_provided(path));
         if old_layouts::expects_provided_in_src(own.map(|(_, bytes)| &**bytes)) {
-            let is_submitted = |name: &&PathBuf| self.files.keys().any(|path| path.starts_with(name));
+            let is_submitted =
+                |name: &&PathBuf| self.files.keys().any(|path| path.starts_with(name));
             self.given.extend(provided.iter().filter(is_submitted).cloned());
             self.files.retain(|path, _| !is_provided(path));
         }

@@ -25,13 +25,8 @@ const OLDER_HANDOUT: &str = "this submission comes from an older handout; its so
                              with the current tests and manifests";
 
 /// Paths that only older handouts have.
-const OLDER_PATHS: [&str; 5] = [
-    "tests/commands",
-    "tests/runner",
-    "mapreduce/given",
-    "mapreduce/src/apps",
-    "raft/given",
-];
+const OLDER_PATHS: [&str; 5] =
+    ["tests/commands", "tests/runner", "mapreduce/given", "mapreduce/src/apps", "raft/given"];
 
 /// The file that Cargo itself may change in any build.
 const LOCK_FILE: &str = "Cargo.lock";
@@ -62,7 +57,10 @@ impl Submission {
         let scripts = labs.iter().map(|lab| Path::new(lab.folder()).join("build.rs"));
         for path in BUILD_FILES.iter().map(PathBuf::from).chain(scripts) {
             if !pristine.contains_key(&path) && self.root.join(&path).symlink_metadata().is_ok() {
-                notes.push(format!("{}: ignored, because it would change the build", path.display()));
+                notes.push(format!(
+                    "{}: ignored, because it would change the build",
+                    path.display()
+                ));
             }
         }
         notes
@@ -101,12 +99,7 @@ impl Submission {
     }
 
     /// Returns a note for each lab that differs from our solution but is not graded.
-    fn ungraded_labs(
-        &self,
-        labs: &[Lab],
-        rules: &StudentFiles,
-        pristine: &Files,
-    ) -> Vec<String> {
+    fn ungraded_labs(&self, labs: &[Lab], rules: &StudentFiles, pristine: &Files) -> Vec<String> {
         let is_graded = |lab: &Lab| labs.iter().any(|graded| graded.folder() == lab.folder());
         let others = self.present.iter().copied().filter(|lab| !is_graded(lab));
         let is_ours = |&lab: &Lab| {

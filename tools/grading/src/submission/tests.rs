@@ -79,8 +79,7 @@ fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
     assert_eq!(found.files.len(), 1, "{:?}", found.files);
     assert_eq!(found.given, [Path::new("raft/src/persister.rs")]);
     let student_files = StudentFiles::load();
-    let built =
-        crate::overlay::overlay(&pristine(), &[Lab::RAFT], &found.files, &student_files)
+    let built = crate::overlay::overlay(&pristine(), &[Lab::RAFT], &found.files, &student_files)
         .expect("the manifests are there");
     assert!(built[Path::new("raft/src/persister.rs")].ends_with(b"raft_storage::persister::*;\n"));
     assert_eq!(built[Path::new("raft/src/lib.rs")], b"mine");
@@ -132,7 +131,9 @@ fn a_lab_that_is_not_graded_is_ours() {
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("kvraft/src/lib.rs", "mine")]);
     let student_files = StudentFiles::load();
     let mut found = Submission::find(dir.path());
-    found.take(&[Lab::KVRAFT], &student_files, &pristine(), Path::new("/nowhere")).expect("it is good");
+    found
+        .take(&[Lab::KVRAFT], &student_files, &pristine(), Path::new("/nowhere"))
+        .expect("it is good");
     assert_eq!(found.files.len(), 1);
     assert_eq!(found.notes, ["raft/src: not graded, so our solution is used"]);
 }
@@ -150,8 +151,7 @@ fn a_workspace_in_a_folder_is_found() {
 fn an_archive_in_a_folder_is_found() {
     let found = |files: &[(&str, &str)]| {
         let dir = folder(files);
-        packed(dir.path())
-            .map(|path| path.strip_prefix(dir.path()).expect("inside").to_owned())
+        packed(dir.path()).map(|path| path.strip_prefix(dir.path()).expect("inside").to_owned())
     };
     assert_eq!(
         found(&[("1_file/labs.ZIP", ""), ("notes.txt", "")]),

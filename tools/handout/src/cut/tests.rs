@@ -92,8 +92,7 @@ fn a_mark_that_cuts_nothing_is_refused() {
 fn unit_tests_stay_unless_they_call_a_helper() {
     let other = SOURCE.replace("core.may()", "core.vote(), \"may\"");
     assert!(cut_from(&other, "2A").text.contains("mod tests"));
-    let elsewhere =
-        "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\nmod tests;\n";
+    let elsewhere = "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\nmod tests;\n";
     let cut = cut_from(elsewhere, "2A");
     assert_eq!(cut.text, "\n");
     assert_eq!(cut.modules, [Module { name: "tests".into() }]);

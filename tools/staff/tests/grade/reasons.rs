@@ -118,7 +118,10 @@ fn what_only_ones_own_raft_has_is_explained() {
     let grade = rig.grade();
     let said = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     let (first, errors) = said.split_once('\n').expect("several lines");
-    assert_eq!(first, "note: raft/src: not graded, ours is used, and may lack what yours has");
+    assert_eq!(
+        first,
+        "note: raft/src: not graded, so our solution is used, which may lack items that yours has"
+    );
     assert!(errors.starts_with("error[E0599]: no method named `lead_by_all_means`"), "{said}");
 }
 

@@ -18,7 +18,7 @@ use serde_json::Value;
 use staff::handout::{Lab, Scope, Style};
 use test_support::{contains, text};
 
-use crate::{workspace::Workspace, results};
+use crate::{results, workspace::Workspace};
 
 /// The time limit for the first round of `make watch-…` on a busy machine, with nothing to build.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(120);
@@ -47,7 +47,10 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
     make(0, &["hint", &one, "LEVEL=2"]);
     contains(&make(0, &["hand-in", "ARGS=--only-archive"]), &["hand in this file", "/src/lib.rs"]);
     for part in scope.parts() {
-        assert_hinted_files_exist(workspace, &make(0, &["hint", &format!("TEST={part}"), "LEVEL=all"]));
+        assert_hinted_files_exist(
+            workspace,
+            &make(0, &["hint", &format!("TEST={part}"), "LEVEL=all"]),
+        );
     }
     contains(&make(0, &["logs", &trace, "ARGS=--first-bad"]), &[">>> "]);
     make(0, &["view", &trace, "OUT=page.html"]);
@@ -92,7 +95,8 @@ fn check_stand_in_raft(workspace: &Workspace) {
     const TESTS: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
     make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TESTS]);
     let copy = workspace.copy_with("tests-solutions-stand-in-raft");
-    workspace.cargo_in(&copy, &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"]);
+    workspace
+        .cargo_in(&copy, &["clippy", "--workspace", "--test", "stand_in", "--", "-D", "warnings"]);
     workspace.cargo_in(&copy, &["test", "--workspace", "--test", "stand_in"]);
 }
 

@@ -103,7 +103,9 @@ fn all() -> Vec<(String, Scope)> {
     for lab in labs {
         let blank = Scope::blank(lab);
         all.push((format!("blank-{}", lab.name()), blank));
-        all.extend(blank.with_plain_kvraft().map(|scope| (format!("course-{}", lab.name()), scope)));
+        all.extend(
+            blank.with_plain_kvraft().map(|scope| (format!("course-{}", lab.name()), scope)),
+        );
         for part in lab.parts() {
             all.extend(Scope::guided(lab, Some(part)).map(|scope| ((*part).to_owned(), scope)));
         }

@@ -8,8 +8,8 @@ use std::fs;
 use test_support::text;
 
 use crate::{
-    workspace::Workspace,
     play::{read, save_solution},
+    workspace::Workspace,
 };
 
 /// Each edit has a file, a text that occurs once in it, and its replacement. All bugs are built
@@ -73,7 +73,8 @@ pub(super) fn check(workspace: &Workspace) {
     }
     for (mistake, test, hint, cause) in MISTAKES {
         let says = |line: &str, sentences: &[&str]| {
-            let output = workspace.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();
+            let output =
+                workspace.command("sh").args(["-c", line]).env("MISTAKE", mistake).output();
             let output = output.expect("there is a shell");
             let printed = text(&output.stdout) + &text(&output.stderr);
             let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");

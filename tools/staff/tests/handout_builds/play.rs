@@ -9,7 +9,7 @@ use std::{fs, path::Path};
 
 use test_support::{Served, Stage, contains};
 
-use crate::{workspace::Workspace, commands::make};
+use crate::{commands::make, workspace::Workspace};
 
 /// An edit that makes a new leader panic with an index out of bounds.
 const BUG: [&str; 2] =

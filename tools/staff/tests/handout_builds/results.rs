@@ -61,7 +61,8 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
 /// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes no
 /// server in `TestReliableChurn2C`.
 fn runs(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
-    let output = workspace.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
+    let output =
+        workspace.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
     let printed = text(&output.stdout);
     let lines =
         printed.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line of JSON"));

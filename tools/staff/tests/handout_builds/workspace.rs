@@ -45,7 +45,11 @@ impl Workspace {
     }
 
     /// Makes the folder contain exactly these files. Unchanged files are not touched.
-    pub(super) fn write<'a>(&self, files: impl Iterator<Item = (&'a Path, &'a [u8])>, scope: &Scope) {
+    pub(super) fn write<'a>(
+        &self,
+        files: impl Iterator<Item = (&'a Path, &'a [u8])>,
+        scope: &Scope,
+    ) {
         let mut mirror = Mirror::new(&self.folder);
         let mut write =
             |name: &Path, bytes: &[u8]| mirror.write(name, bytes).expect("a file can be written");

@@ -61,7 +61,8 @@ fn pages_print_what_the_tests_need() {
         let imports = source.rfind("\nuse ").unwrap_or(0);
         let (_, items) = source[imports..].split_once("\n\n").expect("something follows");
         let wanted = items.split("\nimpl ").next().unwrap_or_default().trim_end();
-        let first = if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
+        let first =
+            if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(wanted.contains(first), "{}: {wanted}", lab.suite());
         let page = format!("{}/README.md", lab.folder());
         assert!(

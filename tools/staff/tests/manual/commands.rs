@@ -77,7 +77,8 @@ fn options_are_those_of_the_help() {
 /// The page lists exactly the Makefile's targets. Targets that differ only in the part share a row.
 #[test]
 fn targets_are_those_of_make() {
-    let kind = regex("^(test|soak|watch|explore|play)-(?:[1-4][A-D]?|labrpc|labgob|sim|mr|[a-z]+1)$");
+    let kind =
+        regex("^(test|soak|watch|explore|play)-(?:[1-4][A-D]?|labrpc|labgob|sim|mr|[a-z]+1)$");
     let whole = |target: String| match kind.captures(&target) {
         Some(found) => format!("{}-PART", &found[1]),
         None => target,

@@ -32,7 +32,10 @@ impl Tokens {
             .flat_map(|line| [line, "\n"])
             .collect();
         let mut all = Vec::new();
-        self.add(code.parse().unwrap_or_else(|error| panic!("invalid Rust: {error}\n{text}")), &mut all);
+        self.add(
+            code.parse().unwrap_or_else(|error| panic!("invalid Rust: {error}\n{text}")),
+            &mut all,
+        );
         let all: Rc<[u32]> = all.into();
         self.files.insert(text.to_owned(), all.clone());
         all
@@ -132,7 +135,8 @@ fn a_blank_handout_has_nothing_of_the_solution() {
             (path == Path::new(&lab.task_page())).then(|| String::from_utf8_lossy(bytes))
         });
         let page = page.unwrap_or_else(|| panic!("{lab}: the task page is missing"));
-        let first = if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
+        let first =
+            if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(!lab.has_guided_style() || page.contains(first), "{lab}: no interface");
         for (path, bytes) in handout.files() {
             let is_rust = path.extension().is_some_and(|extension| extension == "rs");

@@ -106,7 +106,11 @@ fn what_the_course_would_refuse_is_refused() {
     fs::remove_dir_all(here.join("raft")).expect("it is ours");
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(2), "{}", text(&output.stdout));
-    assert!(text(&output.stderr).contains("Lab 2 is not in this workspace"), "{}", text(&output.stderr));
+    assert!(
+        text(&output.stderr).contains("Lab 2 is not in this workspace"),
+        "{}",
+        text(&output.stderr)
+    );
 }
 
 /// Goal: students know the rules, and nothing that is secret. Method: read the page and the policy that they get; `lab grade` understands it.

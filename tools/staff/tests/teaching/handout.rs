@@ -143,8 +143,8 @@ fn no_line_of_the_solution_remains() {
 #[test]
 fn every_marked_function_is_cut() {
     let marker = Regex::new(r"(?m)^ *// lab: (\w+)").expect("a valid expression");
-    let todo =
-        Regex::new(r#"(?:todo!\(\s*"|// You write this in )Lab \w+[:.] "#).expect("a valid expression");
+    let todo = Regex::new(r#"(?:todo!\(\s*"|// You write this in )Lab \w+[:.] "#)
+        .expect("a valid expression");
     for (part, scope, handout) in guided() {
         let (mut marked, mut stubs) = (0, 0);
         for (path, text) in
@@ -318,7 +318,8 @@ fn the_real_servers_are_omitted() {
             let is_server = ["/real_server", "labrpc/src/tcp", "raft-storage/src/disk"]
                 .iter()
                 .any(|folder| name.contains(folder))
-                || name.contains("src/bin/") && (name.starts_with("kvraft") || name.starts_with("shard"));
+                || name.contains("src/bin/")
+                    && (name.starts_with("kvraft") || name.starts_with("shard"));
             assert!(!is_server, "{part}: {name} is handed out");
             let mut code = text.lines().filter(|line| is_code(line));
             assert_eq!(code.find(|line| gate.is_match(line)), None, "{part}: {name}");
@@ -342,7 +343,9 @@ fn every_dependency_is_present() {
         let root: DocumentMut = texts[Path::new("Cargo.toml")].parse().expect("a valid manifest");
         for folder in scope.folders() {
             let manifest = &texts[&*Path::new(folder).join("Cargo.toml")];
-            for name in ["dependencies", "dev-dependencies"].map(|t| dependencies(manifest, t)).concat() {
+            for name in
+                ["dependencies", "dev-dependencies"].map(|t| dependencies(manifest, t)).concat()
+            {
                 let is_listed = root["workspace"]["dependencies"].get(&name).is_some();
                 assert!(is_listed, "{part}: {folder} depends on {name}");
             }
@@ -454,7 +457,10 @@ fn make_and_cargo_work_in_a_handout() {
     let output = output.expect("cargo can be started");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(
-        !help.contains("  wc ") && !help.contains("3A") && !help.contains("  grade") && !help.contains("  cluster"),
+        !help.contains("  wc ")
+            && !help.contains("3A")
+            && !help.contains("  grade")
+            && !help.contains("  cluster"),
         "{help}"
     );
 }

@@ -119,11 +119,11 @@ fn printed<'a>(report: &'a str, name: &str) -> &'a str {
 fn a_handout_is_made_and_its_first_command_runs() {
     let place = Place::new();
     let shown = place.typed(0, "make handout LAB=2 PART=2D OUT=ODD/ODD");
-    contains(&shown, &["functions of part 2D to be written"]);
+    contains(&shown, &["functions of part 2D"]);
     let out = place.root().join(ODD).join(ODD);
     assert!(out.join("HANDOUT.md").is_file(), "{shown}");
     contains(
-        &place.typed(0, &format!("{} TEST=TestSnapshotBasic2D", printed(&shown, "then"))),
+        &place.typed(0, &format!("{} TEST=TestSnapshotBasic2D", printed(&shown, "then run"))),
         &["... Passed"],
     );
     contains(&place.typed(2, "make handout LAB=2 OUT=ODD/ODD"), &[ODD, "exists and is not empty"]);

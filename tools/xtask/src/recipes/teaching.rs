@@ -28,8 +28,7 @@ pub(crate) fn hand_in(request: &Request) -> Result {
 }
 
 pub(crate) fn handout(request: &Request) -> Result {
-    let example =
-        "make handout LAB=1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
+    let example = "make handout LAB=1|2|3|4a|4b|mr|kvsrv1|raft1|kvraft1|shardkv1 OUT=folder [STYLE=guided|blank] [PART=2B] [POLICY=file.toml]";
     request.require("LAB", example)?;
     let out = request.require("OUT", example)?;
     request.check_paths(&["POLICY"])?;
