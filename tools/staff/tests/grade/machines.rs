@@ -23,7 +23,7 @@ use crate::{
 fn files_of_others() -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let open = |path: &Path, mode| {
-        fs::set_permissions(path, Permissions::from_mode(mode)).expect("it is ours")
+        fs::set_permissions(path, Permissions::from_mode(mode)).expect("it is ours");
     };
     open(folder.path(), 0o755);
     for (name, mode) in [("open", 0o666), ("own", 0o600)] {

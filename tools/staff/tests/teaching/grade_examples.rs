@@ -101,7 +101,7 @@ fn scripts_are_clean() {
         );
         match Command::new("shellcheck").arg(&file).output() {
             Ok(output) => {
-                assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout))
+                assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
             }
             Err(_) => eprintln!("skipped: there is no shellcheck"),
         }
