@@ -2,16 +2,21 @@
 
 use std::{
     future::{poll_fn, ready},
+    mem,
+    panic::{AssertUnwindSafe, catch_unwind},
+    pin::Pin,
     sync::{Arc, atomic::Ordering},
-    task::Poll,
+    task::{self, Poll},
     time::Duration,
 };
 
-use labgob::fields::Contents;
+use futures::future::BoxFuture;
+use labgob::fields::{Contents, in_words};
 use tarpc::context::Context;
 use tokio::{
     runtime::Handle,
     sync::oneshot,
+    task::JoinHandle,
     time::{Instant, sleep, sleep_until},
 };
 use tracing::trace;
@@ -20,11 +25,9 @@ use crate::{
     call::Call,
     constants::LIVENESS_INTERVAL,
     faults::{Leg, Modes, Passage},
-    held::Kept,
-    observer,
-    pending::{PendingCall, Reply},
+    observer::{Message, is_recorded},
     server::Server,
-    state::Shared,
+    state::{Kept, Shared, State},
     tasks,
 };
 
@@ -49,7 +52,7 @@ pub(crate) fn send(
         let sent_at = tasks::sender();
         let mut call =
             Call { id, name: None, end, service, context, bytes, sent_at, listener, reply: None };
-        observer::sent(&state, &call, method, contents);
+        record_sent(&state, &call, method, contents);
         state.note_pace(&call, method);
         call.name = state.request_name(&call, method);
         let hop = state.hop(&call.name, Leg::Request);
@@ -109,7 +112,7 @@ fn deliver(
         let server =
             if modes.faults.is_none() { Some(server) } else { shared.state().server_at(slot).1 };
         let Some(server) = server else { return no_reply(call.id, "undeliverable") };
-        observer::arrived(&shared, &call, "deliver");
+        record_arrived(&shared, &call, "deliver");
         let mut handler = call.dispatch(&server, name.clone());
         let is_dead = || shared.state().is_dead(call.end, slot, &server);
         let reply = tokio::select! {
@@ -184,9 +187,9 @@ pub(crate) async fn deliver_unanswered(
         state.server_at(slot)
     };
     if let Some(server) = server {
-        observer::arrived(&shared, &call, "deliver late");
+        record_arrived(&shared, &call, "deliver late");
         call.dispatch(&server, name).await;
-        observer::answered(&mut call, false);
+        record_answered(&mut call, false);
     }
 }
 
@@ -213,7 +216,7 @@ async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
 /// Carries a reply back to the caller. There is no liveness check after the delay, so a delayed
 /// reply arrives even if its end has been disabled or its server deleted in the meantime.
 async fn deliver_reply(shared: &Shared, call: &mut Call, modes: &Modes, reply: Vec<u8>) -> Reply {
-    observer::answered(call, true);
+    record_answered(call, true);
     let held = shared.state().hold(call.end, Leg::Reply);
     if is_lost(held).await {
         return no_reply(call.id, "reply lost");
@@ -234,7 +237,7 @@ async fn deliver_reply(shared: &Shared, call: &mut Call, modes: &Modes, reply: V
         travel(hop).await;
     }
     shared.total_bytes.fetch_add(reply.len() as u64, Ordering::Relaxed);
-    observer::returned(shared, call, &reply);
+    record_returned(shared, call, &reply);
     Some(reply)
 }
 
@@ -278,4 +281,127 @@ async fn let_others_go_first(mut rounds: u128) {
         Poll::Pending
     })
     .await;
+}
+
+// --- Events for the trace and the listeners ---
+
+/// Records that a request was sent. This event has all the details of the call, and later events
+/// refer to it by number.
+fn record_sent(state: &State, call: &Call, method: &str, contents: Option<&dyn Contents>) {
+    if is_recorded() {
+        let (from, to) = state.both_sides(call.end);
+        let (bytes, says) = (call.bytes.len(), contents.map(in_words));
+        trace!(target: "labrpc", topic = "NET", call = call.id, from, to, method, bytes, says, "send");
+    }
+}
+
+/// Records that a request has arrived and its handler is starting.
+fn record_arrived(shared: &Shared, call: &Call, how: &str) {
+    trace!(target: "labrpc", topic = "NET", call = call.id, "{how}");
+    show_to_reader(shared, call.end, &call.bytes, false);
+    if let Some(listener) = &call.listener {
+        listener.arrives(call.id);
+    }
+}
+
+/// Records that the handler has returned. `is_heard` is true if a caller is waiting for the reply.
+fn record_answered(call: &mut Call, is_heard: bool) {
+    let reply = call.reply.take().and_then(|mut reply| reply.try_recv().ok());
+    if is_heard {
+        let says = reply.as_deref().filter(|_| is_recorded()).map(|reply| in_words(reply));
+        trace!(target: "labrpc", topic = "NET", call = call.id, says, "reply");
+    }
+    if let (Some(listener), Some(reply)) = (&call.listener, reply) {
+        listener.answers(call.id, &*reply, is_heard);
+    }
+}
+
+/// Records that the reply has reached the caller.
+fn record_returned(shared: &Shared, call: &Call, reply: &[u8]) {
+    trace!(target: "labrpc", topic = "NET", call = call.id, bytes = reply.len(), "return");
+    show_to_reader(shared, call.end, reply, true);
+    if let Some(listener) = &call.listener {
+        listener.returns(call.id);
+    }
+}
+
+/// Passes a message that has arrived to the network's reader, if the run is being traced.
+fn show_to_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: bool) {
+    if !is_recorded() {
+        return;
+    }
+    let state = shared.state();
+    if let Some(reader) = &state.reader {
+        let (caller, server) = state.both_sides(end);
+        let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
+        reader(Message { from, to, bytes, is_reply });
+    }
+}
+
+// --- The caller's side of a call ---
+
+/// The encoded reply, or `None` if the call has failed.
+pub(crate) type Reply = Option<Vec<u8>>;
+
+/// A future that returns the reply to a call.
+///
+/// Polling it drives the request through the network. If it is dropped, a new task finishes the
+/// job, because a request is not cancelled when its caller goes away.
+pub(crate) struct PendingCall(Driver);
+
+/// What is polling the call.
+enum Driver {
+    Caller(BoxFuture<'static, Reply>),
+    Task(JoinHandle<Reply>),
+    Finished,
+}
+
+impl PendingCall {
+    pub(crate) fn new(path: impl Future<Output = Reply> + Send + 'static) -> Self {
+        PendingCall(Driver::Caller(Box::pin(path)))
+    }
+
+    /// Moves the rest of the call into its own task.
+    pub(crate) fn leave_to_task(&mut self) {
+        self.0 = match mem::replace(&mut self.0, Driver::Finished) {
+            // If the runtime has shut down, so has the network.
+            Driver::Caller(path) => match Handle::try_current() {
+                Ok(runtime) => Driver::Task(runtime.spawn(path)),
+                Err(_) => Driver::Finished,
+            },
+            other => other,
+        };
+    }
+}
+
+impl Future for PendingCall {
+    type Output = Reply;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Reply> {
+        if tasks::are_asked() {
+            // Use a separate task, so that the report of a hang can show where the caller waits and
+            // where the handler waits.
+            self.leave_to_task();
+        }
+        let reply = match &mut self.0 {
+            Driver::Caller(path) => {
+                // A panic in the handler fails only this call and not the caller, just as it would
+                // in a separate task.
+                catch_unwind(AssertUnwindSafe(|| tasks::apart(|| path.as_mut().poll(cx))))
+                    .unwrap_or(Poll::Ready(None))
+            }
+            Driver::Task(task) => Pin::new(task).poll(cx).map(|reply| reply.ok().flatten()),
+            Driver::Finished => Poll::Ready(None),
+        };
+        if reply.is_ready() {
+            self.0 = Driver::Finished;
+        }
+        reply
+    }
+}
+
+impl Drop for PendingCall {
+    fn drop(&mut self) {
+        self.leave_to_task();
+    }
 }

@@ -1,5 +1,5 @@
-//! From tarpc's messages to bytes on a socket: a length, and then what labgob makes of the message. Real servers and
-//! `mapreduce` use it; the simulated network has no sockets.
+//! Sends tarpc's messages over a socket, each encoded with labgob and prefixed with its length.
+//! Real servers and `mapreduce` use this module, but the simulated network does not.
 
 use std::{
     io,
@@ -17,68 +17,74 @@ use tokio::{
 };
 use tokio_util::codec::{Decoder, Encoder, Framed, LengthDelimitedCodec};
 
-/// How long to wait if the system has no more sockets.
+/// How long to wait before retrying a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// The next connection. A system without free sockets has some later: only the first failure is reported.
-pub async fn accepted<T, F: Future<Output = io::Result<T>>>(
+/// Calls `accept` until it succeeds, because errors such as running out of file descriptors are
+/// temporary. Only the first error is passed to `report`.
+pub async fn accept_with_retry<T, F: Future<Output = io::Result<T>>>(
     mut accept: impl FnMut() -> F,
     report: impl FnOnce(io::Error),
 ) -> T {
     let mut report = Some(report);
     loop {
         match accept().await {
-            Ok(accepted) => return accepted,
+            Ok(connection) => return connection,
             Err(error) => drop(report.take().map(|report| report(error))),
         }
         tokio::time::sleep(ACCEPT_PAUSE).await;
     }
 }
 
-/// Bytes both ways, over any kind of socket.
+// Older names, kept for compatibility.
+#[doc(hidden)]
+pub use self::{LastProgress as Moved, accept_with_retry as accepted};
+
+/// A two-way byte stream over any kind of socket.
 pub trait Wire: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Wire for T {}
 
-/// A message with more bytes than this takes its time on a slow network.
+/// A message above this size can take noticeable time on a slow network.
 const LONG_BYTES: usize = 16 << 10;
 
-/// When bytes of long messages have moved last on a connection.
+/// The last time at which a large message made progress on a connection.
 #[derive(Clone, Debug, Default)]
-pub struct Moved(Arc<Mutex<Option<Instant>>>);
+pub struct LastProgress(Arc<Mutex<Option<Instant>>>);
 
-impl Moved {
+impl LastProgress {
     #[cfg(feature = "tcp")]
     pub(crate) fn last(&self) -> Option<Instant> {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn now(&self) {
+    pub(crate) fn record_now(&self) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
     }
 }
 
-/// A connection that takes in `In` and sends `Out`; as such, a transport of tarpc's.
+/// A tarpc transport that receives `In` and sends `Out`.
 pub type Transport<In, Out> = Framed<Box<dyn Wire>, Labgob<In, Out>>;
 
-/// Frames the messages on `wire`, which begin with these tags and have at most `bytes_max`. Long ones that come in are noted in `moved`.
+/// Creates a transport over `wire`. Messages carry the given tags, and are limited to `bytes_max`
+/// bytes. Progress in receiving a large message is recorded in `progress`.
 pub fn transport<In: DeserializeOwned, Out: Serialize>(
     wire: Box<dyn Wire>,
     tag_in: Tag,
     tag_out: Tag,
     bytes_max: usize,
-    moved: Moved,
+    progress: LastProgress,
 ) -> Transport<In, Out> {
     let frames = LengthDelimitedCodec::builder().max_frame_length(bytes_max).new_codec();
-    Framed::new(wire, Labgob { frames, tag_in, tag_out, moved, types: PhantomData })
+    Framed::new(wire, Labgob { frames, tag_in, tag_out, progress, types: PhantomData })
 }
 
-/// The codec of one end.
+/// The codec that frames and encodes the messages of a [`Transport`].
 #[derive(Debug)]
 pub struct Labgob<In, Out> {
     frames: LengthDelimitedCodec,
     tag_in: Tag,
     tag_out: Tag,
-    moved: Moved,
+    progress: LastProgress,
     types: PhantomData<fn(Out) -> In>,
 }
 
@@ -89,7 +95,7 @@ impl<In: DeserializeOwned, Out> Decoder for Labgob<In, Out> {
     fn decode(&mut self, bytes: &mut BytesMut) -> io::Result<Option<In>> {
         let frame = self.frames.decode(bytes)?;
         if frame.as_ref().unwrap_or(bytes).len() > LONG_BYTES {
-            self.moved.now();
+            self.progress.record_now();
         }
         frame.map(|frame| self.tag_in.decode(&frame).map_err(io::Error::other)).transpose()
     }
@@ -110,7 +116,7 @@ mod tests {
 
     use super::*;
 
-    /// Goal: a system that is short of files for a moment has a server again afterwards.
+    /// A server must survive a temporary shortage of file descriptors.
     #[tokio::test(start_paused = true)]
     async fn a_failed_accept_does_not_end_the_listening() {
         let (mut left, mut reports) = (3, 0);
@@ -118,7 +124,7 @@ mod tests {
             left -= 1;
             ready(if left == 0 { Ok("accepted") } else { Err(ErrorKind::ConnectionAborted.into()) })
         };
-        assert_eq!(accepted(accept, |_| reports += 1).await, "accepted");
+        assert_eq!(accept_with_retry(accept, |_| reports += 1).await, "accepted");
         assert_eq!(reports, 1);
     }
 }

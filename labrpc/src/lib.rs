@@ -20,12 +20,13 @@
 //!
 //! # Source files
 //!
-//! * `delivery.rs` carries a call (`call.rs`) from an end (`end.rs`) to a server (`server.rs`) and
-//!   back. Its delays and probabilities are in [`constants`].
-//! * What happens to a message is decided at random (`random.rs`), by [`Faults`], by a [`Chooser`],
-//!   or by a test that holds it (`held.rs`).
-//! * `network.rs` is the interface for tests, and `observer.rs` the one for traces and checks.
-//! * With the feature `tcp`, the code in `tcp/` connects ends and servers over real sockets.
+//! * `network.rs` is the interface for tests, and `end.rs` the one for clients.
+//! * `delivery.rs` carries a call (`call.rs`) to a server (`server.rs`) and back.
+//! * `state.rs` holds the ends and servers, and decides what happens to each message. It asks the
+//!   random stream (`random.rs`, with the probabilities in [`constants`] or in [`Faults`]), or a
+//!   [`Chooser`].
+//! * [`frames`] encodes messages for a socket. With the feature `tcp`, the module `tcp` uses it to
+//!   connect ends and servers over real sockets.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -36,28 +37,30 @@ mod delivery;
 mod end;
 mod faults;
 pub mod frames;
-mod held;
 mod network;
 mod observer;
 mod pace;
-mod patience;
-mod pending;
 mod random;
 mod server;
 mod state;
 #[cfg(feature = "tcp")]
 pub mod tcp;
+mod timeout;
 
 pub use chooser::{Chance, Chooser, Draw};
 pub use end::{Carrier, ClientEnd, End, no_answer};
 pub use faults::Faults;
 pub use network::Network;
 pub use observer::{Listener, Message};
-pub use patience::{while_heard, while_heard_by};
 pub use random::Latency;
 pub use server::{Server, Service};
+pub use timeout::{idle_timeout, idle_timeout_with};
 pub use tokio::tasks;
 
 // Older names, kept for compatibility.
 #[doc(hidden)]
-pub use {chooser::Chooser as Pilot, faults::Faults as Rough};
+pub use {
+    chooser::Chooser as Pilot,
+    faults::Faults as Rough,
+    timeout::{idle_timeout as while_heard, idle_timeout_with as while_heard_by},
+};

@@ -3,9 +3,19 @@
 use std::{
     fmt::Display,
     sync::{Arc, atomic::Ordering},
+    time::Duration,
 };
 
-use crate::{end::End, random::Latency, server::Server, state::Shared};
+use crate::{
+    chooser::Chooser,
+    delivery,
+    end::End,
+    faults::Faults,
+    observer::{Listener, Message},
+    random::Latency,
+    server::Server,
+    state::{Held, Kept, Shared},
+};
 
 /// A simulated network. Cloning is cheap, and all clones refer to the same network.
 ///
@@ -18,7 +28,7 @@ use crate::{end::End, random::Latency, server::Server, state::Shared};
 /// the name is already in use.
 #[derive(Clone, Debug)]
 pub struct Network {
-    pub(crate) shared: Arc<Shared>,
+    shared: Arc<Shared>,
 }
 
 impl Network {
@@ -107,5 +117,159 @@ impl Network {
     /// Shuts the network down. Later calls fail immediately, and calls in flight run to completion.
     pub fn cleanup(&self) {
         self.shared.state().closed = true;
+    }
+
+    /// Lets `listener` observe all later calls through this end.
+    pub fn listen(&self, end: impl Display, listener: Arc<dyn Listener>) {
+        self.shared.state().port(&end.to_string()).listener = Some(listener);
+    }
+
+    /// Passes every message to `reader`, but only while the run is being traced, so other runs are
+    /// not slowed down. `reader` is called with the network's lock held, so it must not use the
+    /// network.
+    pub fn read_by(&self, reader: impl Fn(Message<'_>) + Send + Sync + 'static) {
+        self.shared.state().reader = Some(Arc::new(reader));
+    }
+}
+
+/// Faults beyond the course's model.
+impl Network {
+    /// Applies these faults to all later messages, instead of [`Network::reliable`] and
+    /// [`Network::long_reordering`]. `None` switches back to those modes.
+    ///
+    /// With faults, a request goes to the server that has the name when the request arrives.
+    /// Crashes, restarts and disconnections in the meantime do not stop it. Keeping requests works
+    /// as usual.
+    pub fn faults(&self, faults: Option<Faults>) {
+        self.shared.state().modes.faults = faults;
+    }
+
+    #[doc(hidden)]
+    pub fn rough(&self, faults: Option<Faults>) {
+        self.faults(faults);
+    }
+
+    /// Lets `chooser` decide what happens to all messages. Call this before anything is sent.
+    pub fn steer(&self, chooser: Arc<dyn Chooser>) {
+        self.shared.state().chooser = Some(chooser);
+    }
+}
+
+/// Holding messages back, so that a test can deliver them at the worst possible moment. This is not
+/// part of the course's model, but real networks can delay messages just as badly.
+///
+/// There are two ways to do it. The caller of a *held* message keeps waiting. The caller of a
+/// *kept* request gets an error, and the request can still be delivered later.
+impl Network {
+    /// Lets the next `passing` requests of this end through, and keeps all later ones until
+    /// [`Network::deliver_kept`]. Their calls fail after the same delay as undeliverable ones.
+    pub fn keep_requests(&self, end: impl Display, mut passing: u64) {
+        self.keep_if(end, move |_| {
+            let is_kept = passing == 0;
+            passing = passing.saturating_sub(1);
+            is_kept
+        });
+    }
+
+    /// Keeps all later requests of this end that have at least `bytes` bytes of payload. The
+    /// network cannot see what a request means, but a test can select snapshots by making them
+    /// larger than all other messages.
+    pub fn keep_requests_from(&self, end: impl Display, bytes: usize) {
+        self.keep_if(end, move |size| size >= bytes);
+    }
+
+    /// Keeps all later requests of this end that have fewer than `bytes` bytes of payload.
+    pub fn keep_requests_below(&self, end: impl Display, bytes: usize) {
+        self.keep_if(end, move |size| size < bytes);
+    }
+
+    /// Stops keeping the requests of this end. Those that are already kept stay kept.
+    pub fn keep_no_requests(&self, end: impl Display) {
+        self.with_held(end, |held| held.keeps = None);
+    }
+
+    fn keep_if(&self, end: impl Display, keeps: impl FnMut(usize) -> bool + Send + 'static) {
+        self.with_held(end, |held| held.keeps = Some(Box::new(keeps)));
+    }
+
+    /// Returns the number of kept requests of this end.
+    pub fn kept(&self, end: impl Display) -> usize {
+        self.kept_bytes(end).len()
+    }
+
+    /// Returns the payload size of each kept request of this end, oldest first.
+    pub fn kept_bytes(&self, end: impl Display) -> Vec<usize> {
+        self.with_held(end, |held| {
+            held.kept.iter().map(|request| request.call.bytes.len()).collect()
+        })
+    }
+
+    /// Delivers up to `count` kept requests of this end, oldest first, and drops their replies. A
+    /// request is lost if its end is disabled, or if its server has been replaced.
+    pub fn deliver_kept(&self, end: impl Display, count: usize) {
+        for Kept { call, slot, server } in self.take_kept(end, count) {
+            tokio::spawn(delivery::deliver_unanswered(
+                self.shared.clone(),
+                call,
+                slot,
+                Some(server),
+                None,
+            ));
+        }
+    }
+
+    /// Like [`Network::deliver_kept`], but each request goes to the server that has the name now,
+    /// even if the end is disabled or the server has been replaced. A request can thus outlive both
+    /// its sender and its original receiver.
+    pub fn deliver_kept_all_the_same(&self, end: impl Display, count: usize) {
+        for Kept { call, slot, .. } in self.take_kept(end, count) {
+            let delay = Some(Duration::ZERO);
+            tokio::spawn(delivery::deliver_unanswered(
+                self.shared.clone(),
+                call,
+                slot,
+                None,
+                delay,
+            ));
+        }
+    }
+
+    fn take_kept(&self, end: impl Display, count: usize) -> Vec<Kept> {
+        self.with_held(end, |held| held.kept.drain(..count.min(held.kept.len())).collect())
+    }
+
+    /// Holds all later requests of this end until [`Network::release`]. Each then goes to the
+    /// server that has the name at that time, if the end is enabled.
+    pub fn hold_requests(&self, end: impl Display) {
+        self.with_held(end, |held| {
+            held.requests.get_or_insert_default();
+        });
+    }
+
+    /// Holds all later replies to this end until [`Network::release`]. A held reply is delivered
+    /// even if the end is disabled or the server is deleted in the meantime.
+    pub fn hold_replies(&self, end: impl Display) {
+        self.with_held(end, |held| {
+            held.replies.get_or_insert_default();
+        });
+    }
+
+    /// Releases the held messages of this end, and stops holding new ones.
+    pub fn release(&self, end: impl Display) {
+        let (requests, replies) =
+            self.with_held(end, |held| (held.requests.take(), held.replies.take()));
+        for message in [requests, replies].into_iter().flatten().flatten() {
+            // The receiver is gone if the run has ended.
+            message.send(()).ok();
+        }
+    }
+
+    /// Drops the held messages of this end, so that their calls fail, and stops holding new ones.
+    pub fn lose_held(&self, end: impl Display) {
+        self.with_held(end, |held| (held.requests, held.replies) = (None, None));
+    }
+
+    fn with_held<T>(&self, end: impl Display, f: impl FnOnce(&mut Held) -> T) -> T {
+        f(&mut self.shared.state().port(&end.to_string()).held)
     }
 }

@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 
 use tokio::time::Instant;
 
-use crate::{call::Call, state::State};
-
 /// The limit on requests per millisecond of the run's clock. It is many times more than any test of
 /// the labs needs.
-const REQUESTS_MAX: u32 = 20_000;
+pub(crate) const REQUESTS_MAX: u32 = 20_000;
 /// Above this number, requests are also counted by sender and method. That is too expensive to do
 /// all the time.
 const REQUESTS_MANY: u32 = REQUESTS_MAX / 2;
@@ -25,7 +23,7 @@ pub(crate) struct Pace {
 impl Pace {
     /// Counts a request that is sent at time `now`. If this request reaches the limit, returns the
     /// most frequent sender and method, and their share of the requests as a percentage.
-    fn count(
+    pub(crate) fn count(
         &mut self,
         now: Instant,
         kind: impl FnOnce() -> (String, String),
@@ -42,22 +40,6 @@ impl Pace {
         }
         let ((from, method), count) = self.by_sender.iter().max_by_key(|(_, count)| **count)?;
         Some((from.clone(), method.clone(), count * 100 / (REQUESTS_MAX - REQUESTS_MANY)))
-    }
-}
-
-impl State {
-    /// Counts a request. If there are too many, records an event that ends the run. Only senders
-    /// with a name are counted, so the test itself may send any number of requests.
-    pub(crate) fn note_pace(&mut self, call: &Call, method: &str) {
-        let owner = &self.ends[call.end].owner;
-        if owner.is_empty() {
-            return;
-        }
-        let storm = self.pace.count(Instant::now(), || (owner.to_string(), method.to_owned()));
-        if let Some((from, request, percent)) = storm {
-            let requests = REQUESTS_MAX;
-            tracing::trace!(target: "labrpc::storm", topic = "NET", requests, from, request, percent, "storm");
-        }
     }
 }
 

@@ -1,22 +1,33 @@
-//! The state of a network: its ends, servers, modes and counters.
+//! The state of a network: its ends, servers, modes and counters, and the decisions that they imply.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, VecDeque},
     fmt,
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
+    time::Duration,
 };
 
-use tokio::sync::Notify;
+use tokio::{
+    sync::{Notify, oneshot},
+    time::Instant,
+};
 
 use crate::{
-    chooser::Chooser,
-    faults::Modes,
-    held::Held,
+    call::Call,
+    chooser::{Chance, Chooser, Draw},
+    faults::{Leg, Modes, Passage},
     observer::{Listener, Reader},
-    pace::Pace,
+    pace::{self, Pace},
     random::{Latency, Random},
     server::Server,
 };
+
+/// The time that a hop takes without faults: normally, and with [`Latency::Slow`].
+const USUAL_HOP: Duration = Duration::from_millis(1);
+const USUAL_SLOW_HOP: Duration = Duration::from_millis(3);
+/// How long an undeliverable request takes to fail. This must not be zero, or a caller that retries
+/// would loop forever without time advancing.
+const USUAL_FAILURE: Duration = Duration::from_millis(50);
 
 /// The state that all clones of a network share with its ends and its calls.
 pub(crate) struct Shared {
@@ -56,6 +67,25 @@ pub(crate) struct Port {
     pub(crate) owner: Arc<str>,
     pub(crate) listener: Option<Arc<dyn Listener>>,
     pub(crate) held: Held,
+}
+
+/// The messages of one end that a test has held or kept.
+#[derive(Default)]
+pub(crate) struct Held {
+    /// One channel for each held message. Sending on it releases the message, and dropping it loses
+    /// the message.
+    pub(crate) requests: Option<Vec<oneshot::Sender<()>>>,
+    pub(crate) replies: Option<Vec<oneshot::Sender<()>>>,
+    /// Decides from a request's size in bytes whether to keep it.
+    pub(crate) keeps: Option<Box<dyn FnMut(usize) -> bool + Send>>,
+    pub(crate) kept: VecDeque<Kept>,
+}
+
+/// A kept request, which no longer has a caller, and its destination.
+pub(crate) struct Kept {
+    pub(crate) call: Call,
+    pub(crate) slot: usize,
+    pub(crate) server: Arc<Server>,
 }
 
 impl fmt::Debug for Shared {
@@ -152,5 +182,107 @@ impl State {
     pub(crate) fn is_dead(&self, end: usize, slot: usize, server: &Arc<Server>) -> bool {
         let same = self.slots[slot].1.as_ref().is_some_and(|now| Arc::ptr_eq(now, server));
         !(self.ends[end].enabled && same)
+    }
+
+    /// If the test holds this end's messages, returns a channel on which the message must wait.
+    pub(crate) fn hold(&mut self, end: usize, leg: Leg) -> Option<oneshot::Receiver<()>> {
+        let held = &mut self.ends[end].held;
+        let waiting = if leg == Leg::Request { &mut held.requests } else { &mut held.replies };
+        waiting.as_mut().map(|waiting| {
+            let (release, released) = oneshot::channel();
+            waiting.push(release);
+            released
+        })
+    }
+
+    /// Counts a request. If there are too many, records an event that ends the run. Only senders
+    /// with a name are counted, so the test itself may send any number of requests.
+    pub(crate) fn note_pace(&mut self, call: &Call, method: &str) {
+        let owner = &self.ends[call.end].owner;
+        if owner.is_empty() {
+            return;
+        }
+        let storm = self.pace.count(Instant::now(), || (owner.to_string(), method.to_owned()));
+        if let Some((from, request, percent)) = storm {
+            let requests = pace::REQUESTS_MAX;
+            tracing::trace!(target: "labrpc::storm", topic = "NET", requests, from, request, percent, "storm");
+        }
+    }
+}
+
+/// The decisions about each message, which come from the chooser or the random stream.
+impl State {
+    /// Decides what happens to a message, at random unless there is a [`Chooser`].
+    pub(crate) fn passage(
+        &mut self,
+        request: &Option<Arc<str>>,
+        leg: Leg,
+        modes: &Modes,
+    ) -> Passage {
+        let drawn = self.random.passage(leg, modes);
+        let lost = self
+            .decide(request, leg, Chance::Lost, drawn.lost.then_some(Duration::ZERO), None)
+            .is_some();
+        let delay = self.decide(request, leg, Chance::Waits, drawn.delay, None);
+        let (delay, may_be_copied) = match modes.faults {
+            Some(_) => (Some(delay.unwrap_or_default()), true),
+            // As in the course's labrpc, a call whose reply is lost fails without a delay.
+            None => (delay.filter(|_| !lost || leg == Leg::Request), !lost),
+        };
+        if leg == Leg::Reply || !may_be_copied {
+            return Passage { lost, delay, copy: None };
+        }
+        Passage { lost, delay, copy: self.decide(request, leg, Chance::Again, drawn.copy, None) }
+    }
+
+    /// Returns the delay after which a "lost" request arrives after all, if it does.
+    pub(crate) fn late_request(
+        &mut self,
+        request: &Option<Arc<str>>,
+        modes: &Modes,
+    ) -> Option<Duration> {
+        if modes.faults.is_some() {
+            return None;
+        }
+        let drawn = modes.late_requests.then(|| self.random.late_request_delay());
+        self.decide(request, Leg::Request, Chance::Again, drawn, None)
+    }
+
+    /// Returns the chooser's name for a request, if there is a chooser.
+    pub(crate) fn request_name(&self, call: &Call, method: &str) -> Option<Arc<str>> {
+        let chooser = self.chooser.as_ref()?;
+        let (from, to) = self.both_sides(call.end);
+        Some(chooser.name(from, to, method, &call.bytes))
+    }
+
+    /// Answers a question about a request or its reply. `calm` is the answer if there are no
+    /// faults.
+    fn decide(
+        &self,
+        request: &Option<Arc<str>>,
+        leg: Leg,
+        chance: Chance,
+        drawn: Option<Duration>,
+        calm: Option<Duration>,
+    ) -> Option<Duration> {
+        match (&self.chooser, request) {
+            (Some(chooser), Some(request)) => {
+                chooser.decide(request, leg == Leg::Reply, chance, Draw { drawn, calm })
+            }
+            _ => drawn,
+        }
+    }
+
+    /// Returns how long an undeliverable request takes to fail.
+    pub(crate) fn failure_delay(&mut self, request: &Option<Arc<str>>, long: bool) -> Duration {
+        let (drawn, usual) = (self.random.failure_delay(long), USUAL_FAILURE);
+        self.decide(request, Leg::Request, Chance::Fails, Some(drawn), Some(usual)).unwrap_or(usual)
+    }
+
+    /// Returns how long a message takes on a healthy link.
+    pub(crate) fn hop(&mut self, request: &Option<Arc<str>>, leg: Leg) -> Duration {
+        let drawn = self.random.hop(self.latency);
+        let usual = if self.latency == Latency::Slow { USUAL_SLOW_HOP } else { USUAL_HOP };
+        self.decide(request, leg, Chance::Takes, Some(drawn), Some(usual)).unwrap_or(usual)
     }
 }

@@ -1,4 +1,4 @@
-//! What a caller may rely on, over real sockets.
+//! Checks labrpc's guarantees over real sockets.
 
 use std::{
     sync::{
@@ -22,11 +22,11 @@ use tokio::{
 
 #[tarpc::service]
 trait Count {
-    /// Counts the call, and answers when it may.
+    /// Counts the call. If `wait` is set, replies only when the test allows it.
     async fn count(wait: bool) -> u32;
 }
 
-/// The same service in another build, which has it in another module.
+/// The same service in a different module, as another build might have it.
 mod moved {
     #[tarpc::service]
     pub trait Count {
@@ -37,7 +37,7 @@ mod moved {
 #[derive(Clone, Default)]
 struct Counter {
     calls: Arc<AtomicU32>,
-    go_on: Arc<Notify>,
+    may_reply: Arc<Notify>,
     done: Arc<Notify>,
 }
 
@@ -45,7 +45,7 @@ impl Count for Counter {
     async fn count(self, _: context::Context, wait: bool) -> u32 {
         let calls = self.calls.fetch_add(1, Ordering::SeqCst) + 1;
         if wait {
-            self.go_on.notified().await;
+            self.may_reply.notified().await;
         }
         self.done.notify_one();
         calls
@@ -56,7 +56,7 @@ fn party(name: &str) -> Party {
     Party::new("test", name).expect("a name")
 }
 
-/// Listens, and stops when the task is aborted.
+/// Serves `counter` until the returned task is aborted.
 fn serve(listener: Listener, counter: &Counter) -> JoinHandle<()> {
     let counter = counter.clone();
     let service =
@@ -70,7 +70,7 @@ async fn listen(address: &str) -> (Listener, String) {
     (listener, address)
 }
 
-/// Goal: a type may move between two releases whose servers work together.
+/// Servers from two releases must work together even if a type has moved to another module.
 #[tokio::test]
 async fn the_modules_of_the_other_side_do_not_matter() {
     let (listener, address) = listen("127.0.0.1:0").await;
@@ -79,7 +79,7 @@ async fn the_modules_of_the_other_side_do_not_matter() {
     assert_eq!(client.count(context::current(), false).await.ok(), Some(1));
 }
 
-/// Goal: who gives up has not undone anything. Method: a caller that leaves; the handler must still come to its end.
+/// Cancelling a call must not cancel its handler.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_handler_that_has_begun_runs_to_its_end() {
     let counter = Counter::default();
@@ -91,20 +91,19 @@ async fn a_handler_that_has_begun_runs_to_its_end() {
         tokio::task::yield_now().await;
     }
     given_up.abort();
-    given_up.await.expect_err("nobody waits any more");
-    counter.go_on.notify_one();
+    given_up.await.expect_err("the call was cancelled");
+    counter.may_reply.notify_one();
     counter.done.notified().await;
 }
 
-/// Goal: a server that comes back is found again, and gets no request twice. Method: a server that is not there at
-/// first.
+/// The server is down at first. Later calls must reach it, and the failed ones must never arrive.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_that_comes_back_is_found() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     drop(listener);
     let client = CountClient::from(party("client").end(&address).client());
-    client.count(context::current(), false).await.expect_err("nobody is there");
+    client.count(context::current(), false).await.expect_err("the server is down");
     let (listener, _) = listen(&address).await;
     serve(listener, &counter);
     let answer = loop {
@@ -112,24 +111,24 @@ async fn a_server_that_comes_back_is_found() {
             break answer;
         }
     };
-    assert_eq!(answer, 1, "what failed was never delivered");
+    assert_eq!(answer, 1, "the failed calls were never delivered");
 }
 
-/// Goal: a request is delivered once at most, or a vote, an entry, a clerk's command would be there twice. Method: a
-/// connection that breaks while the handler is at work, and can be replaced at once.
+/// A request is delivered at most once. A proxy breaks the connection while the handler is running,
+/// and accepts a new one immediately.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_is_not_sent_again_when_its_connection_breaks() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
-    let cable = TcpListener::bind("127.0.0.1:0").await.expect("any port");
+    let proxy = TcpListener::bind("127.0.0.1:0").await.expect("any port");
     let client =
-        party("client").end(&cable.local_addr().expect("it is bound").to_string()).client();
+        party("client").end(&proxy.local_addr().expect("it is bound").to_string()).client();
     let (client, calls) = (CountClient::from(client), counter.calls.clone());
     tokio::spawn(async move {
         for connection in 0.. {
-            let (mut near, _) = cable.accept().await.expect("a client");
-            let mut far = TcpStream::connect(&address).await.expect("it listens");
+            let (mut near, _) = proxy.accept().await.expect("a client");
+            let mut far = TcpStream::connect(&address).await.expect("the server is listening");
             let breaks = async {
                 if connection > 0 {
                     std::future::pending::<()>().await;
@@ -145,7 +144,7 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
         }
     });
     client.count(context::current(), true).await.expect_err("its connection has broken");
-    counter.go_on.notify_one();
+    counter.may_reply.notify_one();
     assert_eq!(
         client.count(context::current(), false).await.ok(),
         Some(2),
@@ -153,10 +152,9 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
     );
 }
 
-/// Goal: a call ends, whatever is there. Method: somebody who takes connections and says nothing; and a server of
-/// another name.
+/// A call must fail if the peer never greets, or has the wrong name.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_call_to_the_wrong_one_ends() {
+async fn a_call_to_a_silent_or_misnamed_server_fails() {
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("any port");
     let address = silent.local_addr().expect("it is bound").to_string();
     let client = CountClient::from(party("client").end(&address).client());
@@ -169,12 +167,12 @@ async fn a_call_to_the_wrong_one_ends() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
     let client = CountClient::from(party("client").end_to("another", &address).client());
-    client.count(context::current(), false).await.expect_err("it is called server");
+    client.count(context::current(), false).await.expect_err("the server has another name");
     assert_eq!(counter.calls.load(Ordering::SeqCst), 0);
 }
 
-/// Goal: a heartbeat does not wait behind a command that has no majority yet. Method: the second of two calls on one
-/// connection may be answered first.
+/// The second of two calls on a connection can be answered first, so a heartbeat does not wait for
+/// a slow command.
 #[tokio::test]
 async fn requests_of_one_connection_do_not_wait_for_each_other() {
     let counter = Counter::default();
@@ -186,49 +184,53 @@ async fn requests_of_one_connection_do_not_wait_for_each_other() {
             tokio::task::yield_now().await;
         }
         let quick = client.count(context::current(), false).await;
-        counter.go_on.notify_one();
+        counter.may_reply.notify_one();
         quick
     });
     assert_eq!((slow.ok(), quick.ok()), (Some(1), Some(2)));
 }
 
-/// Goal: strangers push out strangers, and not the servers of a cluster. Method: a call that is under way while so many
-/// come that the first of them has to go.
+/// A flood of idle connections must evict only connections that have not greeted.
 #[tokio::test]
-async fn a_peer_that_has_greeted_stays() {
+async fn a_peer_that_has_greeted_is_not_evicted() {
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
     let client = CountClient::from(party("client").end(&address).client());
-    let (answer, _strangers) = tokio::join!(client.count(context::current(), true), async {
+    let (answer, _idle_connections) = tokio::join!(client.count(context::current(), true), async {
         while counter.calls.load(Ordering::SeqCst) == 0 {
             tokio::task::yield_now().await;
         }
-        let mut strangers = Vec::new();
+        let mut idle_connections = Vec::new();
         for _ in 0..=128 {
-            strangers.push(TcpStream::connect(&address).await.expect("it listens"));
+            idle_connections
+                .push(TcpStream::connect(&address).await.expect("the server is listening"));
         }
-        // It is greeted, and then dropped.
-        strangers[0].read_to_end(&mut Vec::new()).await.expect("it ends");
-        counter.go_on.notify_one();
-        strangers
+        // The oldest idle connection receives the server's greeting, and is then closed.
+        idle_connections[0].read_to_end(&mut Vec::new()).await.expect("it ends");
+        counter.may_reply.notify_one();
+        idle_connections
     });
-    answer.expect("it came before them, and has said who it is");
+    answer.expect("a connection that has greeted is not evicted");
 }
 
-/// Goal: a program that sends what cannot be read is dropped at once. Method: greet as the server does, then claim a
-/// message that is longer than any, or send one that means nothing.
+/// After a valid greeting, sends an impossible length or an invalid message. The server must close
+/// the connection.
 #[tokio::test]
 async fn a_peer_that_cannot_be_understood_is_dropped() {
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &Counter::default());
-    for said in [&[0xFF; 4][..], &[0, 0, 0, 2, 0xFF, 0xFF]] {
-        let mut stream = BufReader::new(TcpStream::connect(&address).await.expect("it listens"));
+    for garbage in [&[0xFF; 4][..], &[0, 0, 0, 2, 0xFF, 0xFF]] {
+        let mut stream =
+            BufReader::new(TcpStream::connect(&address).await.expect("the server is listening"));
         let mut greeting = String::new();
         stream.read_line(&mut greeting).await.expect("it greets");
-        stream.write_all(&[greeting.as_bytes(), said].concat()).await.expect("it listens");
+        stream
+            .write_all(&[greeting.as_bytes(), garbage].concat())
+            .await
+            .expect("the server is listening");
         let end = tokio::time::timeout(CALL_MAX, stream.read_to_end(&mut Vec::new())).await;
-        // It may end with a word of the system's.
-        drop(end.expect("it waits for more"));
+        // The connection may end with either EOF or a reset.
+        drop(end.expect("the server closes the connection"));
     }
 }

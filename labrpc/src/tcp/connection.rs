@@ -1,5 +1,5 @@
-//! One connection, by which many calls may be under way. Long messages take their time on it: they are waited for while
-//! they move.
+//! The client side of one connection, which carries many concurrent calls. A call does not time out
+//! while a large message is still being transferred.
 
 use std::{
     future::poll_fn,
@@ -20,19 +20,19 @@ use tokio::{sync::Mutex, time::Instant};
 
 use super::CALL_MAX;
 use crate::{
-    frames::{Moved, Wire, transport},
-    patience::{self, while_heard},
+    frames::{LastProgress, Wire, transport},
+    timeout::{self, idle_timeout},
 };
 
-/// What messages begin with. Not the compiler's name of a type: two builds that speak the same protocol may have their
-/// types in other modules.
+/// The tag of every message. It is explicit, because two builds that speak the same protocol may
+/// define their types in different modules.
 pub(super) const MESSAGE: Tag = Tag::new("labrpc message");
 
-/// A request as it travels: for which service, and its bytes. A long one goes in pieces.
+/// An encoded request, or one piece of a large one, with the name of its service.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Packet {
     pub(super) service: String,
-    /// How many bytes of the request have gone before these.
+    /// The position of these bytes in the request.
     pub(super) offset: u64,
     pub(super) is_last: bool,
     pub(super) bytes: Bytes,
@@ -44,45 +44,49 @@ impl RequestName for Packet {
     }
 }
 
-/// Requests that are larger go in pieces.
+/// Requests above this size are sent in pieces.
 pub(super) const SMALL_BYTES_MAX: usize = 1 << 20;
 
-/// The length of a piece. Each is answered: so it is known that they move.
+/// The size of a piece. Each piece is acknowledged, which shows that the transfer is making
+/// progress.
 const PIECE_BYTES: usize = 256 << 10;
-/// No more of them are sent at a time, or the last ones would be in the memory of the two machines for long, unseen.
+/// The maximum number of unacknowledged pieces. More would only sit in buffers, where their
+/// progress cannot be observed.
 const PIECES_MAX: usize = 8;
 
-/// tarpc wants to know when a call is over. That is decided by [`while_heard`].
+/// tarpc requires a deadline. This one is never reached, because [`idle_timeout`] ends the call
+/// first.
 const NEVER: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// A connection that is silent for so long while a call waits is replaced: it may lead to a machine that has lost its
-/// power, or still wait when the network is whole again.
+/// A connection is replaced if it stays silent for this long while a call is waiting. The peer may
+/// have lost power, or TCP may still be backing off after a partition has healed.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// Clones are the same connection.
+/// A client connection. Clones share it.
 #[derive(Clone)]
 pub(super) struct Connection {
     channel: Channel<Packet, Bytes>,
-    /// Since when a call waits and nothing has been heard.
+    /// When the first call since the latest reply was started, if there has been one.
     silent_since: Arc<std::sync::Mutex<Option<Instant>>>,
-    moved: Moved,
-    /// Held while a large request is sent: the pieces of two would be mixed.
-    turn: Arc<Mutex<()>>,
+    progress: LastProgress,
+    /// Held while a large request is being sent, so that the pieces of two requests do not
+    /// interleave.
+    large_request_lock: Arc<Mutex<()>>,
 }
 
 impl Connection {
     pub(super) fn over(wire: Box<dyn Wire>) -> Connection {
-        let moved = Moved::default();
+        let progress = LastProgress::default();
         let client = client::new(
             client::Config::default(),
-            transport(wire, MESSAGE, MESSAGE, labgob::ENCODED_BYTES_MAX, moved.clone()),
+            transport(wire, MESSAGE, MESSAGE, labgob::ENCODED_BYTES_MAX, progress.clone()),
         );
         tokio::spawn(client.dispatch);
         Connection {
             channel: client.client,
             silent_since: Arc::default(),
-            moved,
-            turn: Arc::default(),
+            progress,
+            large_request_lock: Arc::default(),
         }
     }
 
@@ -91,18 +95,20 @@ impl Connection {
     }
 
     pub(super) fn is_dead(&self) -> bool {
-        let heard = |since: Instant| self.moved.last().map_or(since, |moved| moved.max(since));
-        self.silence().is_some_and(|since| heard(since).elapsed() > SILENCE_MAX)
+        let last_activity_after =
+            |since: Instant| self.progress.last().map_or(since, |progress| progress.max(since));
+        self.silence().is_some_and(|since| last_activity_after(since).elapsed() > SILENCE_MAX)
     }
 
     pub(super) async fn call(&self, service: &str, request: Bytes) -> Result<Bytes, RpcError> {
         self.silence().get_or_insert_with(Instant::now);
         let mut answer = pin!(self.send(service, request));
         let answer = poll_fn(|context| {
-            patience::moved(self.moved.last());
+            timeout::report_progress(self.progress.last());
             answer.as_mut().poll(context)
         });
-        let answer = while_heard(CALL_MAX, answer).await.unwrap_or(Err(RpcError::DeadlineExceeded));
+        let answer =
+            idle_timeout(CALL_MAX, answer).await.unwrap_or(Err(RpcError::DeadlineExceeded));
         if matches!(answer, Ok(_) | Err(RpcError::Server(_))) {
             *self.silence() = None;
         }
@@ -118,36 +124,37 @@ impl Connection {
             bytes,
         };
         if bytes.len() <= SMALL_BYTES_MAX {
-            return self.ask(packet(0, bytes, true)).await;
+            return self.send_packet(packet(0, bytes, true)).await;
         }
-        let mut turn = Some(self.turn.lock().await);
+        let mut large_request_lock = Some(self.large_request_lock.lock().await);
         let last = bytes.split_off((bytes.len() - 1) / PIECE_BYTES * PIECE_BYTES);
         let pieces = (0..bytes.len()).step_by(PIECE_BYTES);
         let pieces =
             pieces.map(|start| packet(start, bytes.slice(start..start + PIECE_BYTES), false));
-        let mut answers = stream::iter(pieces).map(|piece| self.ask(piece)).buffered(PIECES_MAX);
+        let mut answers =
+            stream::iter(pieces).map(|piece| self.send_packet(piece)).buffered(PIECES_MAX);
         while let Some(answer) = answers.next().await {
             answer?;
-            self.moved.now();
+            self.progress.record_now();
         }
-        let mut answer = pin!(self.ask(packet(bytes.len(), last, true)));
+        let mut answer = pin!(self.send_packet(packet(bytes.len(), last, true)));
         poll_fn(|context| {
             let answer = answer.as_mut().poll(context);
-            // From now on the last piece is queued behind the others, whatever is sent next.
-            turn.take();
+            // The first poll has queued the last piece, so the next large request may start.
+            large_request_lock.take();
             answer
         })
         .await
     }
 
-    async fn ask(&self, packet: Packet) -> Result<Bytes, RpcError> {
+    async fn send_packet(&self, packet: Packet) -> Result<Bytes, RpcError> {
         let mut context = tarpc::context::current();
         context.deadline = (Instant::now() + NEVER).into_std();
         self.channel.call(context, packet).await
     }
 
-    /// Whether the two are the same one.
-    pub(super) fn is(&self, other: &Connection) -> bool {
+    /// Returns whether both handles refer to the same connection.
+    pub(super) fn is_same(&self, other: &Connection) -> bool {
         Arc::ptr_eq(&self.silent_since, &other.silent_since)
     }
 }
@@ -161,19 +168,19 @@ mod tests {
         time::timeout,
     };
 
-    use super::{super::listener::attend, *};
+    use super::{super::listener::serve_requests, *};
     use crate::{Server, Service};
 
     const SECOND: Duration = Duration::from_secs(1);
 
     impl Connection {
-        /// As if nobody had said anything for long.
+        /// Makes the connection look as if it had been silent for a long time.
         pub(in crate::tcp) fn fall_silent(&self) {
             *self.silence() = Instant::now().checked_sub(2 * SILENCE_MAX);
         }
     }
 
-    /// Whatever is asked is its answer.
+    /// Returns a server that echoes every request.
     fn echo() -> Arc<Server> {
         Server::new().with(Service::elsewhere(|_, request| Box::pin(ready(request)))).into()
     }
@@ -182,7 +189,7 @@ mod tests {
         timeout(SECOND, connection.call("Echo", "x".into())).await.ok()?.ok()
     }
 
-    /// Goal: a connection to a machine without power is given up, although its callers try again and again.
+    /// New calls must not restart the silence timer, or a dead connection would never be replaced.
     #[tokio::test(start_paused = true)]
     async fn silence_lasts_from_the_first_call_without_an_answer() {
         let (ours, _theirs) = duplex(1 << 16);
@@ -192,32 +199,32 @@ mod tests {
             assert_eq!(call(&connection).await, None);
         }
         call(&connection).await;
-        assert!(connection.is_dead(), "nobody has said anything for 4 s");
+        assert!(connection.is_dead(), "the connection has been silent for 4 s");
     }
 
-    /// Goal: a call that has run out of time says nothing of whether somebody is there.
+    /// A timeout must not be mistaken for a sign of life.
     #[tokio::test(start_paused = true)]
-    async fn a_call_without_an_answer_is_silence() {
+    async fn a_timed_out_call_counts_as_silence() {
         let (ours, _theirs) = duplex(1 << 16);
         let connection = Connection::over(Box::new(ours));
         let answer = connection.call("Echo", "x".into()).await;
         assert!(matches!(answer, Err(RpcError::DeadlineExceeded)), "{answer:?}");
-        assert!(connection.is_dead(), "nobody has said anything for 10 s");
+        assert!(connection.is_dead(), "the connection has been silent for 10 s");
     }
 
-    /// Goal: a connection that works is kept, also after a pause.
+    /// An idle connection that has answered its last call is kept.
     #[tokio::test(start_paused = true)]
     async fn an_answer_ends_the_silence() {
         let (ours, theirs) = duplex(1 << 16);
         let connection = Connection::over(Box::new(ours));
-        tokio::spawn(async move { attend(Box::new(theirs), "us", &echo()).await });
+        tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &echo()).await });
         assert_eq!(call(&connection).await, Some("x".into()));
         tokio::time::sleep(2 * SILENCE_MAX).await;
-        assert!(!connection.is_dead(), "it has answered, and was asked nothing since");
+        assert!(!connection.is_dead(), "an idle connection is not dead");
     }
 
-    /// Carries a megabyte per second.
-    async fn carry(mut from: ReadHalf<DuplexStream>, mut to: WriteHalf<DuplexStream>) {
+    /// Copies bytes at one megabyte per second.
+    async fn copy_slowly(mut from: ReadHalf<DuplexStream>, mut to: WriteHalf<DuplexStream>) {
         let mut buffer = vec![0; 16 << 10];
         while let Ok(length @ 1..) = from.read(&mut buffer).await {
             tokio::time::sleep(SECOND * length as u32 / (1 << 20)).await;
@@ -225,38 +232,37 @@ mod tests {
         }
     }
 
-    /// A connection to such a server by a slow wire.
-    fn slowly_to(server: Arc<Server>) -> Connection {
+    /// Connects to `server` over a slow link.
+    fn slow_connection(server: Arc<Server>) -> Connection {
         let [(ours, near), (far, theirs)] = [(); 2].map(|()| duplex(16 << 10));
         let ((near_in, near_out), (far_in, far_out)) = (split(near), split(far));
-        tokio::spawn(carry(near_in, far_out));
-        tokio::spawn(carry(far_in, near_out));
-        tokio::spawn(async move { attend(Box::new(theirs), "us", &server).await });
+        tokio::spawn(copy_slowly(near_in, far_out));
+        tokio::spawn(copy_slowly(far_in, near_out));
+        tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &server).await });
         Connection::over(Box::new(ours))
     }
 
-    /// Goal: what is on its way is waited for, however long that takes, and nothing else is. Method: a request, and its
-    /// answer, that take longer than any silence may;
-    /// a clerk's patience; then a server that has the request, and never answers.
+    /// A request and a reply that each take longer than the timeouts must still succeed. If the
+    /// server never replies, the call must time out soon after the request has been transferred.
     #[tokio::test(start_paused = true)]
-    async fn a_long_message_is_waited_for_while_it_moves() {
+    async fn a_slow_transfer_does_not_time_out() {
         let (start, request) = (Instant::now(), Bytes::from(vec![7; 12 << 20]));
-        let connection = slowly_to(echo());
-        let answer = while_heard(SECOND / 2, connection.call("Echo", request.clone())).await;
-        assert_eq!(answer.expect("it moves").ok(), Some(request.clone()));
+        let connection = slow_connection(echo());
+        let answer = idle_timeout(SECOND / 2, connection.call("Echo", request.clone())).await;
+        assert_eq!(answer.expect("the transfer makes progress").ok(), Some(request.clone()));
         assert!(start.elapsed() >= 24 * SECOND && !connection.is_dead(), "{:?}", start.elapsed());
         let silent =
             Server::new().with(Service::elsewhere(|_, _| Box::pin(std::future::pending())));
-        let (start, connection) = (Instant::now(), slowly_to(silent.into()));
-        assert!(while_heard(SECOND / 2, connection.call("Echo", request)).await.is_none());
+        let (start, connection) = (Instant::now(), slow_connection(silent.into()));
+        assert!(idle_timeout(SECOND / 2, connection.call("Echo", request)).await.is_none());
         assert!((12 * SECOND..14 * SECOND).contains(&start.elapsed()), "{:?}", start.elapsed());
     }
 
-    /// Goal: two large requests at a time stay two. Method: each is answered by itself.
+    /// Two concurrent large requests must each arrive intact.
     #[tokio::test(start_paused = true)]
     async fn large_requests_are_not_mixed() {
         let (connection, requests) =
-            (slowly_to(echo()), [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])));
+            (slow_connection(echo()), [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])));
         let [first, second] =
             requests.each_ref().map(|request| connection.call("Echo", request.clone()));
         let answers = tokio::join!(first, second);

@@ -1,8 +1,8 @@
-//! The first line on a connection, in both directions: `6.824-labrpc 1 PROTOCOL CLUSTER NAME`. A program that begins in
-//! another way is dropped.
+//! The line that each side sends first on a connection: `6.824-labrpc 1 PROTOCOL CLUSTER NAME`. A
+//! peer that sends anything else is disconnected.
 //!
-//! In place of PROTOCOL, the first releases say `0.1.0`. A later one that speaks several protocols says all of them,
-//! as `2,3`; then both sides speak the newest that they have in common.
+//! Early releases send `0.1.0` as PROTOCOL. A release that supports several protocols lists them
+//! all, for example `2,3`, and both sides then use the newest one that they have in common.
 
 use std::{
     fmt,
@@ -14,16 +14,16 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::{GREETING_MAX, Party};
 use crate::frames::Wire;
 
-/// What all versions begin with.
-const BEGINNING: &str = "6.824-labrpc 1 ";
+/// The start of the greeting, which is the same in all versions.
+const PREFIX: &str = "6.824-labrpc 1 ";
 const NAME_BYTES_MAX: usize = 64;
 const LINE_BYTES_MAX: usize = 256;
 
-/// What the programs of the labs send to each other, and put into each other's logs. It is read by the order of its
-/// fields, so **any change of a message or of a command gets another number.**
+/// The version of the messages that the labs' servers exchange, and of the commands in their logs.
+/// Fields are encoded by position, so **any change to a message or a command needs a new version.**
 pub const PROTOCOL: u32 = 3;
 
-/// A name that cannot be part of a greeting.
+/// The error for a process or cluster name that is not allowed in a greeting.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadName(String);
 
@@ -31,7 +31,7 @@ impl fmt::Display for BadName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{:?} is no name: 1 to {NAME_BYTES_MAX} ASCII letters, digits and signs, no blanks",
+            "{:?} is not a valid name: use 1 to {NAME_BYTES_MAX} printable ASCII characters without spaces",
             self.0
         )
     }
@@ -45,21 +45,21 @@ pub(super) fn checked(name: &str) -> Result<&str, BadName> {
     if is_name { Ok(name) } else { Err(BadName(name.into())) }
 }
 
-/// Greets, waits for the other's greeting, and returns its name.
+/// Sends our greeting, reads the peer's, and returns the peer's name.
 ///
 /// # Errors
-/// `InvalidData` if it is another program, version or cluster; `TimedOut` if it is silent; and whatever ends
-/// connections.
+/// Returns `InvalidData` for a different program, version or cluster, `TimedOut` if the peer sends
+/// no greeting, and any I/O error of the connection.
 pub(super) async fn exchange(wire: &mut Box<dyn Wire>, us: &Party) -> io::Result<String> {
     let both = async {
-        let line = format!("{BEGINNING}{PROTOCOL} {} {}\n", us.cluster, us.name);
+        let line = format!("{PREFIX}{PROTOCOL} {} {}\n", us.cluster, us.name);
         wire.write_all(line.as_bytes()).await?;
         wire.flush().await?;
         read_line(wire).await
     };
-    let silent = |_| io::Error::new(ErrorKind::TimedOut, "it is silent");
+    let silent = |_| io::Error::new(ErrorKind::TimedOut, "it sent no greeting in time");
     let line = tokio::time::timeout(GREETING_MAX, both).await.map_err(silent)??;
-    understood(&line, us).map_err(|problem| io::Error::new(ErrorKind::InvalidData, problem))
+    parse_greeting(&line, us)
 }
 
 async fn read_line(wire: &mut Box<dyn Wire>) -> io::Result<String> {
@@ -69,41 +69,50 @@ async fn read_line(wire: &mut Box<dyn Wire>) -> io::Result<String> {
             b'\n' => break,
             byte => line.push(byte),
         }
-        // At the first wrong byte: a program that sends something short, and waits, would never send it all.
-        let common = line.len().min(BEGINNING.len());
-        if line[..common] != BEGINNING.as_bytes()[..common] || line.len() > LINE_BYTES_MAX {
-            let said = format!("{}: \"{}\"", foreign(&line), line.escape_ascii());
-            return Err(io::Error::new(ErrorKind::InvalidData, said));
+        // Fail at the first wrong byte, because a client of another protocol may send a short
+        // message without a newline and then wait.
+        let common = line.len().min(PREFIX.len());
+        if line[..common] != PREFIX.as_bytes()[..common] || line.len() > LINE_BYTES_MAX {
+            let message =
+                format!("{}: \"{}\"", describe_other_protocol(&line), line.escape_ascii());
+            return Err(io::Error::new(ErrorKind::InvalidData, message));
         }
     }
     Ok(String::from_utf8_lossy(&line).into_owned())
 }
 
-/// What kind of program begins so.
-fn foreign(line: &[u8]) -> &'static str {
+/// Guesses from the first bytes which protocol a peer speaks.
+fn describe_other_protocol(line: &[u8]) -> &'static str {
     match line {
-        // An alert, or the first message of a handshake.
-        [0x15 | 0x16, ..] => "it speaks TLS: either both sides have certificates, or none",
+        // A TLS alert or handshake record.
+        [0x15 | 0x16, ..] => {
+            "it speaks TLS, but this side does not; use certificates on both sides or on neither"
+        }
         [b'-' | b'+' | b'*', ..] => {
-            "it speaks Redis's protocol: a server has another port for that"
+            "it speaks Redis's protocol, which servers offer on a different port"
         }
         _ => "it speaks another protocol",
     }
 }
 
-/// The name in the other side's greeting, if the two can talk.
-fn understood(line: &str, us: &Party) -> Result<String, String> {
-    let words: Vec<&str> = line.strip_prefix(BEGINNING).unwrap_or_default().split(' ').collect();
+/// Parses the peer's greeting, and returns its name if it is compatible with this process.
+fn parse_greeting(line: &str, us: &Party) -> io::Result<String> {
+    let invalid = |problem: String| io::Error::new(ErrorKind::InvalidData, problem);
+    let words: Vec<&str> = line.strip_prefix(PREFIX).unwrap_or_default().split(' ').collect();
     let [protocols, cluster, name] = words[..] else {
-        return Err("its greeting is cut off".into());
+        return Err(invalid("its greeting is incomplete".into()));
     };
     if !protocols.split(',').any(|protocol| protocol == PROTOCOL.to_string()) {
-        return Err(format!(
-            "{name} speaks version {protocols} of the protocol, and this program version {PROTOCOL}: stop all servers, and start them with programs of one release"
-        ));
+        return Err(invalid(format!(
+            "{name} speaks version {protocols} of the protocol, but this program speaks version \
+             {PROTOCOL}; stop all servers, and restart them with programs from the same release"
+        )));
     }
     if cluster != &*us.cluster {
-        return Err(format!("{name} belongs to cluster {cluster}, and this is {}", us.cluster));
+        return Err(invalid(format!(
+            "{name} belongs to cluster {cluster}, and this is {}",
+            us.cluster
+        )));
     }
     Ok(name.into())
 }
@@ -114,41 +123,41 @@ mod tests {
 
     #[test]
     fn only_the_same_protocol_and_cluster_are_understood() {
-        let us = Party::new("lab", "1").expect("names");
-        let says = |line: &str| understood(line, &us);
-        assert_eq!(says(&format!("{BEGINNING}{PROTOCOL} lab kv-2")), Ok("kv-2".into()));
-        assert_eq!(says(&format!("{BEGINNING}{PROTOCOL},99 lab kv-2")), Ok("kv-2".into()));
+        let us = Party::new("lab", "1").expect("the names are valid");
+        let parse = |line: &str| parse_greeting(line, &us).map_err(|error| error.to_string());
+        assert_eq!(parse(&format!("{PREFIX}{PROTOCOL} lab kv-2")), Ok("kv-2".into()));
+        assert_eq!(parse(&format!("{PREFIX}{PROTOCOL},99 lab kv-2")), Ok("kv-2".into()));
         for other in ["0.1.0", "99", "99,100"] {
-            let refusal = says(&format!("{BEGINNING}{other} lab kv-2")).unwrap_err();
+            let refusal = parse(&format!("{PREFIX}{other} lab kv-2")).unwrap_err();
             assert!(refusal.starts_with(&format!("kv-2 speaks version {other} ")), "{refusal}");
         }
         assert!(
-            says(&format!("{BEGINNING}{PROTOCOL} other 2")).unwrap_err().contains("cluster other")
+            parse(&format!("{PREFIX}{PROTOCOL} other 2")).unwrap_err().contains("cluster other")
         );
-        assert!(says(BEGINNING).unwrap_err().contains("cut off"));
+        assert!(parse(PREFIX).unwrap_err().contains("incomplete"));
     }
 
-    /// Goal: a greeting that begins well and never ends takes neither time nor memory.
+    /// An endless greeting must not use unbounded time or memory.
     #[tokio::test(start_paused = true)]
-    async fn a_greeting_has_an_end() {
-        let us = Party::new("lab", "1").expect("names");
+    async fn an_overlong_greeting_is_refused() {
+        let us = Party::new("lab", "1").expect("the names are valid");
         let (mut theirs, ours) = tokio::io::duplex(1 << 16);
-        let line = BEGINNING.to_owned() + &"x".repeat(LINE_BYTES_MAX);
-        theirs.write_all(line.as_bytes()).await.expect("room");
+        let line = PREFIX.to_owned() + &"x".repeat(LINE_BYTES_MAX);
+        theirs.write_all(line.as_bytes()).await.expect("the buffer is large enough");
         let refusal =
             exchange(&mut (Box::new(ours) as Box<dyn Wire>), &us).await.expect_err("no greeting");
         assert_eq!(refusal.kind(), ErrorKind::InvalidData, "{refusal}");
     }
 
-    /// Goal: a greeting that comes letter by letter does not take long, either. Method: each letter comes in time.
+    /// The timeout applies to the whole greeting, not to each byte.
     #[tokio::test(start_paused = true)]
-    async fn a_greeting_comes_whole_in_time() {
-        let us = Party::new("lab", "1").expect("names");
+    async fn a_slow_greeting_times_out() {
+        let us = Party::new("lab", "1").expect("the names are valid");
         let (mut theirs, ours) = tokio::io::duplex(1 << 16);
         tokio::spawn(async move {
-            for byte in BEGINNING.bytes() {
+            for byte in PREFIX.bytes() {
                 tokio::time::sleep(GREETING_MAX / 2).await;
-                theirs.write_all(&[byte]).await.expect("it is listened to");
+                theirs.write_all(&[byte]).await.expect("the other side is reading");
             }
         });
         let refusal =
@@ -156,11 +165,11 @@ mod tests {
         assert_eq!(refusal.kind(), ErrorKind::TimedOut, "{refusal}");
     }
 
-    /// Goal: every valid name can be part of a greeting.
+    /// Even with the longest names, the greeting must fit within the line limit.
     #[tokio::test(start_paused = true)]
     async fn the_longest_names_are_understood() {
         let longest = "x".repeat(NAME_BYTES_MAX);
-        let us = Party::new(&longest, &longest).expect("names");
+        let us = Party::new(&longest, &longest).expect("the names are valid");
         let (theirs, ours) = tokio::io::duplex(1 << 16);
         let mut wires: [Box<dyn Wire>; 2] = [Box::new(theirs), Box::new(ours)];
         let [theirs, ours] = &mut wires;
@@ -169,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_has_no_blanks() {
+    fn invalid_names_are_refused() {
         assert!(Party::new("my lab", "1").is_err() && Party::new("lab", "").is_err());
         assert!(Party::new("lab", &"x".repeat(NAME_BYTES_MAX + 1)).is_err());
     }

@@ -1,4 +1,4 @@
-//! The calling side: a connection that is made when it is needed, and again when it has broken.
+//! The client side of an end: connects on demand, and reconnects after a failure.
 
 use std::{
     fmt,
@@ -17,33 +17,33 @@ use super::{
 };
 use crate::frames::Wire;
 
-/// The first pause after a failure. A failed call takes as long too, or a caller that repeats
-/// it would do so without end in no time.
+/// The first backoff delay. A failed call also takes at least this long, so that a caller that
+/// retries does not spin.
 const BACK_OFF_MIN: Duration = Duration::from_millis(10);
 
-/// The way to one server.
+/// The connections to one server.
 pub(crate) struct Link {
     us: Party,
     address: Arc<str>,
-    /// The server that has to be there, if that is known.
+    /// The name that the server must have, if it is known.
     name: Option<Arc<str>>,
     small: Mutex<Lane>,
     large: Mutex<Lane>,
 }
 
-/// One connection, or when to try again.
+/// One connection, or the earliest time for the next attempt to connect.
 #[derive(Default)]
 struct Lane {
     connection: Option<Connection>,
-    /// Since the last success.
+    /// The number of failed attempts since the last successful one.
     failures: u32,
     not_before: Option<Instant>,
 }
 
 impl Lane {
-    /// This connection has broken. There may be a new one already.
+    /// Discards a broken connection, unless it has already been replaced.
     fn forget(&mut self, broken: &Connection) {
-        self.connection.take_if(|connection| connection.is(broken));
+        self.connection.take_if(|connection| connection.is_same(broken));
     }
 }
 
@@ -59,12 +59,12 @@ impl Link {
         Arc::new(Link { us, address, name, small: Mutex::default(), large: Mutex::default() })
     }
 
-    /// Its name; its address if nobody has said.
+    /// Returns the server's name, or its address if the name is not known.
     pub(crate) fn server_name(&self) -> &Arc<str> {
         self.name.as_ref().unwrap_or(&self.address)
     }
 
-    /// Sends one request, once, and waits for the reply. `None`: no answer.
+    /// Sends a request once, and waits for the reply. Returns `None` if there is no reply.
     pub(crate) async fn call(&self, service: &str, bytes: Vec<u8>) -> Option<Vec<u8>> {
         let lane = self.lane(bytes.len());
         if let Some(connection) = self.connected(lane).await {
@@ -81,12 +81,13 @@ impl Link {
         None
     }
 
-    /// Large requests have a connection of their own: a heartbeat must not wait behind a snapshot.
+    /// Large requests use a separate connection, so that a heartbeat never waits behind a snapshot.
     fn lane(&self, request_bytes: usize) -> &Mutex<Lane> {
         if request_bytes > SMALL_BYTES_MAX { &self.large } else { &self.small }
     }
 
-    /// The connection, or a new one if there is none and it is time. Calls in the meantime wait for the same one.
+    /// Returns the current connection, or opens a new one if the backoff delay has passed.
+    /// Concurrent calls wait for the same attempt.
     async fn connected(&self, lane: &Mutex<Lane>) -> Option<Connection> {
         let mut lane = lane.lock().await;
         lane.connection.take_if(|connection| connection.is_dead());
@@ -99,7 +100,7 @@ impl Link {
         match self.connect().await {
             Ok(wire) => {
                 if lane.failures > 0 {
-                    tracing::info!("{} is there again", self.server_name());
+                    tracing::info!("{} is reachable again", self.server_name());
                 }
                 *lane = Lane { connection: Some(Connection::over(wire)), ..Lane::default() };
             }
@@ -122,11 +123,13 @@ impl Link {
     }
 
     async fn connect(&self) -> io::Result<Box<dyn Wire>> {
-        let mut wire = self.us.visit(&self.address).await?;
+        let mut wire = self.us.open_connection(&self.address).await?;
         let found = greeting::exchange(&mut wire, &self.us).await?;
         match &self.name {
             Some(name) if found != **name => {
-                let problem = format!("{found} is there, not {name}: look at the list of servers");
+                let problem = format!(
+                    "the server at this address is {found}, not {name}; check the list of servers"
+                );
                 Err(io::Error::new(ErrorKind::InvalidData, problem))
             }
             _ => Ok(wire),
@@ -134,7 +137,8 @@ impl Link {
     }
 }
 
-/// Doubles with each failure, and has some chance in it: two that lost the same server should not come back in step.
+/// Returns a delay that doubles with each failure. It includes jitter, so that clients that lost
+/// the same server do not all reconnect at once.
 fn back_off(failures: u32) -> Duration {
     (BACK_OFF_MIN * 2_u32.saturating_pow(failures.min(16)))
         .min(BACK_OFF_MAX)
@@ -149,26 +153,28 @@ mod tests {
 
     const SECOND: Duration = Duration::from_secs(1);
 
-    /// Goal: a server that is not there costs little. Method: a call in the middle of a pause.
+    /// A call during the backoff delay must fail without trying to connect.
     #[tokio::test(start_paused = true)]
-    async fn nobody_is_looked_for_before_the_pause_is_over() {
-        let link = Link::new(Party::new("test", "us").expect("names"), "nowhere", None);
+    async fn no_connection_is_attempted_during_the_backoff() {
+        let link =
+            Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere", None);
         let (start, failures) = (Instant::now(), 3);
         *link.small.lock().await =
             Lane { connection: None, failures, not_before: Some(start + SECOND) };
         assert_eq!(link.call("Echo", Vec::new()).await, None);
-        assert_eq!(link.small.lock().await.failures, failures, "it has been looked for again");
-        assert!(
-            start.elapsed() >= BACK_OFF_MIN,
-            "a caller that repeats the call would do so without end in no time"
+        assert_eq!(
+            link.small.lock().await.failures,
+            failures,
+            "a connection was attempted during the backoff"
         );
+        assert!(start.elapsed() >= BACK_OFF_MIN, "a caller that retries would spin");
     }
 
-    /// Goal: a server that is not there is looked for less and less often. Method: an address that is none; wait out
-    /// each pause.
+    /// Connects to an invalid address repeatedly, and checks that the delay grows.
     #[tokio::test(start_paused = true)]
     async fn each_failure_is_followed_by_a_longer_pause() {
-        let link = Link::new(Party::new("test", "us").expect("names"), "nowhere", None);
+        let link =
+            Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere", None);
         for failures in 1..=8 {
             assert!(link.connected(&link.small).await.is_none());
             let lane = link.small.lock().await;
@@ -182,11 +188,10 @@ mod tests {
         }
     }
 
-    /// Goal: a server that has been away is looked for at once when it goes again. Method: one that is found after some
-    /// failures.
+    /// A successful connection resets the backoff.
     #[tokio::test]
-    async fn a_server_that_is_there_has_no_failures() {
-        let party = Party::new("test", "us").expect("names");
+    async fn a_successful_connection_resets_the_backoff() {
+        let party = Party::new("test", "us").expect("the names are valid");
         let listener = party.listen("127.0.0.1:0").await.expect("any port");
         let link = Link::new(party, &listener.address().to_string(), None);
         tokio::spawn(listener.serve(crate::Server::new()));
@@ -195,19 +200,23 @@ mod tests {
         assert_eq!(link.small.lock().await.failures, 0);
     }
 
-    /// Goal: a server that has gone without a word is looked for again. Method: an address where nobody listens any
-    /// more.
+    /// A silent connection must be discarded. Nothing listens at the address, so reconnecting
+    /// fails.
     #[tokio::test]
     async fn a_silent_connection_is_not_used_again() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("any port");
         let address = listener.local_addr().expect("it is bound").to_string();
         drop(listener);
-        let link = Link::new(Party::new("test", "us").expect("names"), &address, None);
+        let link =
+            Link::new(Party::new("test", "us").expect("the names are valid"), &address, None);
         let connection = Connection::over(Box::new(duplex(1).0));
         link.small.lock().await.connection = Some(connection.clone());
         assert!(link.connected(&link.small).await.is_some(), "nothing is wrong with it");
         connection.fall_silent();
-        assert!(link.connected(&link.small).await.is_none(), "nobody has said anything for long");
+        assert!(
+            link.connected(&link.small).await.is_none(),
+            "the connection has been silent for too long"
+        );
     }
 
     #[tokio::test]
@@ -215,21 +224,22 @@ mod tests {
         let [old, new] = [(); 2].map(|()| Connection::over(Box::new(duplex(1).0)));
         let mut lane = Lane { connection: Some(new.clone()), ..Lane::default() };
         lane.forget(&old);
-        assert!(lane.connection.is_some(), "the one that was made since is gone, too");
+        assert!(lane.connection.is_some(), "the newer connection was discarded");
         lane.forget(&new);
         assert!(lane.connection.is_none());
     }
 
-    /// Goal: a heartbeat does not wait behind a snapshot.
+    /// Otherwise a heartbeat could wait behind a snapshot.
     #[test]
-    fn large_requests_have_a_lane_of_their_own() {
-        let link = Link::new(Party::new("test", "us").expect("names"), "nowhere:1", None);
+    fn large_requests_use_a_separate_connection() {
+        let link =
+            Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere:1", None);
         let lanes = [0, SMALL_BYTES_MAX, SMALL_BYTES_MAX + 1]
             .map(|bytes| std::ptr::eq(link.lane(bytes), &link.large));
         assert_eq!(lanes, [false, false, true]);
     }
 
-    /// Goal: a server that is not there costs little, and is found soon when it is back.
+    /// The limit ensures that a server is found soon after it comes back.
     #[test]
     fn pauses_grow_up_to_a_limit() {
         for (failures, milliseconds) in [(0, 10), (1, 20), (4, 160), (6, 500), (u32::MAX, 500)] {

@@ -1,4 +1,4 @@
-//! The called side: connections, and what becomes of their requests.
+//! The server side: accepts connections and dispatches their requests.
 
 use std::{
     collections::VecDeque,
@@ -25,19 +25,24 @@ use super::{
 };
 use crate::{
     Server,
-    frames::{Moved, Wire, accepted, transport},
+    frames::{LastProgress, Wire, accept_with_retry, transport},
 };
 
-/// A connection without a greeting is dropped when so many others have come: strangers would take the files that a
-/// server needs.
-const STRANGERS_MAX: usize = 128;
+/// A connection that has not greeted yet is closed once this many newer ones have arrived.
+/// Otherwise idle connections could use up the server's file descriptors.
+const UNGREETED_MAX: usize = 128;
 
-/// The next one to connect, and from where. What the system cannot take now it can take later.
-pub async fn next_visitor(socket: &TcpListener) -> (TcpStream, SocketAddr) {
-    accepted(|| socket.accept(), |error| tracing::warn!("cannot take a connection: {error}")).await
+/// Waits for the next connection, and returns it with the client's address. Retries after errors,
+/// such as running out of file descriptors.
+pub async fn next_connection(socket: &TcpListener) -> (TcpStream, SocketAddr) {
+    accept_with_retry(
+        || socket.accept(),
+        |error| tracing::warn!("cannot accept a connection: {error}"),
+    )
+    .await
 }
 
-/// Where other processes come in, made by [`Party::listen`].
+/// A socket that accepts connections from other processes, created by [`Party::listen`].
 #[derive(Debug)]
 pub struct Listener {
     us: Party,
@@ -52,20 +57,20 @@ impl Listener {
         Ok(Listener { us, socket, address })
     }
 
-    /// Where it listens: the port is known here if any was wanted.
+    /// Returns the local address, which has the actual port if port 0 was requested.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Serves requests for ever. Each connection, and each request, has a task of its own.
+    /// Serves requests forever. Each connection and each request runs in its own task.
     pub async fn serve(self, server: impl Into<Arc<Server>>) {
         let server = server.into();
-        let mut newest = Newest::default();
+        let mut recent = RecentConnections::default();
         loop {
-            let (stream, from) = next_visitor(&self.socket).await;
-            let (us, server, is_old) = (self.us.clone(), server.clone(), newest.add());
+            let (stream, from) = next_connection(&self.socket).await;
+            let (us, server, evicted) = (self.us.clone(), server.clone(), recent.add());
             tokio::spawn(async move {
-                if let Err(error) = converse(stream, &us, server, is_old).await {
+                if let Err(error) = serve_connection(stream, &us, server, evicted).await {
                     tracing::warn!("{from} dropped: {error}");
                 }
             });
@@ -73,43 +78,43 @@ impl Listener {
     }
 }
 
-/// The newest connections, [`STRANGERS_MAX`] at most.
+/// The most recent connections, at most [`UNGREETED_MAX`] of them.
 #[derive(Default)]
-struct Newest(VecDeque<DropGuard>);
+struct RecentConnections(VecDeque<DropGuard>);
 
-impl Newest {
-    /// One more has come. Its token is cancelled when so many others have come after it.
+impl RecentConnections {
+    /// Adds a connection. The returned token is cancelled once the connection is no longer recent.
     fn add(&mut self) -> CancellationToken {
-        if self.0.len() == STRANGERS_MAX {
+        if self.0.len() == UNGREETED_MAX {
             self.0.pop_front();
         }
-        let is_old = CancellationToken::new();
-        self.0.push_back(is_old.clone().drop_guard());
-        is_old
+        let evicted = CancellationToken::new();
+        self.0.push_back(evicted.clone().drop_guard());
+        evicted
     }
 }
 
-/// One connection, from its greeting to its end.
-async fn converse(
+/// Exchanges greetings on a new connection, and then serves it until it is closed.
+async fn serve_connection(
     stream: TcpStream,
     us: &Party,
     server: Arc<Server>,
-    is_old: CancellationToken,
+    evicted: CancellationToken,
 ) -> io::Result<()> {
-    let greeted = is_old.run_until_cancelled(async {
-        let mut wire = us.welcome(stream).await?;
+    let greeted = evicted.run_until_cancelled(async {
+        let mut wire = us.accept(stream).await?;
         let name = greeting::exchange(&mut wire, us).await?;
         io::Result::Ok((wire, name))
     });
-    let (wire, name) = greeted
-        .await
-        .unwrap_or_else(|| Err(io::Error::other("it is silent, and many others came")))?;
-    tracing::debug!("{name} has come");
-    attend(wire, &name, &server).await
+    let (wire, name) = greeted.await.unwrap_or_else(|| {
+        Err(io::Error::other("it sent no greeting, and many newer connections have arrived"))
+    })?;
+    tracing::debug!("{name} has connected");
+    serve_requests(wire, &name, &server).await
 }
 
-/// Has the requests that come on a connection carried out.
-pub(super) async fn attend(
+/// Dispatches the requests that arrive on a connection.
+pub(super) async fn serve_requests(
     wire: Box<dyn Wire>,
     name: &str,
     server: &Arc<Server>,
@@ -119,32 +124,34 @@ pub(super) async fn attend(
         MESSAGE,
         MESSAGE,
         labgob::ENCODED_BYTES_MAX,
-        Moved::default(),
+        LastProgress::default(),
     ))
     .requests();
     let mut pieces = Pieces::default();
     while let Some(request) = requests.next().await {
         let request = match request {
-            // Most clients hang up without a word, which TLS takes for an error.
-            Err(error) if hung_up(&error) => return Ok(()),
-            request => {
-                request.map_err(|error| io::Error::other(format!("{name}: {}", cause(&error))))?
-            }
+            // Most clients close the connection without a TLS shutdown, which TLS reports as an
+            // error.
+            Err(error) if is_disconnect(&error) => return Ok(()),
+            request => request
+                .map_err(|error| io::Error::other(format!("{name}: {}", root_cause(&error))))?,
         };
-        let (server, before) = (server.clone(), pieces.take(&request.get().message));
-        tokio::spawn(
-            request.execute(serve(move |context, packet| answer(server, context, packet, before))),
-        );
+        let (server, earlier_bytes) = (server.clone(), pieces.take(&request.get().message));
+        tokio::spawn(request.execute(serve(move |context, packet| {
+            handle_packet(server, context, packet, earlier_bytes)
+        })));
     }
     Ok(())
 }
 
-/// What has come of a long request.
+/// The pieces of a large request that have arrived so far.
 #[derive(Default)]
 struct Pieces(Vec<u8>);
 
 impl Pieces {
-    /// Takes a packet, and returns what stands before the last piece of its request. `None` if something is missing.
+    /// Adds a packet. For the last packet of a request, returns the bytes of all earlier ones, and
+    /// for other packets an empty vector. Returns `None` if a piece is missing or the request is
+    /// too large.
     fn take(&mut self, packet: &Packet) -> Option<Vec<u8>> {
         if packet.offset == 0 {
             self.0.clear();
@@ -161,16 +168,17 @@ impl Pieces {
     }
 }
 
-/// Has a request carried out when its last piece has come. As on the simulated network, a handler that has begun runs
-/// to its end, whether somebody waits for it or not.
-async fn answer(
+/// Runs the handler once the last piece of a request has arrived. As on the simulated network, the
+/// handler runs to completion even if the caller has given up.
+async fn handle_packet(
     server: Arc<Server>,
     context: Context,
     Packet { service, is_last, bytes, .. }: Packet,
-    before: Option<Vec<u8>>,
+    earlier_bytes: Option<Vec<u8>>,
 ) -> Result<Bytes, ServerError> {
     let refused = |problem: String| ServerError::new(ErrorKind::InvalidData, problem);
-    let mut request = before.ok_or_else(|| refused("a piece of the request is missing".into()))?;
+    let mut request =
+        earlier_bytes.ok_or_else(|| refused("a piece of the request is missing".into()))?;
     if !is_last {
         return Ok(Bytes::new());
     }
@@ -184,30 +192,29 @@ async fn answer(
     Ok(reply.into())
 }
 
-fn hung_up(error: &(dyn std::error::Error + 'static)) -> bool {
+fn is_disconnect(error: &(dyn std::error::Error + 'static)) -> bool {
     let shared = error.downcast_ref::<Arc<io::Error>>().map(|error| &**error);
     let problem = error.downcast_ref::<io::Error>().or(shared);
     problem.is_some_and(|error| error.kind() == ErrorKind::UnexpectedEof)
-        || error.source().is_some_and(hung_up)
+        || error.source().is_some_and(is_disconnect)
 }
 
-/// The last word of an error says what happened; those before, where it passed.
-fn cause(error: &(dyn std::error::Error + 'static)) -> String {
-    error.source().map_or_else(|| error.to_string(), cause)
+/// Returns the message of the innermost error, which describes the root cause.
+fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
+    error.source().map_or_else(|| error.to_string(), root_cause)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Goal: many who come and say nothing keep no server out. Method: another one that comes then takes the place of
-    /// the one that is silent for longest.
+    /// Idle connections must not lock out real peers, so a new connection evicts the oldest one.
     #[test]
-    fn the_oldest_stranger_makes_room() {
-        let mut newest = Newest::default();
-        let all: Vec<_> = (0..STRANGERS_MAX + 2).map(|_| newest.add()).collect();
+    fn the_oldest_connection_is_evicted_first() {
+        let mut recent = RecentConnections::default();
+        let all: Vec<_> = (0..UNGREETED_MAX + 2).map(|_| recent.add()).collect();
         let dropped: Vec<bool> = all.iter().map(CancellationToken::is_cancelled).collect();
         assert_eq!(dropped[..3], [true, true, false]);
-        assert!(!dropped[2..].contains(&true), "the newest have just come");
+        assert!(!dropped[2..].contains(&true), "the recent connections are kept");
     }
 }

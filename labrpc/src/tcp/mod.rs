@@ -1,7 +1,7 @@
-//! The same ends and servers over TCP: code that uses [`End`] and [`Server`] cannot tell the difference.
+//! Runs [`End`]s and [`Server`]s over TCP. Code that uses them works unchanged.
 //!
-//! A [`Party`] is a process with a name in a cluster. It makes ends that reach other processes, and listens for them
-//! itself:
+//! A [`Party`] is a named process in a cluster. It creates ends that call other processes, and
+//! listens for their calls:
 //!
 //! ```
 //! use labrpc::{Server, Service, tcp::Party};
@@ -29,18 +29,18 @@
 //! # }
 //! ```
 //!
-//! # What a caller may rely on
+//! # What a caller can rely on
 //!
-//! The network's promises, see the [crate](crate#what-a-caller-may-rely-on): each request is delivered at most once,
-//! because it is written to one connection and never again; and a call ends, here after [`CALL_MAX`] at the latest, a
-//! large one a little later. The next call replaces a connection that has broken, with pauses that grow to
-//! [`BACK_OFF_MAX`].
+//! The guarantees are those of the [simulated network](crate#what-a-caller-can-rely-on). A request
+//! is delivered at most once, because it is never resent. A call fails after [`CALL_MAX`] without a
+//! reply, unless a large message is still being transferred. The next call replaces a broken
+//! connection, with exponential backoff up to [`BACK_OFF_MAX`].
 //!
-//! # What is on the wire
+//! # Wire format
 //!
-//! Both sides begin with a line that says who they are (`greeting.rs`). Then come tarpc's messages, each encoded by
-//! [`labgob`], behind its length
-//! (`frames.rs`). A program that sends anything else is dropped, with a line in the log.
+//! Each side first sends a line that identifies it (`greeting.rs`). tarpc's messages follow, each
+//! encoded with [`labgob`] and prefixed with its length ([`frames`](crate::frames)). A peer that
+//! sends anything else is disconnected, and the reason is logged.
 
 mod connection;
 mod greeting;
@@ -56,7 +56,9 @@ use std::{
 
 pub use crate::frames::Wire;
 pub use greeting::{BadName, PROTOCOL};
-pub use listener::{Listener, next_visitor};
+#[doc(hidden)]
+pub use listener::next_connection as next_visitor;
+pub use listener::{Listener, next_connection};
 pub use tls::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE, Tls};
 
 use labgob::Tag;
@@ -68,20 +70,20 @@ use tokio_rustls::rustls;
 use self::link::Link;
 use crate::{End, Server, end, no_answer};
 
-/// A call without an answer ends after this long.
+/// A call fails after this long without a reply or any progress.
 pub const CALL_MAX: Duration = Duration::from_secs(10);
 
-/// The longest pause between two attempts to reach a server that is not there.
+/// The longest pause between two attempts to connect to an unreachable server.
 pub const BACK_OFF_MAX: Duration = Duration::from_millis(500);
 
-/// A process that has not connected, or not greeted, within this time never will.
+/// The timeout for each step of opening a connection: connecting, TLS, and the greeting.
 pub const GREETING_MAX: Duration = Duration::from_secs(3);
 
-/// What calls of real servers go through.
+/// The means by which a real server's calls are delivered.
 #[derive(Clone)]
 pub(crate) enum Transport {
     Tcp(Arc<Link>),
-    /// A server of this process.
+    /// A direct call to a server in this process.
     Local(Arc<Server>),
 }
 
@@ -116,14 +118,14 @@ impl From<Transport> for End {
 }
 
 impl End {
-    /// An end to a server of this process: its handler runs in the caller's task, and begins when the call is polled
-    /// for the first time.
+    /// Creates an end that calls a server in this process. The handler runs in the caller's task,
+    /// and starts when the call is first polled.
     pub fn local(server: Arc<Server>) -> End {
         Transport::Local(server).into()
     }
 }
 
-/// A process in a cluster: its name, and which cluster it belongs to. Clones are the same.
+/// The identity of a process: its name, its cluster, and optionally its TLS certificate.
 #[derive(Clone, Debug)]
 pub struct Party {
     cluster: Arc<str>,
@@ -132,10 +134,12 @@ pub struct Party {
 }
 
 impl Party {
-    /// A process called `name`. Only processes that name the same `cluster` talk to each other.
+    /// Creates the identity of a process. Only processes with the same `cluster` talk to each
+    /// other.
     ///
     /// # Errors
-    /// [`BadName`] if one of the two cannot be part of a greeting.
+    /// Returns [`BadName`] if either name is empty, too long, or not printable ASCII without
+    /// spaces.
     pub fn new(cluster: &str, name: &str) -> Result<Party, BadName> {
         Ok(Party {
             cluster: greeting::checked(cluster)?.into(),
@@ -144,42 +148,42 @@ impl Party {
         })
     }
 
-    /// The same, but it talks to those only who have a certificate of the same authority.
+    /// Enables mutual TLS. Peers then need a certificate from the same certificate authority.
     #[must_use]
     pub fn with_tls(self, tls: Tls) -> Party {
         Party { tls: Some(tls), ..self }
     }
 
-    /// Whether others need a certificate.
+    /// Returns whether TLS is enabled.
     pub fn is_secure(&self) -> bool {
         self.tls.is_some()
     }
 
-    /// An end that reaches the process that listens at `address`, as `host:port`. Connects when it is first used.
+    /// Creates an end that calls the process at `address` (`host:port`). It connects on first use.
     pub fn end(&self, address: &str) -> End {
         Transport::Tcp(Link::new(self.clone(), address, None)).into()
     }
 
-    /// The same, but only if it is called `name`: two servers that were given each other's address must not vote for
-    /// each other.
+    /// Like [`Party::end`], but also checks that the process is called `name`. This keeps a mistake
+    /// in a list of addresses from sending votes to the wrong server.
     pub fn end_to(&self, name: &str, address: &str) -> End {
         Transport::Tcp(Link::new(self.clone(), address, Some(name))).into()
     }
 
-    /// Listens at `address`, as `host:port`; port 0 stands for any that is free.
+    /// Listens at `address` (`host:port`). Port 0 selects any free port.
     ///
     /// # Errors
-    /// What the system says: the port is taken, the address is not this machine's, or does not resolve.
+    /// Fails if the port is in use, or the address is not local or cannot be resolved.
     pub async fn listen(&self, address: &str) -> io::Result<Listener> {
         Listener::bind(self.clone(), address).await
     }
 
-    /// Lets somebody in who has connected and speaks a protocol of his own: the certificate is looked at, if there has
-    /// to be one.
+    /// Prepares an incoming connection for any protocol, including the TLS handshake if TLS is
+    /// enabled.
     ///
     /// # Errors
-    /// If it is none of ours, or does not come.
-    pub async fn welcome(&self, stream: TcpStream) -> io::Result<Box<dyn Wire>> {
+    /// Fails if the client's certificate is not trusted, or the handshake times out.
+    pub async fn accept(&self, stream: TcpStream) -> io::Result<Box<dyn Wire>> {
         stream.set_nodelay(true)?;
         match &self.tls {
             Some(tls) => tls.accept(stream).await,
@@ -187,29 +191,36 @@ impl Party {
         }
     }
 
-    /// The name of the process that listens at `address`. It is greeted, and left alone: this is for finding out why a
-    /// call has no answer.
+    /// An alias of [`Party::accept`].
+    #[doc(hidden)]
+    pub async fn welcome(&self, stream: TcpStream) -> io::Result<Box<dyn Wire>> {
+        self.accept(stream).await
+    }
+
+    /// Connects to `address`, exchanges greetings, and returns the name of the process there. Use
+    /// this to find out why calls get no reply.
     ///
     /// # Errors
-    /// Why the two cannot talk. What is `InvalidInput` or `InvalidData` (no address; another protocol, version or
-    /// cluster; certificates) stays so, however often one tries.
+    /// Returns the reason why the two processes cannot talk. Retrying does not help with
+    /// `InvalidInput` (a malformed address) or `InvalidData` (a different protocol, version or
+    /// cluster, or a problem with certificates).
     pub async fn greet(&self, address: &str) -> io::Result<String> {
         let greeted = async {
-            let mut wire = self.visit(address).await?;
+            let mut wire = self.open_connection(address).await?;
             greeting::exchange(&mut wire, self).await
         };
         greeted.await.map_err(|error| match error.get_ref() {
             Some(cause) if cause.is::<rustls::Error>() => {
-                let words =
-                    format!("it has no certificate, or one of the two is not trusted: {error}");
-                io::Error::new(ErrorKind::InvalidData, words)
+                let message =
+                    format!("it has no certificate, or one side does not trust the other's certificate: {error}");
+                io::Error::new(ErrorKind::InvalidData, message)
             }
             _ => error,
         })
     }
 
-    async fn visit(&self, address: &str) -> io::Result<Box<dyn Wire>> {
-        let stream = reach(address).await?;
+    async fn open_connection(&self, address: &str) -> io::Result<Box<dyn Wire>> {
+        let stream = connect_tcp(address).await?;
         match &self.tls {
             Some(tls) => tls.connect(address, stream).await,
             None => Ok(Box::new(stream)),
@@ -217,19 +228,20 @@ impl Party {
     }
 }
 
-/// A connection on which short messages leave at once, and not with the next ones.
-async fn reach(address: &str) -> io::Result<TcpStream> {
+/// Connects with `TCP_NODELAY`, so that short messages are sent immediately.
+async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
     let stream = timeout(GREETING_MAX, TcpStream::connect(address)).await??;
     stream.set_nodelay(true)?;
     Ok(stream)
 }
 
-/// A reply, if there was one that can be read. One that cannot comes from another program, and is no answer.
+/// Decodes a reply. One that cannot be decoded comes from an incompatible program, and counts as
+/// lost.
 pub(crate) fn decoded<Resp: DeserializeOwned>(reply: Option<Vec<u8>>) -> Result<Resp, RpcError> {
     let mut reply = reply.ok_or_else(no_answer)?;
     Tag::of::<Resp>().replace(&mut reply);
     labgob::decode(&reply).map_err(|error| {
-        tracing::warn!("a reply cannot be read: {error}");
+        tracing::warn!("cannot decode a reply: {error}");
         no_answer()
     })
 }
@@ -240,17 +252,24 @@ mod tests {
 
     use super::*;
 
-    /// Goal: no heartbeat waits 40 ms for company.
+    /// Without `TCP_NODELAY`, a heartbeat can be delayed by 40 ms.
     #[tokio::test]
-    async fn short_messages_leave_at_once() {
-        let party = Party::new("test", "us").expect("names");
+    async fn connections_disable_nagles_algorithm() {
+        let party = Party::new("test", "us").expect("the names are valid");
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("any port");
         let address = listener.local_addr().expect("it is bound").to_string();
-        assert!(reach(&address).await.expect("it listens").nodelay().expect("an option"));
-        let (stream, _) = listener.accept().await.expect("it has come");
-        let same =
-            std::net::TcpStream::from(stream.as_fd().try_clone_to_owned().expect("a file more"));
-        let _wire = party.welcome(stream).await.expect("it needs no certificate");
+        assert!(
+            connect_tcp(&address)
+                .await
+                .expect("the server is listening")
+                .nodelay()
+                .expect("an option")
+        );
+        let (stream, _) = listener.accept().await.expect("the client has connected");
+        let same = std::net::TcpStream::from(
+            stream.as_fd().try_clone_to_owned().expect("a free file descriptor"),
+        );
+        let _wire = party.accept(stream).await.expect("it needs no certificate");
         assert!(same.nodelay().expect("an option"));
     }
 }

@@ -1,4 +1,4 @@
-//! Mutual TLS: both sides have a certificate of the same authority, or do not talk.
+//! Mutual TLS, in which both sides must present a certificate from the same certificate authority.
 
 use std::{
     io,
@@ -26,10 +26,10 @@ use crate::frames::Wire;
 pub const AUTHORITY_FILE: &str = "ca.pem";
 /// This side's certificate.
 pub const CERTIFICATE_FILE: &str = "cert.pem";
-/// The key that belongs to it.
+/// The private key for this side's certificate.
 pub const KEY_FILE: &str = "key.pem";
 
-/// Our certificate, and the authority that we trust. Clones are the same.
+/// This process's certificate and the authority that it trusts. Cloning is cheap.
 #[derive(Clone)]
 pub struct Tls {
     acceptor: TlsAcceptor,
@@ -46,7 +46,8 @@ impl Tls {
     /// Reads [`AUTHORITY_FILE`], [`CERTIFICATE_FILE`] and [`KEY_FILE`] in `folder`.
     ///
     /// # Errors
-    /// If one of them cannot be read, or they do not fit together; with the file's name.
+    /// Fails if a file cannot be read, in which case the error names it, or if the key does not
+    /// match the certificate.
     pub fn load(folder: &Path) -> io::Result<Tls> {
         let mut roots = RootCertStore::empty();
         for certificate in certificates(&folder.join(AUTHORITY_FILE))? {
@@ -58,7 +59,7 @@ impl Tls {
         let key = PrivateKeyDer::from_pem_file(&key).map_err(|error| unreadable(&key, &error))?;
         #[expect(
             deprecated,
-            reason = "it knows no post-quantum algorithms; the one that does takes a minute to build"
+            reason = "the provider with post-quantum algorithms takes a minute to build"
         )]
         let provider = Arc::new(ring::default_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone());
@@ -81,7 +82,8 @@ impl Tls {
         Ok(Box::new(timeout(GREETING_MAX, self.acceptor.accept(stream)).await??))
     }
 
-    /// `address` is where the stream leads: the certificate found there must be for that host.
+    /// Performs the client's handshake. The server's certificate must be valid for the host in
+    /// `address`.
     pub(super) async fn connect(
         &self,
         address: &str,
@@ -92,7 +94,7 @@ impl Tls {
     }
 }
 
-/// As certificates have it: an IPv6 address without brackets.
+/// Returns the host in `address` as certificates name it, without the brackets of an IPv6 address.
 fn host(address: &str) -> Result<ServerName<'static>, InvalidDnsNameError> {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
     host.to_owned().try_into()
@@ -113,20 +115,19 @@ mod tests {
 
     use super::*;
 
-    /// Goal: neither side waits for ever for somebody who connects and then says nothing. Method: no certificate is
-    /// needed to hear nothing.
+    /// Both sides of the handshake must time out if the peer stays silent.
     #[tokio::test(start_paused = true)]
-    async fn a_handshake_has_an_end() {
+    async fn a_handshake_times_out() {
         #[expect(deprecated, reason = "see Tls::load")]
         let provider = Arc::new(ring::default_provider());
         let server = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
-            .expect("versions that it knows")
+            .expect("the default versions are supported")
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(ResolvesServerCertUsingSni::new()));
         let client = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
-            .expect("versions that it knows")
+            .expect("the default versions are supported")
             .with_root_certificates(RootCertStore::empty())
             .with_no_client_auth();
         let tls = Tls { acceptor: Arc::new(server).into(), connector: Arc::new(client).into() };
@@ -135,8 +136,8 @@ mod tests {
             async { tokio::join!(tls.accept(called), tls.connect("kv-0.example:7000", calling)) };
         let (accepted, connected) =
             timeout(2 * GREETING_MAX, both).await.expect("there is a limit");
-        for heard in [accepted, connected] {
-            assert_eq!(heard.err().expect("nobody spoke").kind(), io::ErrorKind::TimedOut);
+        for result in [accepted, connected] {
+            assert_eq!(result.err().expect("the peer is silent").kind(), io::ErrorKind::TimedOut);
         }
     }
 

@@ -1,28 +1,34 @@
-//! What makes a Raft server a real one: disks and sockets that take their time, and reads without an entry in the
-//! log. No lab needs any of it.
+//! Everything that Raft needs to run on real machines. The labs use none of it.
 //!
-//! # On a disk
+//! * [`durable`] is the backend for a server with a disk.
+//! * [`pieces`] sends large entries and snapshots in several RPCs.
+//! * [`read_index`] answers reads without appending to the log.
+//! * `rejoin` lets a server whose disk was replaced or restored rejoin its group safely.
 //!
-//! In the labs a save is over when the call returns. On a disk it takes time, and the lock is not held meanwhile:
-//! saves queue up in the order of the events, and many become durable together. These three wait for the disk,
-//! without the lock:
+//! # What waits for the disk
 //!
-//! * **Every reply to an RPC.** It says what the server knew: a vote, a term, entries. So it waits for all saves up
-//!   to then, even if this request has changed nothing: it may repeat one whose save is still under way.
-//! * **A request for votes.** It says that this server has voted for itself in its new term. After a crash it could
-//!   vote again.
-//! * **A leader, before it counts itself** for a majority (`Core::saved`).
+//! In the labs, a save is complete when the call returns. On a disk it takes time, so the server
+//! queues the save and releases its lock. Saves are written in order, and one sync can make many of
+//! them durable. Three things wait for the disk, without holding the lock:
 //!
-//! A leader's entries and snapshots do *not* wait: followers write at the same time as the leader (dissertation,
-//! section 10.2.1). That is safe because these requests say nothing about the leader's disk. Its term and vote were
-//! durable before anybody was asked to elect it, and an entry is committed when a majority has it on disk, whichever
-//! servers these are. If the leader crashes before its own write is done, some followers have the entry and others do
-//! not, as after any crash of a leader.
+//! * **Every reply to an RPC**, because it reports a vote, a term or entries. It waits for all
+//!   earlier saves even if its request changed nothing, because the request may be a duplicate of
+//!   one whose save is still in progress.
+//! * **Every vote request**, because it implies that the candidate has voted for itself. If that
+//!   vote were lost in a crash, the server could vote again in the same term.
+//! * **A leader, before it counts its own log** towards a majority (`Core::saved`).
 //!
-//! Nothing waits for the service's snapshot either: the log is cut there when the snapshot is durable. Until then the
-//! snapshot before it and the whole log say the same (`disk/sliced.rs`).
+//! A leader does *not* wait before it sends entries or snapshots, so the followers write in
+//! parallel with it (Ongaro's dissertation, section 10.2.1). This is safe because those requests
+//! promise nothing about the leader's disk. Its term and vote were durable before it asked for
+//! votes, and an entry is committed once any majority has it on disk. If the leader crashes before
+//! its own write completes, some followers have the entry and others do not, as after any other
+//! crash of a leader.
+//!
+//! Nothing waits for the service's snapshot either. The log is compacted only once that snapshot is
+//! durable. Until then, the previous snapshot and the log describe the same state.
 
-mod on_disk;
+mod durable;
 mod pieces;
 mod read_index;
 #[cfg(feature = "disk")]
@@ -30,38 +36,44 @@ mod rejoin;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use self::durable::Durable;
 #[cfg(feature = "disk")]
 pub use self::rejoin::Mismatch;
-use std::sync::{Arc, Mutex, atomic::Ordering};
+use crate::{Persister, RaftEnd, ServerId, node::Shared};
 
-use crate::{Persister, Raft, RaftEnd, ServerId, Status, node::Shared};
-
-/// What only real servers keep.
+/// The state that a real server has in addition to that of the labs.
 #[derive(Debug)]
-pub(crate) struct Server {
-    reads: read_index::Reads,
-    under_way: on_disk::UnderWay,
+pub(crate) struct State {
+    reads: read_index::PendingReads,
+    in_flight: durable::InFlight,
+    pieces: pieces::Pieces,
     #[cfg(feature = "disk")]
     rejoining: Option<rejoin::Rejoining>,
 }
 
-impl Server {
+impl State {
     #[cfg_attr(not(feature = "disk"), expect(unused_variables))]
-    pub(crate) fn new(peers: &[RaftEnd], persister: &Persister, me: ServerId) -> Server {
-        Server {
-            reads: read_index::Reads::default(),
-            under_way: on_disk::UnderWay::new(peers),
+    pub(crate) fn new(peers: &[RaftEnd], persister: &Persister, me: ServerId) -> State {
+        State {
+            reads: read_index::PendingReads::default(),
+            in_flight: durable::InFlight::new(peers.len()),
+            pieces: pieces::Pieces::new(peers),
             #[cfg(feature = "disk")]
             rejoining: rejoin::Rejoining::new(persister, peers, me),
         }
     }
 
-    /// Whether this server and its peers save to disks, real or simulated.
-    pub(crate) fn has_disk(&self, persister: &Persister) -> bool {
+    /// Returns whether the server's storage may be replaced or restored from an old copy.
+    pub(crate) fn may_lose_data(&self) -> bool {
         #[cfg(feature = "disk")]
-        if self.rejoining.is_some() {
-            return true;
-        }
-        persister.is_on_disk()
+        return self.rejoining.is_some();
+        #[cfg(not(feature = "disk"))]
+        false
+    }
+}
+
+impl Shared {
+    fn real_server(&self) -> &State {
+        self.backend.real_server()
     }
 }

@@ -1,7 +1,9 @@
-//! Large requests travel in pieces, as snapshots do in Figure 13. So heartbeats do not wait while 30 MB are encoded, and
-//! neither side needs memory for a message as long as its state.
+//! Sends large requests in pieces, like the snapshot chunks of Figure 13. This keeps the encoding
+//! of a large payload from delaying heartbeats, and keeps each message small.
 //!
-//! Only real servers do that. A server of the first release knows no pieces, and is sent its requests whole.
+//! A peer that does not offer the piece service is sent the whole request instead.
+
+use std::sync::Arc;
 
 use bytes::Bytes;
 use labrpc::Service;
@@ -9,100 +11,104 @@ use serde::{Deserialize, Serialize};
 use tarpc::{client::RpcError, context, server::Serve};
 use tokio::sync::Mutex;
 
-use super::{Arc, Raft, Shared};
 use crate::{
-    Index, RaftEnd, ServerId, Term, Time,
+    Index, Raft, RaftEnd, ServerId, Term, Time,
     append_entries::{AppendEntriesArgs, AppendEntriesReply},
     install_snapshot::{InstallSnapshotArgs, InstallSnapshotReply},
+    node::Shared,
     state::Core,
 };
 
-/// The payload of a piece, at most.
+/// The maximum payload of one piece.
 const PIECE_BYTES: usize = 2 << 20;
 
 /// A request with a large payload.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) enum Large {
-    /// One entry: a request has more only if they are short.
+pub(super) enum LargeRequest {
+    /// A request with a single entry. Only small entries are batched.
     Entry(AppendEntriesArgs),
     Snapshot(InstallSnapshotArgs),
 }
 
-/// What is answered to it.
+/// The reply to a [`LargeRequest`] request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Reply {
+pub(super) enum LargeReply {
     Entry(AppendEntriesReply),
     Snapshot(InstallSnapshotReply),
 }
 
-impl Large {
+impl LargeRequest {
     fn payload(&mut self) -> &mut Bytes {
         match self {
-            Large::Entry(args) => &mut args.entries[0].command,
-            Large::Snapshot(args) => &mut args.data,
+            LargeRequest::Entry(args) => &mut args.entries[0].command,
+            LargeRequest::Snapshot(args) => &mut args.data,
         }
     }
 
-    /// Tells it from all others: whether it is an entry, the leader's term, and the last index that it is about.
+    /// Identifies the request by whether it is an entry, by the leader's term, and by its last
+    /// index.
     fn id(&self) -> (bool, Term, Index) {
         match self {
-            Large::Entry(args) => (true, args.term, args.prev_log_index + 1),
-            Large::Snapshot(args) => (false, args.term, args.last_included_index),
+            LargeRequest::Entry(args) => (true, args.term, args.prev_log_index + 1),
+            LargeRequest::Snapshot(args) => (false, args.term, args.last_included_index),
         }
     }
 
-    /// Whether this server answers it without a look at its payload: it is an old leader's, or was here before.
-    fn is_old(&self, core: &Core) -> bool {
+    /// Returns whether the request can be answered without its payload, because it comes from a
+    /// stale leader or this server already has the data.
+    fn needs_no_payload(&self, core: &Core) -> bool {
         let (_, term, index) = self.id();
-        let is_here = match self {
-            // One without an entry has no payload to wait for.
-            Large::Entry(args) => {
+        let has_entry = match self {
+            // A request without entries has no payload to wait for.
+            LargeRequest::Entry(args) => {
                 args.entries.first().is_none_or(|entry| core.log().term(index) == Some(entry.term))
             }
-            Large::Snapshot(_) => false,
+            LargeRequest::Snapshot(_) => false,
         };
-        term < core.state().0 || index <= core.commit_index || is_here
+        term < core.state().0 || index <= core.commit_index || has_entry
     }
 
-    fn carry_out(self, core: &mut Core, now: Time) -> Reply {
+    fn apply_to(self, core: &mut Core, now: Time) -> LargeReply {
         match self {
-            Large::Entry(args) => Reply::Entry(core.append_entries(args, now)),
-            Large::Snapshot(args) => Reply::Snapshot(core.install_snapshot(args, now)),
+            LargeRequest::Entry(args) => LargeReply::Entry(core.append_entries(args, now)),
+            LargeRequest::Snapshot(args) => LargeReply::Snapshot(core.install_snapshot(args, now)),
         }
     }
 }
 
 #[tarpc::service]
 pub(super) trait PieceService {
-    /// Steps 2 to 4 of Figure 13, and after the last piece all that the request asks for.
-    async fn take(piece: Piece) -> Taken;
+    /// Stores one piece (Figure 13, steps 2 to 4). After the last one, handles the whole request.
+    async fn take(piece: Piece) -> PieceReply;
 }
 
-/// A part of a request.
+/// One piece of a large request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Piece {
-    /// With a part of its payload.
-    request: Large,
-    /// Where that part begins.
+    /// The request, with only this piece of its payload.
+    request: LargeRequest,
+    /// The position of this piece in the payload.
     offset: u64,
-    /// Whether it is the last one.
+    /// Whether this is the last piece.
     done: bool,
 }
 
-/// What has come of a [`Piece`].
+/// The reply to a [`Piece`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Taken {
-    /// The next part begins here.
+pub(super) enum PieceReply {
+    /// The offset of the piece that the receiver needs next.
     Part(u64),
-    All(Reply),
+    /// The request has been handled.
+    All(LargeReply),
 }
 
-/// The ends by which the others are sent pieces, and a request that has come in part.
+/// The clients for sending pieces to each peer, and the request that is being received.
 #[derive(Debug)]
 pub(super) struct Pieces {
     ends: Vec<PieceServiceClient<labrpc::ClientEnd<PieceServiceRequest, PieceServiceResponse>>>,
-    /// Locked until the request is answered: a task that sends it again waits for that, too.
-    incoming: Mutex<Incoming>,
+    /// Stays locked until the request has been answered, so that a duplicate waits for the same
+    /// save.
+    incoming: Mutex<PartialRequest>,
 }
 
 impl Pieces {
@@ -112,18 +118,18 @@ impl Pieces {
     }
 }
 
-/// The payload of one request, as far as it has come. Another request starts from nothing.
+/// The payload that has been received so far. A piece of a different request discards it.
 #[derive(Debug, Default)]
-struct Incoming {
+struct PartialRequest {
     id: (bool, Term, Index),
     payload: Vec<u8>,
 }
 
-impl Incoming {
-    /// Takes a piece if it is the next one. All of the request, if that was the last.
-    fn take(&mut self, Piece { mut request, offset, done }: Piece) -> Option<Large> {
+impl PartialRequest {
+    /// Appends a piece if it is the next one. Returns the whole request after its last piece.
+    fn take(&mut self, Piece { mut request, offset, done }: Piece) -> Option<LargeRequest> {
         if self.id != request.id() {
-            *self = Incoming { id: request.id(), payload: Vec::new() };
+            *self = PartialRequest { id: request.id(), payload: Vec::new() };
         }
         if offset != self.payload.len() as u64 {
             return None;
@@ -137,7 +143,8 @@ impl Incoming {
 }
 
 impl Raft {
-    /// The RPC service by which the peers send large requests: for real servers, in addition to [`Raft::service`].
+    /// Returns the RPC service through which peers send large requests. Real servers offer it in
+    /// addition to [`Raft::service`].
     pub fn piece_service(&self) -> Service {
         let raft = self.clone();
         Service::new("PieceService", move |ctx, request| {
@@ -147,7 +154,7 @@ impl Raft {
 }
 
 impl PieceService for Raft {
-    async fn take(self, _: context::Context, piece: Piece) -> Taken {
+    async fn take(self, _: context::Context, piece: Piece) -> PieceReply {
         self.shared.take_piece(piece).await
     }
 }
@@ -157,8 +164,8 @@ impl Shared {
     pub(super) async fn send_pieces(
         &self,
         to: ServerId,
-        mut request: Large,
-    ) -> Result<Reply, RpcError> {
+        mut request: LargeRequest,
+    ) -> Result<LargeReply, RpcError> {
         let payload = std::mem::take(request.payload());
         let mut start = 0;
         loop {
@@ -169,10 +176,10 @@ impl Shared {
                 done: end == payload.len(),
             };
             *piece.request.payload() = payload.slice(start..end);
-            match self.server.under_way.pieces.ends[to].take(context::current(), piece).await {
-                Ok(Taken::All(reply)) => return Ok(reply),
-                Ok(Taken::Part(next)) => start = payload.len().min(next as usize),
-                // It does not know pieces.
+            match self.real_server().pieces.ends[to].take(context::current(), piece).await {
+                Ok(PieceReply::All(reply)) => return Ok(reply),
+                Ok(PieceReply::Part(next)) => start = payload.len().min(next as usize),
+                // The peer may not offer the piece service, so send the whole request.
                 Err(_) if start == 0 => break,
                 Err(error) => return Err(error),
             }
@@ -180,60 +187,65 @@ impl Shared {
         *request.payload() = payload;
         let (peer, context) = (&self.peers[to], context::current());
         Ok(match request {
-            Large::Entry(args) => Reply::Entry(peer.append_entries(context, args).await?),
-            Large::Snapshot(args) => Reply::Snapshot(peer.install_snapshot(context, args).await?),
+            LargeRequest::Entry(args) => {
+                LargeReply::Entry(peer.append_entries(context, args).await?)
+            }
+            LargeRequest::Snapshot(args) => {
+                LargeReply::Snapshot(peer.install_snapshot(context, args).await?)
+            }
         })
     }
 
-    async fn take_piece(self: &Arc<Self>, piece: Piece) -> Taken {
+    async fn take_piece(self: &Arc<Self>, piece: Piece) -> PieceReply {
         #[cfg(feature = "disk")]
-        if let Some(rejoining) = &self.server.rejoining
+        if let Some(rejoining) = &self.real_server().rejoining
             && !rejoining.follows().await
         {
-            return Taken::Part(0);
+            return PieceReply::Part(0);
         }
-        let mut incoming = self.server.under_way.pieces.incoming.lock().await;
+        let mut incoming = self.real_server().pieces.incoming.lock().await;
         let request = piece.request.clone();
-        let old = self.step(|core, now| request.is_old(core).then(|| request.carry_out(core, now)));
-        let reply = if let Some(reply) = old {
+        let early_reply = self
+            .step(|core, now| request.needs_no_payload(core).then(|| request.apply_to(core, now)));
+        let reply = if let Some(reply) = early_reply {
             self.persister.flushed().await;
             reply
         } else {
             let Some(mut request) = incoming.take(piece) else {
-                return Taken::Part(incoming.payload.len() as u64);
+                return PieceReply::Part(incoming.payload.len() as u64);
             };
-            if let Large::Snapshot(_) = request {
-                // To a file of its own, so that saves go on meanwhile.
+            if let LargeRequest::Snapshot(_) = request {
+                // Write the snapshot to its own file first, so that other saves can continue.
                 if let Some(durable) = self.persister.prepared(request.payload().clone()).await {
                     *request.payload() = durable;
                 }
             }
-            let reply = self.step(|core, now| request.carry_out(core, now));
+            let reply = self.step(|core, now| request.apply_to(core, now));
             self.when_saved(reply).await
         };
-        Taken::All(reply)
+        PieceReply::All(reply)
     }
 }
 
 #[cfg(all(test, feature = "faults"))]
 impl Raft {
-    /// The answer to a request that comes as one piece.
+    /// Passes a request to this server as a single piece, and returns the reply.
     pub(crate) async fn take_in_one_piece(&self, args: AppendEntriesArgs) -> AppendEntriesReply {
-        let piece = Piece { request: Large::Entry(args), offset: 0, done: true };
+        let piece = Piece { request: LargeRequest::Entry(args), offset: 0, done: true };
         match self.shared.take_piece(piece).await {
-            Taken::All(Reply::Entry(reply)) => reply,
-            other => panic!("{other:?} is no answer to that"),
+            PieceReply::All(LargeReply::Entry(reply)) => reply,
+            other => panic!("{other:?} is not the reply to an entry"),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::AtomicBool;
+    use std::sync::atomic::{AtomicBool, Ordering};
 
     use labrpc::{Latency, Network, Server};
 
-    use super::{super::Ordering, *};
+    use super::*;
     use crate::{Persister, apply_channel, log::Entry};
 
     fn piece(term: Term, offset: u64, data: &'static str, done: bool) -> Piece {
@@ -241,7 +253,7 @@ mod tests {
         let data = data.into();
         let args =
             InstallSnapshotArgs { term, leader_id, last_included_index, last_included_term, data };
-        Piece { request: Large::Snapshot(args), offset, done }
+        Piece { request: LargeRequest::Snapshot(args), offset, done }
     }
 
     fn entry(term: Term, index: Index, offset: u64, command: &'static str, done: bool) -> Piece {
@@ -255,133 +267,134 @@ mod tests {
             entries,
             leader_commit,
         };
-        Piece { request: Large::Entry(args), offset, done }
+        Piece { request: LargeRequest::Entry(args), offset, done }
     }
 
-    fn payload(taken: Option<Large>) -> Option<Bytes> {
+    fn payload(taken: Option<LargeRequest>) -> Option<Bytes> {
         taken.map(|mut request| request.payload().clone())
     }
 
     #[test]
-    fn pieces_become_a_request_whatever_is_repeated_or_missing() {
-        let mut incoming = Incoming::default();
+    fn pieces_are_reassembled_despite_duplicates_and_gaps() {
+        let mut incoming = PartialRequest::default();
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
         assert_eq!(
             payload(incoming.take(piece(2, 4, "ef", true))),
             None,
-            "the one before has not come"
+            "the previous piece is missing"
         );
         assert_eq!(payload(incoming.take(piece(2, 2, "cd", false))), None);
         assert_eq!(payload(incoming.take(piece(2, 4, "ef", true))), Some("abcdef".into()));
-        assert_eq!(incoming.payload.capacity(), 0, "what has been taken needs no more room here");
+        assert_eq!(incoming.payload.capacity(), 0, "the buffer is released");
     }
 
     #[test]
-    fn no_request_is_put_together_from_those_of_two_leaders() {
-        let mut incoming = Incoming::default();
+    fn pieces_from_two_leaders_are_not_mixed() {
+        let mut incoming = PartialRequest::default();
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
         assert_eq!(payload(incoming.take(piece(3, 2, "cd", true))), None);
         assert_eq!(payload(incoming.take(piece(3, 0, "xy", false))), None);
         assert_eq!(payload(incoming.take(piece(3, 2, "z", true))), Some("xyz".into()));
     }
 
-    /// What two requests have in common does not make them one: each has its kind, and its index.
+    /// Requests in the same term are told apart by their kind and their index.
     #[test]
-    fn a_piece_of_another_request_begins_again() {
-        let mut incoming = Incoming::default();
+    fn a_piece_of_another_request_discards_the_buffer() {
+        let mut incoming = PartialRequest::default();
         assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
         assert_eq!(
             payload(incoming.take(entry(2, 10, 2, "cd", true))),
             None,
-            "that was a snapshot"
+            "the earlier piece belongs to a snapshot"
         );
         assert_eq!(payload(incoming.take(entry(2, 10, 0, "ab", false))), None);
         assert_eq!(
             payload(incoming.take(entry(2, 11, 2, "cd", true))),
             None,
-            "that was another entry"
+            "the earlier piece belongs to another entry"
         );
         assert_eq!(payload(incoming.take(entry(2, 11, 0, "x", true))), Some("x".into()));
     }
 
-    /// Goal: a part is never taken for the whole. Method: a follower that has an older entry at the same place; then
-    /// a snapshot up to an entry that it has, and does not know to be committed.
+    /// The follower has an entry at the same index, first from an older term and then an
+    /// uncommitted one that the snapshot covers. Neither may cause an incomplete request to be
+    /// handled.
     #[tokio::test(start_paused = true)]
-    async fn nothing_is_carried_out_before_its_last_piece() {
+    async fn a_request_is_not_handled_before_its_last_piece() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
         let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
         let take = async |piece| raft.shared.take_piece(piece).await;
-        assert!(matches!(take(entry(1, 1, 0, "old", true)).await, Taken::All(_)));
-        assert_eq!(take(entry(2, 1, 0, "ne", false)).await, Taken::Part(2));
-        assert!(matches!(take(entry(2, 1, 2, "w", true)).await, Taken::All(_)));
+        assert!(matches!(take(entry(1, 1, 0, "old", true)).await, PieceReply::All(_)));
+        assert_eq!(take(entry(2, 1, 0, "ne", false)).await, PieceReply::Part(2));
+        assert!(matches!(take(entry(2, 1, 2, "w", true)).await, PieceReply::All(_)));
         let stored = raft.shared.lock().core.log().entry(1).cloned();
         assert_eq!(stored, Some(Entry { term: 2, command: "new".into() }));
         let mut part = piece(2, 0, "sn", false);
-        if let Large::Snapshot(args) = &mut part.request {
+        if let LargeRequest::Snapshot(args) = &mut part.request {
             (args.last_included_index, args.last_included_term) = (1, 2);
         }
-        assert_eq!(take(part).await, Taken::Part(2));
+        assert_eq!(take(part).await, PieceReply::Part(2));
     }
 
-    /// Goal: a leader that has missed something hears of it, and does not send a whole snapshot first. Method: the
-    /// first piece of an older leader's, and one of a snapshot that ends with a committed entry.
+    /// A stale leader, or one whose snapshot is not needed, must find out before it sends all of
+    /// it.
     #[tokio::test(start_paused = true)]
-    async fn what_is_not_needed_is_answered_at_the_first_piece() {
+    async fn an_unneeded_request_is_answered_at_the_first_piece() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
         let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
         let Piece { request: mut committed, .. } = entry(2, 1, 0, "x", true);
-        if let Large::Entry(args) = &mut committed {
+        if let LargeRequest::Entry(args) = &mut committed {
             args.leader_commit = 1;
         }
         raft.shared.take_piece(Piece { request: committed, offset: 0, done: true }).await;
         for (term, last_included_index) in [(1, 10), (2, 1)] {
             let mut part = piece(term, 0, "sn", false);
-            if let Large::Snapshot(args) = &mut part.request {
+            if let LargeRequest::Snapshot(args) = &mut part.request {
                 args.last_included_index = last_included_index;
             }
-            let answer = Taken::All(Reply::Snapshot(InstallSnapshotReply { term: 2 }));
+            let answer = PieceReply::All(LargeReply::Snapshot(InstallSnapshotReply { term: 2 }));
             assert_eq!(raft.shared.take_piece(part).await, answer, "term {term}");
         }
     }
 
-    /// A server is not ended by what a peer sends.
+    /// A malformed request must not crash the server.
     #[tokio::test(start_paused = true)]
     async fn a_piece_without_an_entry_is_answered_like_a_heartbeat() {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
         let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
         let mut piece = entry(1, 1, 0, "", false);
-        if let Large::Entry(args) = &mut piece.request {
+        if let LargeRequest::Entry(args) = &mut piece.request {
             args.entries.clear();
         }
         let answer = AppendEntriesReply { term: 1, success: true, conflict: None };
-        assert_eq!(raft.shared.take_piece(piece).await, Taken::All(Reply::Entry(answer)));
+        assert_eq!(raft.shared.take_piece(piece).await, PieceReply::All(LargeReply::Entry(answer)));
     }
 
-    /// Takes pieces, and forgets after the first one what it has: it was started again.
+    /// A peer that loses the first piece, as if it had been restarted.
     #[derive(Clone, Default)]
-    struct Restarted(Arc<std::sync::Mutex<(u32, Incoming)>>);
+    struct Restarted(Arc<std::sync::Mutex<(u32, PartialRequest)>>);
 
     impl PieceService for Restarted {
-        async fn take(self, _: context::Context, piece: Piece) -> Taken {
-            let (pieces, incoming) = &mut *self.0.lock().expect("no panic");
+        async fn take(self, _: context::Context, piece: Piece) -> PieceReply {
+            let (pieces, incoming) = &mut *self.0.lock().expect("the lock is not poisoned");
             *pieces += 1;
             if *pieces == 2 {
-                *incoming = Incoming::default();
+                *incoming = PartialRequest::default();
             }
             let term = match incoming.take(piece) {
                 Some(mut request) => request.payload().len() as Term,
-                None if *pieces < 10 => return Taken::Part(incoming.payload.len() as u64),
+                None if *pieces < 10 => return PieceReply::Part(incoming.payload.len() as u64),
                 None => 0,
             };
-            Taken::All(Reply::Snapshot(InstallSnapshotReply { term }))
+            PieceReply::All(LargeReply::Snapshot(InstallSnapshotReply { term }))
         }
     }
 
-    /// Goal: a follower that has lost the first pieces gets them once more. Method: a peer that forgets.
+    /// A follower that has lost the first pieces is sent them again.
     #[tokio::test(start_paused = true)]
     async fn a_follower_says_which_piece_it_needs() {
         let (net, peer) = (Network::new(1, Latency::None), Restarted::default());
@@ -397,14 +410,15 @@ mod tests {
         let length = 2 * PIECE_BYTES + 5;
         let Piece { mut request, .. } = piece(2, 0, "", true);
         *request.payload() = vec![7; length].into();
-        let reply = raft.shared.send_pieces(1, request).await.expect("it is there");
-        assert_eq!(reply, Reply::Snapshot(InstallSnapshotReply { term: length as Term }));
+        let reply = raft.shared.send_pieces(1, request).await.expect("the peer is reachable");
+        assert_eq!(reply, LargeReply::Snapshot(InstallSnapshotReply { term: length as Term }));
     }
 
-    /// Goal: nobody is sent a large request whole because a piece was lost: only who knows no pieces is. Method: a
-    /// peer that answers the first one, and is replaced by one of the first release while it has the second.
+    /// A lost piece must not cause the whole request to be sent at once. Only a peer without the
+    /// piece service gets that. Here, such a peer replaces the original one during the second
+    /// piece.
     #[tokio::test(start_paused = true)]
-    async fn a_lost_piece_does_not_bring_all_at_once() {
+    async fn a_lost_piece_does_not_trigger_an_unsplit_resend() {
         let (net, peer) = (Network::new(1, Latency::None), Restarted::default());
         let [old, new] = ["old", "new"].map(|name| {
             let ends = [0, 1].map(|to| net.make_end(format!("{name} to {to}")).client());
@@ -424,7 +438,7 @@ mod tests {
         let Piece { mut request, .. } = piece(2, 0, "", true);
         *request.payload() = vec![7; 2 * PIECE_BYTES].into();
         new.shared.send_pieces(1, request.clone()).await.expect_err("the second piece is lost");
-        new.shared.send_pieces(1, request).await.expect("this one knows no pieces");
+        new.shared.send_pieces(1, request).await.expect("the whole request is accepted");
         assert_eq!(stored.snapshot_size(), 2 * PIECE_BYTES);
     }
 }

@@ -11,7 +11,7 @@ use std::{
     future::pending,
     path::Path,
     pin::pin,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -24,14 +24,14 @@ use tokio::{
 
 pub use self::record::Mismatch;
 use self::{
-    record::{Record, Standing},
+    record::{Membership, Record},
     recovery::{Answer, Question, Recovery},
 };
-use super::{Arc, Raft, Shared};
 use crate::{
-    Persister, RaftEnd, ServerId, Time,
+    Persister, Raft, RaftEnd, ServerId, Time,
     append_entries::AppendEntriesReply,
     install_snapshot::InstallSnapshotReply,
+    node::Shared,
     request_vote::RequestVoteReply,
     rpc::{RaftService, RaftServiceRequest, RaftServiceResponse},
     state::Core,
@@ -39,8 +39,8 @@ use crate::{
 
 /// How often a server asks its peers until it takes part fully.
 const ASK_INTERVAL: Duration = Duration::from_millis(100);
-/// How often it asks after that, while its group has no id yet.
-const UNNAMED_INTERVAL: Duration = Duration::from_secs(1);
+/// How often it asks after that, while its group has no ID yet.
+const NO_GROUP_ID_INTERVAL: Duration = Duration::from_secs(1);
 /// How often it asks otherwise, and records the length of its log.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// A peer that has not answered within this time counts as silent.
@@ -62,7 +62,7 @@ type RejoinClient = RejoinServiceClient<ClientEnd<RejoinServiceRequest, RejoinSe
 
 /// The recovery state of a server whose disk may be replaced.
 #[derive(Debug)]
-pub(crate) struct Rejoining {
+pub(super) struct Rejoining {
     peers: Vec<RejoinClient>,
     /// Locked after the core, never before it.
     recovery: Mutex<Recovery>,
@@ -82,7 +82,7 @@ impl Rejoining {
         let mut record = if note.is_empty() {
             // Data format 1 has no note.
             let is_empty = persister.raft_state_size() == 0;
-            Record::new(if is_empty { Standing::Empty } else { Standing::Member }, peers.len())
+            Record::new(if is_empty { Membership::Empty } else { Membership::Member }, peers.len())
         } else {
             Record::decode(&note).unwrap_or_else(|error| panic!("saved note: {error}"))
         };
@@ -90,11 +90,12 @@ impl Rejoining {
         record.identity.servers = peers.len();
         if persister.may_have_forgotten() {
             record = record.recovering();
-            // Queued before any other note, which would erase the sign of a shortened log.
+            // Queue this note first, because any other note would erase the mark of a shortened
+            // log.
             drop(persister.save_note(record.encode().into()));
         }
-        if record.standing == Standing::Recovering {
-            report_change(Standing::Member, record.standing);
+        if record.membership == Membership::Recovering {
+            report_change(Membership::Member, record.membership);
         }
         Some(Rejoining {
             peers: peers.iter().map(|end| end.untyped().client().into()).collect(),
@@ -113,11 +114,22 @@ impl Rejoining {
         self.recovery.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until `look` returns something.
-    async fn wait_for<T>(&self, look: impl Fn(&Recovery) -> Option<T>) -> T {
+    /// Returns the role to report for a server that is not a full member yet.
+    pub(super) fn role(&self) -> Option<&'static str> {
+        let recovery = self.recovery();
+        match recovery.record().membership {
+            Membership::Member => None,
+            _ if recovery.is_lost() => Some("lost"),
+            _ if recovery.follows() => Some("learner"),
+            _ => Some("waiting"),
+        }
+    }
+
+    /// Waits until `condition` returns `Some`.
+    async fn wait_for<T>(&self, condition: impl Fn(&Recovery) -> Option<T>) -> T {
         let mut changed = self.changed.subscribe();
         loop {
-            if let Some(found) = look(&self.recovery()) {
+            if let Some(found) = condition(&self.recovery()) {
                 return found;
             }
             changed.changed().await.expect("`self` has the sender");
@@ -133,36 +145,30 @@ impl Rejoining {
 }
 
 impl Shared {
-    /// Starts to ask the other servers, if this server has to.
-    pub(crate) fn rejoin(self: Arc<Self>) {
-        if self.server.rejoining.is_some() {
+    /// Starts the task that asks the other servers, unless the storage never loses data.
+    pub(super) fn rejoin(self: Arc<Self>) {
+        if self.real_server().rejoining.is_some() {
             tokio::spawn(self.ask_forever());
         }
     }
 
     /// Keeps a server from standing for election before the recovery rule allows it.
-    pub(crate) fn postpone_election_while_rejoining(&self) {
-        if self.server.rejoining.as_ref().is_some_and(|rejoining| !rejoining.recovery().may_stand())
+    pub(super) fn postpone_election_while_rejoining(&self) {
+        if self
+            .real_server()
+            .rejoining
+            .as_ref()
+            .is_some_and(|rejoining| !rejoining.recovery().may_campaign())
         {
             let now = self.now();
             self.lock().core.reset_election_timer(now);
         }
     }
 
-    /// The role to report for a server that is not a full member yet.
-    pub(crate) fn role_while_rejoining(&self) -> Option<&'static str> {
-        let recovery = self.server.rejoining.as_ref()?.recovery();
-        match recovery.record().standing {
-            Standing::Member => None,
-            _ if recovery.is_lost() => Some("lost"),
-            _ if recovery.follows() => Some("learner"),
-            _ => Some("waiting"),
-        }
-    }
-
-    /// Whether Raft's requests may be sent to `server`. Asks it first if that is not known yet.
+    /// Returns whether Raft's requests may be sent to `server`. If its group is not known yet, asks
+    /// it first.
     pub(super) async fn is_in_group(self: &Arc<Self>, server: ServerId) -> bool {
-        let Some(rejoining) = &self.server.rejoining else { return true };
+        let Some(rejoining) = &self.real_server().rejoining else { return true };
         if !rejoining.recovery().may_send_to(server) {
             self.clone().ask(server).await;
         }
@@ -170,25 +176,28 @@ impl Shared {
     }
 
     async fn ask_forever(self: Arc<Self>) {
-        let Some(rejoining) = &self.server.rejoining else { return };
+        let Some(rejoining) = &self.real_server().rejoining else { return };
         let (mut last_asked, mut recorded_saves) = (None::<Instant>, 0);
-        // The first rounds follow each other at once, so that a restart takes no longer than needed.
-        let (mut asked_round, mut hurried_until) = (0, 2);
+        // Run the first rounds without a pause, so that a restart is as fast as possible.
+        let (mut asked_round, mut first_paused_round) = (0, 2);
         while !self.is_killed() {
             let has_saved = self.advance(rejoining).await;
-            let (round, may_stand, record) = {
+            let (round, may_campaign, record) = {
                 let recovery = rejoining.recovery();
-                (recovery.round(), recovery.may_stand(), recovery.record())
+                (recovery.round(), recovery.may_campaign(), recovery.record())
             };
             if has_saved {
-                hurried_until = round + 2;
+                first_paused_round = round + 2;
             }
             let interval = match record.identity.group {
-                _ if !may_stand && round < hurried_until && (has_saved || round > asked_round) => {
+                _ if !may_campaign
+                    && round < first_paused_round
+                    && (has_saved || round > asked_round) =>
+                {
                     Duration::ZERO
                 }
-                _ if !may_stand => ASK_INTERVAL,
-                None => UNNAMED_INTERVAL,
+                _ if !may_campaign => ASK_INTERVAL,
+                None => NO_GROUP_ID_INTERVAL,
                 Some(_) => CHECK_INTERVAL,
             };
             if let Some(due) =
@@ -205,7 +214,7 @@ impl Shared {
             for server in unanswered {
                 tokio::spawn(self.clone().ask(server));
             }
-            if may_stand && self.persister.saves() > recorded_saves {
+            if may_campaign && self.persister.saves() > recorded_saves {
                 // Every note records the length of the log, so a log that is cut later is noticed.
                 recorded_saves = self.persister.saves();
                 self.persister.save_note(record.encode().into()).await;
@@ -214,7 +223,7 @@ impl Shared {
     }
 
     async fn ask(self: Arc<Self>, server: ServerId) {
-        let Some(rejoining) = &self.server.rejoining else { return };
+        let Some(rejoining) = &self.real_server().rejoining else { return };
         let (round, question) = {
             let recovery = rejoining.recovery();
             (recovery.round(), recovery.question())
@@ -257,9 +266,9 @@ impl Shared {
     ) {
         self.handle_reply(|core, now| {
             let mut recovery = rejoining.recovery();
-            let (standing, was_lost) = (recovery.record().standing, recovery.is_lost());
+            let (membership, was_lost) = (recovery.record().membership, recovery.is_lost());
             change(&mut recovery, core, now);
-            report_change(standing, recovery.record().standing);
+            report_change(membership, recovery.record().membership);
             if recovery.is_lost() && !was_lost {
                 tracing::error!("{LOST}");
             }
@@ -268,22 +277,22 @@ impl Shared {
     }
 }
 
-/// Logs a change of the server's standing.
-fn report_change(before: Standing, now: Standing) {
+/// Logs a change of the server's membership state.
+fn report_change(before: Membership, now: Membership) {
     let next = "It votes again when all other servers have answered";
     match (before, now) {
         _ if before == now => {}
-        (Standing::Member, Standing::Recovering) => {
+        (Membership::Member, Membership::Recovering) => {
             tracing::warn!("this data may be older than what this server had. {next}");
         }
-        (_, Standing::Recovering) => tracing::warn!("this server has lost its data. {next}"),
-        (Standing::Founder, Standing::Member) => {
-            tracing::info!("all servers are new, so a new group begins");
+        (_, Membership::Recovering) => tracing::warn!("this server has lost its data. {next}"),
+        (Membership::Founder, Membership::Member) => {
+            tracing::info!("all servers are empty, so they are forming a new group");
         }
-        (_, Standing::Member) => {
-            tracing::info!("this server has all its data again, and takes part");
+        (_, Membership::Member) => {
+            tracing::info!("this server has all its data again, and is a full member of its group");
         }
-        (_, Standing::Empty | Standing::Founder) => {}
+        (_, Membership::Empty | Membership::Founder) => {}
     }
 }
 
@@ -302,8 +311,8 @@ impl Raft {
         // `Persister::open` reports a note that cannot be read.
         let stored = Persister::note_in(directory).and_then(|note| Record::decode(&note).ok());
         stored.map_or(Ok(()), |record| record.check_size(peers.len()))?;
-        let stored = stored.filter(|record| record.standing != Standing::Empty);
-        let record = stored.unwrap_or(Record::new(Standing::Empty, peers.len()));
+        let stored = stored.filter(|record| record.membership != Membership::Empty);
+        let record = stored.unwrap_or(Record::new(Membership::Empty, peers.len()));
         let ask = |peer: &End| {
             let peer = RejoinClient::from(peer.client());
             tokio::spawn(async move {
@@ -323,19 +332,19 @@ impl Raft {
         record.identity.check(&foreign)
     }
 
-    /// Returns if this server cannot take part because its peers belong to another group. The
-    /// program should exit then.
+    /// Waits until this server finds that its peers belong to another group, which may never
+    /// happen. The program should then exit.
     pub async fn mismatch(&self) -> Mismatch {
-        let Some(rejoining) = &self.shared.server.rejoining else { return pending().await };
+        let Some(rejoining) = &self.shared.real_server().rejoining else { return pending().await };
         rejoining.wait_for(Recovery::mismatch).await
     }
 
     /// Waits until the group has been founded, and returns its random id. Never returns if the
     /// storage is not [replaceable](Persister::replaceable).
     pub async fn group_id(&self) -> u64 {
-        let Some(rejoining) = &self.shared.server.rejoining else { return pending().await };
+        let Some(rejoining) = &self.shared.real_server().rejoining else { return pending().await };
         let founded =
-            |record: Record| record.identity.group.filter(|_| record.standing.has_begun());
+            |record: Record| record.identity.group.filter(|_| record.membership.is_founded());
         rejoining.wait_for(|recovery| founded(recovery.record())).await
     }
 
@@ -349,7 +358,7 @@ impl Raft {
     }
 
     /// [`Raft::service`] for a server that follows the recovery rule.
-    pub(crate) fn service_while_rejoining(&self) -> Service {
+    pub(super) fn service_while_rejoining(&self) -> Service {
         let raft = self.clone();
         Service::new("RaftService", move |ctx, request| {
             let raft = raft.clone();
@@ -365,7 +374,7 @@ impl Raft {
     /// The reply to a request that the recovery rule forbids. Its term is 0, which is older than
     /// any sender's, so the sender treats it like a lost reply.
     async fn refusal(&self, request: &RaftServiceRequest) -> Option<RaftServiceResponse> {
-        let rejoining = self.shared.server.rejoining.as_ref()?;
+        let rejoining = self.shared.real_server().rejoining.as_ref()?;
         let follows = rejoining.follows().await;
         match request {
             RaftServiceRequest::RequestVote { args }
@@ -390,10 +399,10 @@ impl Raft {
 
 impl RejoinService for Raft {
     async fn rejoin(self, _: context::Context, question: Question) -> Answer {
-        let answer = self.shared.step(|core, _| match &self.shared.server.rejoining {
+        let answer = self.shared.step(|core, _| match &self.shared.real_server().rejoining {
             Some(rejoining) => rejoining.recovery().answer(&question, core),
             None => {
-                let record = Record::new(Standing::Member, core.servers);
+                let record = Record::new(Membership::Member, core.servers);
                 Answer {
                     record,
                     term: core.current_term,

@@ -164,17 +164,17 @@ impl Persister {
 
     /// Returns whether `bytes` more bytes fit within the limit.
     pub fn has_room(&self, bytes: usize) -> bool {
-        self.bytes_max.is_none_or(|most| self.used_bytes() + bytes <= most)
+        self.bytes_max.is_none_or(|limit| self.used_bytes() + bytes <= limit)
     }
 
     /// Returns whether a leader may accept a command of this size. If the service reports how much
     /// it has stored, a full store accepts a little more, because a command that deletes data must
     /// itself fit into the log. The limit then applies to the log and to the store separately.
     pub fn takes(&self, bytes: usize) -> bool {
-        let (Some(most), Some(counted)) = (self.bytes_max, self.lock().counted) else {
+        let (Some(limit), Some(counted)) = (self.bytes_max, self.lock().counted) else {
             return self.has_room(bytes);
         };
-        counted.max(self.raft_state_size()) + bytes <= most + FREEING_BYTES_MAX
+        counted.max(self.raft_state_size()) + bytes <= limit + FREEING_BYTES_MAX
     }
 
     /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the

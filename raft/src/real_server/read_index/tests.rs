@@ -1,6 +1,5 @@
-//! Goal: nobody is answered from a state that may be out of date (dissertation, section 6.4). Method: one real
-//! server, whose two peers are played: what they say is true at the moment at which they are asked, and is 20 ms on
-//! its way back.
+//! Checks that `read_index` never allows a stale read. One real server talks to two scripted peers,
+//! whose replies reflect their state when the request arrives and take 20 ms to return.
 
 use std::{
     sync::atomic::{AtomicU64, Ordering},
@@ -22,17 +21,17 @@ use crate::{
     rpc::RaftService,
 };
 
-const WAY_BACK: Duration = Duration::from_millis(20);
+const REPLY_DELAY: Duration = Duration::from_millis(20);
 
-/// A peer that agrees to everything, unless it is in a newer term than its caller: then it has another leader. Its
-/// log is behind: so it refuses a heartbeat, and has the same leader all the same.
+/// A peer that grants votes and accepts entries, unless its term is newer than the caller's. It
+/// rejects empty heartbeats as if its log were behind, which must still confirm the leader.
 #[derive(Clone, Default)]
 struct Peer(Arc<AtomicU64>);
 
 impl Peer {
     async fn answer(&self, term: Term) -> Term {
         let term = term.max(self.0.load(Ordering::Acquire));
-        sleep(WAY_BACK).await;
+        sleep(REPLY_DELAY).await;
         term
     }
 }
@@ -65,7 +64,7 @@ impl RaftService for Peer {
     }
 }
 
-struct Scene {
+struct Fixture {
     raft: Raft,
     applied: ApplyReceiver,
     /// The term of both peers.
@@ -73,9 +72,9 @@ struct Scene {
     net: Network,
 }
 
-impl Scene {
-    /// A leader that has committed entry 1, which is of its own term.
-    async fn with_leader() -> Scene {
+impl Fixture {
+    /// Creates a leader that has committed entry 1 in its own term.
+    async fn with_leader() -> Fixture {
         let (net, peers) = (Network::new(1, Latency::None), Peer::default());
         for name in ["1", "2"] {
             let peer = peers.clone();
@@ -92,28 +91,32 @@ impl Scene {
         };
         let (sender, applied) = apply_channel();
         let raft = Raft::make(["0", "1", "2"].map(end).into(), 0, Persister::new(), sender);
-        let scene = Scene { raft, applied, peers, net };
-        scene.is_elected().await;
-        scene.commits(1).await;
-        scene
+        let fixture = Fixture { raft, applied, peers, net };
+        fixture.wait_until_leader().await;
+        fixture.commit(1).await;
+        fixture
     }
 
-    async fn is_elected(&self) {
-        self.raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");
+    async fn wait_until_leader(&self) {
+        self.raft
+            .watch_state()
+            .wait_for(|(_, is_leader)| *is_leader)
+            .await
+            .expect("the server is running");
     }
 
-    async fn commits(&self, index: Index) {
+    async fn commit(&self, index: Index) {
         assert_eq!(self.raft.start("x").0, index);
-        self.applies(index).await;
+        self.expect_applied(index).await;
     }
 
-    async fn applies(&self, index: Index) {
+    async fn expect_applied(&self, index: Index) {
         let applied = self.applied.recv().await;
         assert_eq!(applied, Some(ApplyMsg::Command { index, command: "x".into() }));
     }
 
-    /// The peers have another leader from now on, which may have answered any client.
-    fn elects_another(&self) {
+    /// Moves the peers to a newer term, as if they had elected another leader.
+    fn elect_another_leader(&self) {
         let (term, _) = self.raft.get_state();
         self.peers.0.store(term + 1, Ordering::Release);
     }
@@ -121,35 +124,34 @@ impl Scene {
 
 #[tokio::test(start_paused = true)]
 async fn a_leader_answers_with_its_commit_index() {
-    let scene = Scene::with_leader().await;
-    assert_eq!(scene.raft.read_index().await, Some(1));
-    scene.commits(2).await;
-    assert_eq!(scene.raft.read_index().await, Some(2));
+    let fixture = Fixture::with_leader().await;
+    assert_eq!(fixture.raft.read_index().await, Some(1));
+    fixture.commit(2).await;
+    assert_eq!(fixture.raft.read_index().await, Some(2));
 }
 
-/// Callers arrive at every millisecond of several rounds. A read that begins after the other election may not get an
-/// index, though the leader does not know of it, and though confirmations of a round that had begun before are still
-/// on their way.
+/// Starts a read in every millisecond. Reads that start after another leader's election must fail,
+/// even though confirmations from an earlier round are still in flight.
 #[tokio::test(start_paused = true)]
-async fn who_comes_during_a_round_is_not_answered_by_it() {
+async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
     const ELECTION_AT: u64 = 30;
-    let scene = Scene::with_leader().await;
+    let fixture = Fixture::with_leader().await;
     let reads: Vec<_> = (0..100)
         .map(|at| {
-            let raft = scene.raft.clone();
+            let raft = fixture.raft.clone();
             tokio::spawn(async move {
                 sleep(Duration::from_millis(at)).await;
                 (at, raft.read_index().await)
             })
         })
         .collect();
-    // After those that read at the same moment: their round has begun.
+    // This sleep ends after those of the reads at the same instant, whose round has then begun.
     sleep(Duration::from_millis(ELECTION_AT)).await;
-    scene.elects_another();
+    fixture.elect_another_leader();
     for read in reads {
-        let (at, index) = read.await.expect("no panic");
+        let (at, index) = read.await.expect("the task does not panic");
         match at {
-            0..5 => assert_eq!(index, Some(1), "at {at} ms it leads, and is asked by nobody else"),
+            0..5 => assert_eq!(index, Some(1), "at {at} ms the server is still the leader"),
             5..=ELECTION_AT => {}
             _ => assert_eq!(
                 index, None,
@@ -159,49 +161,49 @@ async fn who_comes_during_a_round_is_not_answered_by_it() {
     }
 }
 
-/// A caller that gives up does not end the reads of others.
+/// Cancelling one read must not affect later reads.
 #[tokio::test(start_paused = true)]
-async fn a_reader_that_has_gone_keeps_no_other_waiting() {
-    let scene = Scene::with_leader().await;
-    tokio::time::timeout(WAY_BACK / 2, scene.raft.read_index())
+async fn a_cancelled_read_does_not_block_other_reads() {
+    let fixture = Fixture::with_leader().await;
+    tokio::time::timeout(REPLY_DELAY / 2, fixture.raft.read_index())
         .await
-        .expect_err("that takes longer");
-    let answer = tokio::time::timeout(ELECTION_TIMEOUT.end, scene.raft.read_index()).await;
+        .expect_err("a round takes longer than the timeout");
+    let answer = tokio::time::timeout(ELECTION_TIMEOUT.end, fixture.raft.read_index()).await;
     assert_eq!(answer, Ok(Some(1)));
 }
 
-/// A server that is down keeps no reads waiting: the two others are a majority.
+/// One peer is down, but the leader and the other peer are a majority.
 #[tokio::test(start_paused = true)]
 async fn a_majority_suffices_for_a_read() {
-    let scene = Scene::with_leader().await;
-    scene.net.enable("2", false);
-    assert_eq!(scene.raft.read_index().await, Some(1));
+    let fixture = Fixture::with_leader().await;
+    fixture.net.enable("2", false);
+    assert_eq!(fixture.raft.read_index().await, Some(1));
 }
 
-/// A leader that nobody can reach does not know that there is another one, and its heartbeats have no end of their own.
+/// An isolated leader does not know that it was deposed, and its RPCs take seconds to fail.
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_is_cut_off_answers_nobody() {
-    let scene = Scene::with_leader().await;
-    scene.net.long_delays(true);
+async fn an_isolated_leader_refuses_reads() {
+    let fixture = Fixture::with_leader().await;
+    fixture.net.long_delays(true);
     for end in ["1", "2"] {
-        scene.net.enable(end, false);
+        fixture.net.enable(end, false);
     }
-    scene.elects_another();
+    fixture.elect_another_leader();
     let asked = tokio::time::Instant::now();
-    assert_eq!(scene.raft.read_index().await, None);
+    assert_eq!(fixture.raft.read_index().await, None);
     assert!(asked.elapsed() <= ELECTION_TIMEOUT.end, "it took {:?} to find out", asked.elapsed());
     assert!(
-        scene.raft.get_state().1,
-        "it still believes that it leads, or this test shows nothing"
+        fixture.raft.get_state().1,
+        "the test needs a server that still believes it is the leader"
     );
 }
 
-/// A follower knows no better than its leader until when that leads, though it has committed an entry of this term.
+/// A follower cannot know whether its leader is current, even after a commit in this term.
 #[tokio::test(start_paused = true)]
-async fn a_follower_answers_nobody() {
-    let scene = Scene::with_leader().await;
-    scene.elects_another();
-    let term = scene.raft.get_state().0 + 1;
+async fn a_follower_refuses_reads() {
+    let fixture = Fixture::with_leader().await;
+    fixture.elect_another_leader();
+    let term = fixture.raft.get_state().0 + 1;
     let entries = vec![Entry { term, command: "x".into() }];
     let (prev_log_index, prev_log_term, leader_commit) = (1, term - 1, 2);
     let args = AppendEntriesArgs {
@@ -212,23 +214,28 @@ async fn a_follower_answers_nobody() {
         entries,
         leader_commit,
     };
-    assert!(scene.raft.clone().append_entries(context::current(), args).await.success);
-    assert_eq!(scene.raft.status().expect("it is not busy").commit_index, 2);
-    assert_eq!(scene.raft.read_index().await, None);
+    assert!(fixture.raft.clone().append_entries(context::current(), args).await.success);
+    assert_eq!(fixture.raft.status().expect("the server's lock is free").commit_index, 2);
+    assert_eq!(fixture.raft.read_index().await, None);
 }
 
-/// What older leaders have committed may be more than a new one knows, until it has committed an entry of its own (§8).
+/// A new leader's commit index may be out of date until it commits an entry of its own (§8).
 #[tokio::test(start_paused = true)]
 async fn a_new_leader_answers_after_its_first_commit() {
-    let scene = Scene::with_leader().await;
-    scene.elects_another();
-    scene.raft.watch_state().wait_for(|(_, is_leader)| !is_leader).await.expect("it runs");
-    assert_eq!(scene.raft.read_index().await, None, "it does not lead");
-    scene.is_elected().await;
-    assert_eq!(scene.raft.status().expect("it is not busy").commit_index, 1);
-    assert_eq!(scene.raft.read_index().await, None, "it has committed nothing in its term");
-    assert_eq!(scene.raft.start("x").0, 2);
-    assert_eq!(scene.raft.read_index().await, None, "its first entry is only under way");
-    scene.applies(2).await;
-    assert_eq!(scene.raft.read_index().await, Some(2));
+    let fixture = Fixture::with_leader().await;
+    fixture.elect_another_leader();
+    fixture
+        .raft
+        .watch_state()
+        .wait_for(|(_, is_leader)| !is_leader)
+        .await
+        .expect("the server is running");
+    assert_eq!(fixture.raft.read_index().await, None, "it is not the leader");
+    fixture.wait_until_leader().await;
+    assert_eq!(fixture.raft.status().expect("the server's lock is free").commit_index, 1);
+    assert_eq!(fixture.raft.read_index().await, None, "it has committed nothing in its term");
+    assert_eq!(fixture.raft.start("x").0, 2);
+    assert_eq!(fixture.raft.read_index().await, None, "its first entry is not committed yet");
+    fixture.expect_applied(2).await;
+    assert_eq!(fixture.raft.read_index().await, Some(2));
 }

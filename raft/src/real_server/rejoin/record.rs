@@ -5,15 +5,16 @@ use serde::{Deserialize, Serialize};
 
 /// The tag of a stored [`Record`].
 const RECORD: Tag = Tag::new("raft::Record");
-/// The tag of the note in data format 2: a [`Standing`], and a number for each server.
+/// The tag of the note in data format 2: a [`Membership`], and a number for each server.
 const FORMAT_2_NOTE: Tag = Tag::new("raft::Memory");
 
 /// A random number that a group draws when it is founded.
 pub(super) type GroupId = u64;
 
-/// How far a server can trust its directory. This is stored, so the order must not change.
+/// Whether a server is a full member of its group, and if not, why. This is stored, so the order of
+/// the variants must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Standing {
+pub(super) enum Membership {
     /// The directory is empty, and the server does not know yet whether its group is new.
     Empty,
     /// The directory is empty because the group is new.
@@ -24,14 +25,14 @@ pub(super) enum Standing {
     Member,
 }
 
-impl Standing {
+impl Membership {
     /// Whether the server knows that its group has been founded.
-    pub(super) fn has_begun(self) -> bool {
-        matches!(self, Standing::Recovering | Standing::Member)
+    pub(super) fn is_founded(self) -> bool {
+        matches!(self, Membership::Recovering | Membership::Member)
     }
 
     pub(super) fn may_have_forgotten(self) -> bool {
-        matches!(self, Standing::Empty | Standing::Recovering)
+        matches!(self, Membership::Empty | Membership::Recovering)
     }
 }
 
@@ -45,7 +46,7 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    /// Fails if so many peers are `foreign` that the rest of the group is not a majority.
+    /// Fails if so many peers belong to other groups that the remaining servers are not a majority.
     pub(super) fn check(&self, foreign: &[Identity]) -> Result<(), Mismatch> {
         let Some(other) = foreign.first().filter(|_| 2 * foreign.len() >= self.servers) else {
             return Ok(());
@@ -61,7 +62,7 @@ impl Identity {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Mismatch {
-    /// The directory was written by another group than the one that its peers belong to.
+    /// The directory and the peers belong to different groups.
     #[error(
         "this directory belongs to the group with id {own:016x}, but the listed peers belong to the group \
          with id {peers:016x}. Check the directory and the list of peers"
@@ -72,7 +73,7 @@ pub enum Mismatch {
         /// The id that the peers report.
         peers: u64,
     },
-    /// The directory records another number of servers than the list of peers has.
+    /// The group size in the directory differs from the length of the list of peers.
     #[error(
         "this directory belongs to a group of {recorded} servers, but the list of peers has {listed}. \
          Servers cannot be added to a group or removed from it"
@@ -83,7 +84,7 @@ pub enum Mismatch {
         /// The number in the directory.
         recorded: usize,
     },
-    /// The peers report another number of servers than the list of peers has.
+    /// The group size that the peers report differs from the length of the list of peers.
     #[error(
         "the listed peers belong to a group of {peers} servers, but the list has {listed}. \
          Servers cannot be added to a group or removed from it"
@@ -96,17 +97,17 @@ pub enum Mismatch {
     },
 }
 
-/// A server's standing and identity.
+/// What a server stores in its note: its membership state and its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
-    pub(super) standing: Standing,
+    pub(super) membership: Membership,
     pub(super) identity: Identity,
 }
 
 impl Record {
     /// A record without a group id.
-    pub(super) fn new(standing: Standing, servers: usize) -> Record {
-        Record { standing, identity: Identity { group: None, servers } }
+    pub(super) fn new(membership: Membership, servers: usize) -> Record {
+        Record { membership, identity: Identity { group: None, servers } }
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
@@ -115,18 +116,18 @@ impl Record {
 
     /// Decodes a note of the current data format or of format 2.
     pub(super) fn decode(note: &[u8]) -> Result<Record, DecodeError> {
-        match FORMAT_2_NOTE.decode::<(Standing, Vec<u64>)>(note) {
+        match FORMAT_2_NOTE.decode::<(Membership, Vec<u64>)>(note) {
             // Founders of format 2 have no id to agree on, and have never taken part.
-            Ok((Standing::Founder, servers)) => Ok(Record::new(Standing::Empty, servers.len())),
-            Ok((standing, servers)) => Ok(Record::new(standing, servers.len())),
+            Ok((Membership::Founder, servers)) => Ok(Record::new(Membership::Empty, servers.len())),
+            Ok((membership, servers)) => Ok(Record::new(membership, servers.len())),
             Err(_) => RECORD.decode(note),
         }
     }
 
-    /// Fails if the record is that of a founded group with another number of servers.
+    /// Fails if the record belongs to a founded group whose size is not `listed`.
     pub(super) fn check_size(&self, listed: usize) -> Result<(), Mismatch> {
         let recorded = self.identity.servers;
-        if recorded == listed || self.standing == Standing::Empty {
+        if recorded == listed || self.membership == Membership::Empty {
             return Ok(());
         }
         Err(Mismatch::DirectorySize { listed, recorded })
@@ -134,23 +135,23 @@ impl Record {
 
     /// The group id, unless it is only the proposal of an empty server.
     pub(super) fn saved_group(&self) -> Option<GroupId> {
-        self.identity.group.filter(|_| self.standing != Standing::Empty)
+        self.identity.group.filter(|_| self.membership != Membership::Empty)
     }
 
     pub(super) fn in_group(self, id: GroupId) -> Record {
         Record { identity: Identity { group: Some(id), ..self.identity }, ..self }
     }
 
-    /// The record of the same server when it may have forgotten something.
+    /// Returns this record, marked as that of a server that may have lost data.
     pub(super) fn recovering(self) -> Record {
         let identity = Identity { group: self.saved_group(), ..self.identity };
-        Record { standing: Standing::Recovering, identity }
+        Record { membership: Membership::Recovering, identity }
     }
 
     /// Whether the two servers cannot belong to the same group. A founder's id is not final.
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
         let final_id =
-            |record: &Record| record.identity.group.filter(|_| record.standing.has_begun());
+            |record: &Record| record.identity.group.filter(|_| record.membership.is_founded());
         let ids_differ =
             final_id(self).zip(final_id(other)).is_some_and(|(own, other)| own != other);
         ids_differ || self.identity.servers != other.identity.servers

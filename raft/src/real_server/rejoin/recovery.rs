@@ -63,7 +63,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::record::{GroupId, Identity, Mismatch, Record, Standing};
+use super::record::{GroupId, Identity, Membership, Mismatch, Record};
 use crate::{
     Index, ServerId, Term, Time,
     request_vote::RequestVoteArgs,
@@ -112,7 +112,7 @@ pub(super) struct Recovery {
     record: Record,
     /// The record that takes effect when it and the log are durable.
     unsaved: Option<Record>,
-    /// A random id, in case this server has to name its group.
+    /// A random ID, used if this server has to choose the ID of its group.
     proposal: GroupId,
     accepts_loss: bool,
     /// The directory was empty at this start, so it is not an old copy of a founder's.
@@ -135,7 +135,7 @@ impl Recovery {
         proposal: GroupId,
         accepts_loss: bool,
     ) -> Recovery {
-        if record.standing == Standing::Empty && me == 0 {
+        if record.membership == Membership::Empty && me == 0 {
             record.identity.group = Some(proposal);
         }
         Recovery {
@@ -144,7 +144,7 @@ impl Recovery {
             unsaved: None,
             proposal,
             accepts_loss,
-            started_empty: record.standing == Standing::Empty,
+            started_empty: record.membership == Membership::Empty,
             peers: vec![Peer::default(); record.identity.servers],
             round: 0,
             previous: None,
@@ -156,7 +156,7 @@ impl Recovery {
 
     // --- What the server may do ---
 
-    /// Whether it may accept entries and snapshots from a leader.
+    /// Returns whether the server may accept entries and snapshots from a leader.
     pub(super) fn follows(&self) -> bool {
         self.floor.is_some()
     }
@@ -167,9 +167,9 @@ impl Recovery {
         self.has_reached_floor || self.floor.is_some_and(|floor| log_end >= floor)
     }
 
-    /// Whether it may stand for election.
-    pub(super) fn may_stand(&self) -> bool {
-        self.has_reached_floor && self.record.standing == Standing::Member
+    /// Returns whether the server may start an election.
+    pub(super) fn may_campaign(&self) -> bool {
+        self.has_reached_floor && self.record.membership == Membership::Member
     }
 
     /// Whether Raft's requests may be sent to `server`. They do not name their group, so a wrong
@@ -178,12 +178,13 @@ impl Recovery {
         self.peers[server].is_verified
     }
 
-    /// Whether it is stuck at step 2.
+    /// Returns whether the server is stuck at step 2, because a majority has lost data.
     pub(super) fn is_lost(&self) -> bool {
         self.is_lost
     }
 
-    /// Returns why it can never take part, if too many of its peers belong to another group.
+    /// Returns an error if so many peers belong to another group that this server can never take
+    /// part.
     pub(super) fn mismatch(&self) -> Option<Mismatch> {
         let foreign: Vec<_> = self.peers.iter().filter_map(|peer| peer.foreign).collect();
         self.record.identity.check(&foreign).err().filter(|_| !self.follows())
@@ -202,8 +203,9 @@ impl Recovery {
 
     /// The servers to ask: those that have not answered in the current round.
     pub(super) fn unanswered(&self) -> Vec<ServerId> {
-        // A founder that misses a peer asks the others again, because one may have become a member.
-        let asks_all = self.record.standing == Standing::Founder
+        // While a peer is silent, a founder asks all peers again, because one may have become a
+        // member.
+        let asks_all = self.record.membership == Membership::Founder
             && self.others().any(|(_, peer)| peer.is_silent);
         self.others()
             .filter(|(_, peer)| asks_all || peer.answer.is_none())
@@ -222,7 +224,7 @@ impl Recovery {
             && !self.record.conflicts_with(&question.record)
             && let Some(progress) = leader.progress.get_mut(question.server)
         {
-            if question.record.standing == Standing::Recovering {
+            if question.record.membership == Membership::Recovering {
                 // A leader never sends entries below `match_index` again.
                 progress.match_index = 0;
             }
@@ -242,7 +244,7 @@ impl Recovery {
         self.peers[server].is_silent = true;
     }
 
-    /// Takes the answer to a question that was sent in `round`.
+    /// Handles the answer to a question that was sent in `round`.
     pub(super) fn receive(
         &mut self,
         round: u64,
@@ -259,17 +261,17 @@ impl Recovery {
             return;
         }
         peer.answer = Some(answer);
-        let Record { standing, identity } = answer.record;
-        match self.record.standing {
-            Standing::Empty if standing.has_begun() => self.begin_recovery(core, now),
-            Standing::Founder if standing.has_begun() && identity == self.record.identity => {
-                self.unsaved = Some(Record { standing: Standing::Member, identity });
+        let Record { membership, identity } = answer.record;
+        match self.record.membership {
+            Membership::Empty if membership.is_founded() => self.begin_recovery(core, now),
+            Membership::Founder if membership.is_founded() && identity == self.record.identity => {
+                self.unsaved = Some(Record { membership: Membership::Member, identity });
             }
-            Standing::Founder if standing.has_begun() && identity.group.is_some() => {
+            Membership::Founder if membership.is_founded() && identity.group.is_some() => {
                 self.record.identity.group = None;
                 self.begin_recovery(core, now);
             }
-            Standing::Member if core.lacks_acknowledged_entry(&answer) => {
+            Membership::Member if core.lacks_acknowledged_entry(&answer) => {
                 self.begin_recovery(core, now);
             }
             _ => {}
@@ -293,10 +295,10 @@ impl Recovery {
     /// Takes every step that the answers so far and the server's own log allow.
     pub(super) fn advance(&mut self, core: &mut Core, now: Time) {
         if self.unsaved.is_none() && self.is_round_complete() {
-            match self.record.standing {
-                Standing::Empty => self.become_founder(),
-                Standing::Founder => self.become_member(),
-                Standing::Recovering | Standing::Member => {
+            match self.record.membership {
+                Membership::Empty => self.become_founder(),
+                Membership::Founder => self.become_member(),
+                Membership::Recovering | Membership::Member => {
                     let second = self.next_round();
                     if let Some(first) = self.previous.replace(second.clone()) {
                         self.recover(&first, &second, core, now);
@@ -306,9 +308,9 @@ impl Recovery {
         }
         if !self.has_reached_floor && self.floor.is_some_and(|floor| core.log_end() >= floor) {
             (self.has_reached_floor, self.is_lost) = (true, false);
-            if self.record.standing == Standing::Recovering {
+            if self.record.membership == Membership::Recovering {
                 self.unsaved = Some(Record {
-                    standing: Standing::Member,
+                    membership: Membership::Member,
                     ..self.unsaved.unwrap_or(self.record)
                 });
             }
@@ -323,8 +325,8 @@ impl Recovery {
     /// Notes that `record` is durable.
     pub(super) fn saved(&mut self, record: Record) {
         if self.unsaved == Some(record) {
-            let was_founder = self.record.standing == Standing::Founder;
-            if was_founder && record.standing == Standing::Member && self.started_empty {
+            let was_founder = self.record.membership == Membership::Founder;
+            if was_founder && record.membership == Membership::Member && self.started_empty {
                 (self.floor, self.has_reached_floor) = (Some((0, 0)), true);
             }
             (self.record, self.unsaved) = (record, None);
@@ -341,10 +343,10 @@ impl Recovery {
 
     fn is_round_complete(&self) -> bool {
         let missing: Vec<_> = self.others().filter(|(_, peer)| peer.answer.is_none()).collect();
-        let may_go_without = self.record.standing == Standing::Member
+        let may_skip_missing = self.record.membership == Membership::Member
             && self.peers.len() - missing.len() >= self.majority()
             && missing.iter().all(|(_, peer)| peer.is_silent);
-        missing.is_empty() || may_go_without
+        missing.is_empty() || may_skip_missing
     }
 
     /// Begins a new round, and returns the answers of the one that has ended.
@@ -362,9 +364,11 @@ impl Recovery {
         let term = answers().map(|answer| answer.term).max().unwrap_or(0);
         let leader =
             second.iter().find(|answer| answer.acknowledged.is_some() && answer.term == term);
-        let is_recovering = self.record.standing == Standing::Recovering;
-        let forgetful =
-            1 + second.iter().filter(|answer| answer.record.standing.may_have_forgotten()).count();
+        let is_recovering = self.record.membership == Membership::Recovering;
+        let forgetful = 1 + second
+            .iter()
+            .filter(|answer| answer.record.membership.may_have_forgotten())
+            .count();
         if is_recovering && forgetful >= self.majority() && !self.accepts_loss {
             self.is_lost = !self.follows() || leader.is_none();
             return;
@@ -374,8 +378,8 @@ impl Recovery {
             core.give_up_vote(term, now);
         }
         // A recovering peer may be waiting for a dead one, so an ordinary restart ignores its log.
-        let logs =
-            answers().filter(|answer| is_recovering || answer.record.standing == Standing::Member);
+        let logs = answers()
+            .filter(|answer| is_recovering || answer.record.membership == Membership::Member);
         let longest = logs.map(|answer| answer.log_end).max().unwrap_or_default();
         let floor = leader.map_or(longest, |leader| leader.log_end);
         self.floor = Some(self.floor.map_or(floor, |earlier| earlier.min(floor)));
@@ -403,8 +407,10 @@ impl Recovery {
     fn become_founder(&mut self) {
         let first_server = self.peers[0].answer;
         let answers = self.next_round();
-        let empty =
-            1 + answers.iter().filter(|answer| answer.record.standing == Standing::Empty).count();
+        let empty = 1 + answers
+            .iter()
+            .filter(|answer| answer.record.membership == Membership::Empty)
+            .count();
         let group = match first_server {
             Some(answer) => answer.record.identity.group,
             // This is server 0. It may have drawn an id before a crash or on an earlier disk.
@@ -416,11 +422,12 @@ impl Recovery {
         let is_second_round = self.previous.replace(answers).is_some();
         if is_second_round || empty >= self.majority() {
             let identity = Identity { group, ..self.record.identity };
-            self.unsaved = Some(Record { standing: Standing::Founder, identity });
+            self.unsaved = Some(Record { membership: Membership::Founder, identity });
         }
     }
 
-    /// Goes on if all servers are founders with the same id. Otherwise asks those that are not again.
+    /// Becomes a member if all servers are founders with the same group ID. Otherwise forgets the
+    /// answers that differ, so that those servers are asked again.
     fn become_member(&mut self) {
         let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group());
         if let Some(id) = first_server.filter(|id| Some(*id) != self.record.identity.group) {
@@ -431,7 +438,7 @@ impl Recovery {
             peer.answer.take_if(|answer| answer.record != self.record);
         }
         if self.is_round_complete() {
-            self.unsaved = Some(Record { standing: Standing::Member, ..self.record });
+            self.unsaved = Some(Record { membership: Membership::Member, ..self.record });
             self.next_round();
         }
     }

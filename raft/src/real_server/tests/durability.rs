@@ -13,7 +13,7 @@ use std::{
 };
 
 use labrpc::{Latency, Network};
-use raft_storage::gated::{Gate, Keeper, gated};
+use raft_storage::gated::{Gate, GateGuard, gated};
 use tarpc::context;
 use tempfile::TempDir;
 
@@ -34,35 +34,35 @@ fn folder() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
 
-/// A server among `servers`, none of which can be reached, on a disk behind a gate that is open.
-fn server(folder: &Path, servers: usize) -> (Raft, ApplyReceiver, Keeper) {
+/// Starts server 0 of `servers`. Its peers are unreachable, and its disk's gate is open.
+fn server(folder: &Path, servers: usize) -> (Raft, ApplyReceiver, GateGuard) {
     server_on(&Network::new(1, Latency::None), folder, servers)
 }
 
-fn server_on(net: &Network, folder: &Path, servers: usize) -> (Raft, ApplyReceiver, Keeper) {
+fn server_on(net: &Network, folder: &Path, servers: usize) -> (Raft, ApplyReceiver, GateGuard) {
     let (persister, gate) = gated(folder);
     let peers = (0..servers).map(|peer| net.make_end(peer.to_string()).client()).collect();
     let (sender, receiver) = apply_channel();
     (Raft::make(peers, 0, persister, sender), receiver, gate)
 }
 
-/// What it has to say at this moment.
-async fn now<F: Future + Unpin>(answer: &mut F) -> Poll<F::Output> {
+/// Polls a future once.
+async fn poll_once<F: Future + Unpin>(answer: &mut F) -> Poll<F::Output> {
     poll_fn(|context| Poll::Ready(Pin::new(&mut *answer).poll(context))).await
 }
 
-/// Asks with the gate closed: there must be no answer before it is open again.
+/// Polls `answer` with the gate closed, and checks that it completes only after the gate opens.
 async fn must_wait_for_the_disk<T>(gate: &Gate, answer: impl Future<Output = T>) -> T {
     let mut answer = std::pin::pin!(answer);
     gate.set_open(false);
-    assert!(now(&mut answer).await.is_pending(), "an answer came before the save");
+    assert!(poll_once(&mut answer).await.is_pending(), "an answer came before the save");
     gate.wait_for_one();
-    assert!(now(&mut answer).await.is_pending(), "an answer came before the sync was over");
+    assert!(poll_once(&mut answer).await.is_pending(), "an answer came before the sync was over");
     gate.set_open(true);
     answer.await
 }
 
-/// The leader of term 10 sends its first entry.
+/// Returns the request in which the leader of term 10 sends its first entry.
 fn first_entry() -> AppendEntriesArgs {
     let entries = vec![Entry { term: 10, command: "x".into() }];
     AppendEntriesArgs {
@@ -75,7 +75,7 @@ fn first_entry() -> AppendEntriesArgs {
     }
 }
 
-/// A vote, entries and a snapshot are on disk before the peer hears of them.
+/// A vote, an entry and a snapshot must each be durable before the reply is sent.
 #[tokio::test]
 async fn answers_wait_for_the_disk() {
     let folder = folder();
@@ -99,8 +99,7 @@ async fn answers_wait_for_the_disk() {
     raft.kill();
 }
 
-/// A request that comes twice is answered twice, and neither time too early: the second one changes nothing, but the
-/// save is still under way.
+/// A duplicate request changes nothing, but its reply must still wait for the original's save.
 #[tokio::test]
 async fn a_repeated_request_waits_too() {
     let folder = folder();
@@ -116,12 +115,12 @@ async fn a_repeated_request_waits_too() {
     };
     gate.set_open(false);
     let mut both = std::pin::pin!(both);
-    assert!(now(&mut both).await.is_pending(), "the second answer came before the save");
+    assert!(poll_once(&mut both).await.is_pending(), "the second answer came before the save");
     gate.set_open(true);
     raft.kill();
 }
 
-/// The same with entries, of which nothing has to be saved again.
+/// Duplicate entries need no new save, but the reply must wait for the original's.
 #[tokio::test]
 async fn repeated_entries_wait_too() {
     let folder = folder();
@@ -129,30 +128,30 @@ async fn repeated_entries_wait_too() {
     let ask = || Box::pin(raft.clone().append_entries(context::current(), first_entry()));
     let (mut first, mut second) = (ask(), ask());
     gate.set_open(false);
-    assert!(now(&mut first).await.is_pending(), "the first answer came before the save");
-    assert!(now(&mut second).await.is_pending(), "the second answer came before the save");
+    assert!(poll_once(&mut first).await.is_pending(), "the first answer came before the save");
+    assert!(poll_once(&mut second).await.is_pending(), "the second answer came before the save");
     gate.set_open(true);
     assert!(first.await.success && second.await.success);
     raft.kill();
 }
 
-/// A large request in pieces may repeat what has just come in another one, and is not yet on the disk.
+/// A request that arrives in pieces may duplicate an entry that is not durable yet.
 #[tokio::test]
-async fn a_repetition_in_pieces_waits_too() {
+async fn a_duplicate_sent_in_pieces_waits_for_the_disk() {
     let folder = folder();
     let (raft, _applied, gate) = server(folder.path(), 3);
     let args = first_entry();
     gate.set_open(false);
     let mut first = std::pin::pin!(raft.clone().append_entries(context::current(), args.clone()));
-    assert!(now(&mut first).await.is_pending(), "the first answer came before the save");
+    assert!(poll_once(&mut first).await.is_pending(), "the first answer came before the save");
     let mut second = std::pin::pin!(raft.take_in_one_piece(args));
-    assert!(now(&mut second).await.is_pending(), "the second answer came before the save");
+    assert!(poll_once(&mut second).await.is_pending(), "the second answer came before the save");
     gate.set_open(true);
     assert!(second.await.success && first.await.success);
     raft.kill();
 }
 
-/// What comes in pieces is no less a promise.
+/// The reply to the last piece acknowledges the entry, so the entry must be durable.
 #[tokio::test]
 async fn the_answer_to_the_last_piece_waits_too() {
     let folder = folder();
@@ -169,12 +168,14 @@ async fn a_candidate_asks_when_its_own_vote_is_on_its_disk() {
     let (raft, _applied, gate) = server_on(&net, folder.path(), 3);
     gate.set_open(false);
     let waiting = Arc::clone(&gate);
-    tokio::task::spawn_blocking(move || waiting.wait_for_one()).await.expect("no panic");
-    // All tasks have their turn: those that would send something have done so.
+    tokio::task::spawn_blocking(move || waiting.wait_for_one())
+        .await
+        .expect("the task does not panic");
+    // Give every task the chance to send its request.
     for _ in 0..100 {
         tokio::task::yield_now().await;
     }
-    assert!(raft.get_state().0 > 0, "it stands for no election");
+    assert!(raft.get_state().0 > 0, "the server has not started an election");
     assert_eq!(net.total_count(), 0, "it asks for votes before its own is on its disk");
     gate.set_open(true);
     while net.total_count() == 0 {
@@ -183,13 +184,13 @@ async fn a_candidate_asks_when_its_own_vote_is_on_its_disk() {
     raft.kill();
 }
 
-/// A server that is alone is its own majority: when its disk has the command.
+/// A single server is its own majority, but only once the command is on its disk.
 #[tokio::test]
 async fn a_lone_leader_commits_what_is_on_its_disk() {
     let folder = folder();
     let (raft, applied, gate) = server(folder.path(), 1);
     let mut state = raft.watch_state();
-    state.wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");
+    state.wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     gate.set_open(false);
     raft.start("command");
     tokio::task::spawn_blocking({
@@ -197,23 +198,22 @@ async fn a_lone_leader_commits_what_is_on_its_disk() {
         move || gate.wait_for_one()
     })
     .await
-    .expect("no panic");
-    assert_eq!(raft.status().expect("it is not busy").commit_index, 0);
+    .expect("the task does not panic");
+    assert_eq!(raft.status().expect("the server's lock is free").commit_index, 0);
     gate.set_open(true);
     let command = applied.recv().await;
     assert_eq!(command, Some(ApplyMsg::Command { index: 1, command: "command".into() }));
     raft.kill();
 }
 
-/// A leader that counts itself does so up to what its disk has: a command that has come during the sync of another
-/// one is not committed by that.
+/// A command that arrives during another command's sync is not committed by that sync.
 #[tokio::test]
 async fn a_lone_leader_commits_no_more_than_was_synced() {
     let (folder, net) = (folder(), Network::new(1, Latency::None));
     let (persister, gate) = gated(folder.path());
     let (sender, applied) = apply_channel();
     let raft = Raft::make(vec![net.make_end("0").client()], 0, persister.clone(), sender);
-    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");
+    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     persister.flushed().await;
     gate.set_open(false);
     for command in ["first", "second"] {
@@ -227,7 +227,7 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
     gate.let_one_pass();
     assert_eq!(applied.recv().await, Some(ApplyMsg::Command { index: 1, command: "first".into() }));
     assert_eq!(
-        raft.status().expect("it is not busy").commit_index,
+        raft.status().expect("the server's lock is free").commit_index,
         1,
         "the second one is not on the disk"
     );
@@ -239,57 +239,60 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
     raft.kill();
 }
 
-/// A service may save an older snapshot while its newest one waits for the disk: the newest one stays.
+/// An older snapshot must not replace a newer one that is still waiting for the disk.
 #[tokio::test]
-async fn an_older_snapshot_does_not_take_the_place_of_the_newest() {
+async fn an_older_snapshot_does_not_replace_the_newest() {
     let folder = folder();
     let (raft, applied, gate) = server(folder.path(), 1);
-    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");
+    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     for index in 1..=3 {
         assert_eq!(raft.start("command").0, index);
         applied.recv().await;
     }
-    // That is refused, and takes nobody's place.
+    // This index has not been applied, so the snapshot is ignored and must not block later ones.
     raft.save_snapshot(99, "99".into()).await;
     gate.set_open(false);
-    raft.start("keeps the disk at work");
+    raft.start("keeps the disk busy");
     let waiting = Arc::clone(&gate);
-    tokio::task::spawn_blocking(move || waiting.wait_for_one()).await.expect("no panic");
+    tokio::task::spawn_blocking(move || waiting.wait_for_one())
+        .await
+        .expect("the task does not panic");
     let save = |index: u64| {
         let raft = raft.clone();
         tokio::spawn(async move { raft.save_snapshot(index, index.to_string().into()).await })
     };
     let both = [save(3), save(2)];
-    // Both have their turn before the disk is free.
+    // Let both tasks run while the disk is still blocked.
     for _ in 0..10 {
         tokio::task::yield_now().await;
     }
     gate.set_open(true);
     for saved in both {
-        saved.await.expect("no panic");
+        saved.await.expect("the task does not panic");
     }
     assert_eq!(
-        raft.status().expect("it is not busy").first_index,
+        raft.status().expect("the server's lock is free").first_index,
         4,
         "the snapshot up to entry 3 is gone"
     );
     raft.kill();
 }
 
-/// Goal: a crash finds the log as long as it does not find the snapshot. Method: a snapshot that the disk has not
-/// taken yet.
+/// The log must not be compacted before the snapshot is durable, or a crash would lose both.
 #[tokio::test]
 async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
     let folder = folder();
     let (raft, applied, gate) = server(folder.path(), 1);
-    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");
+    raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     raft.start("command");
     applied.recv().await;
     let first_index = || raft.status().map(|status| status.first_index);
     gate.set_open(false);
     raft.snapshot(1, "state");
     let waiting = Arc::clone(&gate);
-    tokio::task::spawn_blocking(move || waiting.wait_for_one()).await.expect("no panic");
+    tokio::task::spawn_blocking(move || waiting.wait_for_one())
+        .await
+        .expect("the task does not panic");
     assert_eq!(first_index(), Some(1));
     gate.set_open(true);
     while first_index() != Some(2) {
@@ -298,9 +301,9 @@ async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
     raft.kill();
 }
 
-/// Goal: a server comes up with its whole memory. Method: save one of each as Raft does, and open the folder again.
+/// Saves every kind of persistent state, and reads it back after reopening the directory.
 #[test]
-fn a_server_comes_up_with_all_that_it_has_saved() {
+fn all_persistent_state_survives_reopening() {
     let folder = folder();
     let open = |path| Persister::open(path, "server 1").expect("the directory opens");
     let head =

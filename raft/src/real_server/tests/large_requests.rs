@@ -1,5 +1,5 @@
-//! Goal: what is sent once, because it is large, is sent again if it was lost. Method: three servers on simulated
-//! disks, and a network that lets nothing large through for a while.
+//! Checks that a large request, which is not repeated with every heartbeat, is resent if it is
+//! lost. The servers use simulated disks, and the network drops large requests for a while.
 
 use std::{
     sync::{
@@ -25,10 +25,10 @@ use crate::{
     storage,
 };
 
-/// Virtual time costs nothing.
-const SOON: Duration = Duration::from_secs(60);
+/// A generous timeout, which is free in virtual time.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Larger than what travels with others.
+/// Returns a payload that is too large to be batched with other entries.
 fn large() -> Bytes {
     vec![7; 300_000].into()
 }
@@ -66,8 +66,8 @@ impl Cluster {
         }
     }
 
-    /// Has the network lose what is large on its way to this server, until it was sent again. An attempt is two
-    /// requests: one in pieces, one for who knows no pieces.
+    /// Drops large requests to a server until the leader has tried twice. Each attempt consists of
+    /// two requests: the first piece, and then the whole request as a fallback.
     async fn lose_twice(&self, to: usize) {
         let ends = [1, 2].map(|step| format!("{} to {to}", (to + step) % 3));
         ends.iter().for_each(|end| self.net.keep_requests_from(end, 100_000));
@@ -76,12 +76,12 @@ impl Cluster {
                 sleep(Duration::from_millis(1)).await;
             }
         };
-        timeout(SOON, again).await.expect("it is not sent again");
+        timeout(TIMEOUT, again).await.expect("the request is resent");
         ends.iter().for_each(|end| self.net.keep_no_requests(end));
     }
 
     async fn applied(&self, server: usize) -> Option<ApplyMsg> {
-        timeout(SOON, self.servers[server].1.recv()).await.expect("it has not arrived")
+        timeout(TIMEOUT, self.servers[server].1.recv()).await.expect("a message is applied")
     }
 }
 
@@ -103,19 +103,19 @@ async fn a_snapshot_is_sent_until_it_arrives() {
     let cluster = Cluster::new();
     let leader = cluster.leader().await;
     let late = (leader + 1) % 3;
-    let reach = |is_there| {
+    let set_reachable = |is_reachable| {
         for other in [leader, (leader + 2) % 3] {
-            cluster.net.enable(format!("{other} to {late}"), is_there);
-            cluster.net.enable(format!("{late} to {other}"), is_there);
+            cluster.net.enable(format!("{other} to {late}"), is_reachable);
+            cluster.net.enable(format!("{late} to {other}"), is_reachable);
         }
     };
-    reach(false);
+    set_reachable(false);
     assert_eq!(cluster.servers[leader].0.start("command").0, 1);
     for other in [leader, (leader + 2) % 3] {
         cluster.applied(other).await;
         cluster.servers[other].0.save_snapshot(1, large()).await;
     }
-    reach(true);
+    set_reachable(true);
     cluster.lose_twice(late).await;
     let applied = cluster.applied(late).await;
     assert!(
@@ -123,18 +123,18 @@ async fn a_snapshot_is_sent_until_it_arrives() {
     );
 }
 
-/// A peer with an empty log that needs a minute for whatever is large. It counts that.
+/// A peer with an empty log. It takes a minute for each entry or snapshot, and counts them.
 #[derive(Clone, Default)]
-struct Slow(Arc<AtomicU32>);
+struct SlowPeer(Arc<AtomicU32>);
 
-impl Slow {
+impl SlowPeer {
     async fn work(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
-        sleep(SOON).await;
+        sleep(TIMEOUT).await;
     }
 }
 
-impl RaftService for Slow {
+impl RaftService for SlowPeer {
     async fn request_vote(self, _: context::Context, args: RequestVoteArgs) -> RequestVoteReply {
         RequestVoteReply { term: args.term, vote_granted: true }
     }
@@ -162,13 +162,13 @@ impl RaftService for Slow {
     }
 }
 
-/// Goal: what takes longer than a heartbeat is not sent with each of them once more. Method: a large command, or a
-/// leader with a large snapshot, and a slow peer.
+/// A large command or snapshot that a slow peer is still handling must not be sent again with each
+/// heartbeat.
 #[tokio::test(start_paused = true)]
-async fn what_is_large_is_sent_once_at_a_time() {
+async fn a_large_request_is_not_repeated_while_in_flight() {
     for last_included_index in [0, 5] {
         let (net, peer, persister) =
-            (Network::new(1, Latency::None), Slow::default(), Persister::simulated());
+            (Network::new(1, Latency::None), SlowPeer::default(), Persister::simulated());
         let slow = peer.clone();
         let service = Service::new("RaftService", move |ctx, request| {
             slow.clone().serve().serve(ctx, request)
@@ -186,7 +186,10 @@ async fn what_is_large_is_sent_once_at_a_time() {
         };
         storage::save(&persister, persist);
         let raft = Raft::make(ends.map(|end| end.client()).into(), 0, persister, apply_channel().0);
-        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it runs");
+        raft.watch_state()
+            .wait_for(|(_, is_leader)| *is_leader)
+            .await
+            .expect("the server is running");
         if last_included_index == 0 {
             raft.start(large());
         }

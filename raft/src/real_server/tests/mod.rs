@@ -7,10 +7,10 @@ use labgob::layout;
 
 use super::pieces::{PieceServiceRequest, PieceServiceResponse};
 
-/// Goal: servers of two releases never misunderstand each other. Method: what they sent when
-/// `labrpc::tcp::PROTOCOL` became 2. A change here raises that number, if a release has it.
+/// Pins the wire format that protocol 2 introduced. If it changes after a release, raise
+/// `labrpc::tcp::PROTOCOL`.
 #[test]
-fn pieces_are_those_of_protocol_2() {
+fn the_wire_format_of_pieces_is_unchanged() {
     let request = "\
 one of
   Take: fields

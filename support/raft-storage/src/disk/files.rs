@@ -1,4 +1,4 @@
-//! What storage needs of a folder: few calls, so that tests can put a disk below it that forgets.
+//! The file operations that storage needs, as traits, so that tests can substitute a faulty disk.
 
 use std::{
     fs, io,
@@ -10,71 +10,72 @@ use std::{
 use bytes::Bytes;
 use memmap2::Mmap;
 
-/// While more is read, the log says how far that is.
+/// Progress is logged each time this many bytes of a file have been read.
 const PROGRESS_BYTES: u64 = 64 << 20;
 
-/// A folder on a disk. **What is not synced may be gone after a crash, or only partly there, in any order.**
+/// A directory on a disk. **Changes that were not synced may be lost in a crash, completely or
+/// partly, and in any order.**
 pub(super) trait Folder: Send {
-    /// All files.
+    /// Returns the names of all files.
     fn names(&self) -> io::Result<Vec<String>>;
-    /// All bytes of a file.
+    /// Returns the contents of a file.
     fn read(&self, name: &str) -> io::Result<Vec<u8>>;
-    /// The same as [`File::mapped`].
+    /// Like [`File::mapped`], but opens the file by name.
     fn mapped(&self, _name: &str) -> Option<Bytes> {
         None
     }
-    /// A new, empty file.
+    /// Creates an empty file.
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>>;
-    /// Gives a file another name; who had that name is gone.
+    /// Renames a file, replacing any file that has the new name.
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()>;
     /// Deletes a file.
     fn remove(&mut self, name: &str) -> io::Result<()>;
-    /// Makes durable which files there are, and their names: the content of a file knows nothing of that.
+    /// Makes the files' names durable. Syncing a file covers only its contents.
     fn sync(&mut self) -> io::Result<()>;
 }
 
 /// A file that is being written.
 pub(super) trait File: Send {
-    /// Appends.
+    /// Appends bytes to the file.
     fn write(&mut self, bytes: &[u8]) -> io::Result<()>;
-    /// Makes durable what has been written.
+    /// Makes everything written so far durable.
     fn sync(&mut self) -> io::Result<()>;
-    /// Makes the file so long, by zeros behind what has been written. The next write still goes where the last one ended.
-    /// Only a real disk is faster for it.
+    /// Sets the file's length, padding it with zeros, without moving the write position. This is
+    /// only an optimisation for real disks.
     fn resize(&mut self, _bytes: u64) -> io::Result<()> {
         Ok(())
     }
-    /// All of its bytes as memory that the machine may take back when it needs some, because they are on the disk.
-    /// `None` if there is no such memory.
+    /// Maps the file into memory, which the operating system can reclaim when it needs to. Returns
+    /// `None` if the file cannot be mapped.
     fn mapped(&self) -> Option<Bytes> {
         None
     }
 }
 
-/// Has another thread drop a value: to free the memory or the file of a large snapshot takes some 100 ms, and saves
-/// must not wait for that. If the machine has no thread for us, they do.
-#[expect(clippy::disallowed_methods, reason = "only real files come that far")]
-pub(super) fn drop_aside(value: impl Send + 'static) {
+/// Drops a value on another thread, or on this one if no thread can be spawned. Freeing a large
+/// snapshot or its file takes about 100 ms, and saves should not wait for that.
+#[expect(clippy::disallowed_methods, reason = "only real disks use this")]
+pub(super) fn drop_in_background(value: impl Send + 'static) {
     thread::Builder::new().name("raft-free".into()).spawn(|| drop(value)).ok();
 }
 
-/// Bytes that another thread frees. Raft drops an old snapshot under its lock, and to unmap a large file that has
-/// been removed takes some 100 ms.
-pub(super) struct FreedAside<T: Send + 'static>(pub(super) Option<T>);
+/// Bytes that are dropped on another thread. Raft drops an old snapshot while it holds its lock,
+/// and unmapping a large deleted file takes about 100 ms.
+pub(super) struct DroppedInBackground<T: Send + 'static>(pub(super) Option<T>);
 
-impl<T: AsRef<[u8]> + Send> AsRef<[u8]> for FreedAside<T> {
+impl<T: AsRef<[u8]> + Send> AsRef<[u8]> for DroppedInBackground<T> {
     fn as_ref(&self) -> &[u8] {
         self.0.as_ref().map_or(&[], T::as_ref)
     }
 }
 
-impl<T: Send> Drop for FreedAside<T> {
+impl<T: Send> Drop for DroppedInBackground<T> {
     fn drop(&mut self) {
-        drop_aside(self.0.take());
+        drop_in_background(self.0.take());
     }
 }
 
-/// The machine's.
+/// A directory in the real file system.
 #[derive(Debug)]
 pub(super) struct RealFolder {
     path: PathBuf,
@@ -92,7 +93,7 @@ impl Folder for RealFolder {
         entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
     }
 
-    /// Says how far it is: to read a large store takes a while.
+    /// Logs its progress, because reading a large store takes a while.
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         let file = fs::File::open(self.path.join(name))?;
         let length = file.metadata()?.len();
@@ -117,12 +118,12 @@ impl Folder for RealFolder {
         fs::rename(self.path.join(from), self.path.join(to))
     }
 
-    /// The name goes at once, the space when the file is closed.
+    /// Unlinks the file now, but closes it on another thread, because closing frees the disk space.
     fn remove(&mut self, name: &str) -> io::Result<()> {
         let path = self.path.join(name);
         let file = fs::File::open(&path);
         fs::remove_file(path)?;
-        drop_aside(file);
+        drop_in_background(file);
         Ok(())
     }
 
@@ -136,7 +137,7 @@ impl File for fs::File {
         self.write_all(bytes)
     }
 
-    /// `fdatasync`: the length counts as data, the time of the last change does not.
+    /// Uses `fdatasync`, which also syncs the file's length but not its modification time.
     fn sync(&mut self) -> io::Result<()> {
         self.sync_data()
     }
@@ -145,13 +146,11 @@ impl File for fs::File {
         self.set_len(bytes)
     }
 
-    /// The file stays readable when its name has gone.
-    #[expect(
-        unsafe_code,
-        reason = "nobody else writes to a locked folder, and we never change a snapshot that is there"
-    )]
+    /// The mapping stays valid after the file has been deleted.
+    #[expect(unsafe_code, reason = "memory mapping has no safe interface")]
     fn mapped(&self) -> Option<Bytes> {
-        // SAFETY: see above.
-        unsafe { Mmap::map(self) }.ok().map(|map| Bytes::from_owner(FreedAside(Some(map))))
+        // SAFETY: the file does not change while it is mapped, because the directory is locked and
+        // a finished snapshot is never modified.
+        unsafe { Mmap::map(self) }.ok().map(|map| Bytes::from_owner(DroppedInBackground(Some(map))))
     }
 }

@@ -1,12 +1,13 @@
-//! A disk for tests, which forgets as real ones do when the power fails: whatever was not synced.
+//! A test disk that loses unsynced writes, as a real disk does in a power failure.
 //!
-//! The files in the folder are what is durable. What a kernel would keep in its memory is kept in this process, and
-//! dies with it: so to kill the process is a power failure. Some of it may have become durable all the same, in any
-//! order: a seed decides.
+//! The files in the directory represent the durable data. Unsynced data stays in this process
+//! instead of the kernel's cache, so killing the process simulates a power failure. A seed decides
+//! which unsynced changes become durable anyway.
 //!
-//! A file called `fault` in the folder makes the disk fail: with `full` in it no write succeeds, with `sync` no sync.
+//! To inject errors, create a file named `fault` in the directory. If it contains `full`, writes
+//! fail. If it contains `sync`, syncs fail.
 
-#![expect(clippy::disallowed_methods, reason = "no test of a lab has a disk")]
+#![expect(clippy::disallowed_methods, reason = "the labs' tests do not use a real disk")]
 
 use std::{
     collections::BTreeMap,
@@ -25,23 +26,24 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use super::files::{File, Folder};
 
-/// A file whose name is not durable is called by a number behind this.
+/// A file whose name is not durable yet is stored under this prefix and a number.
 const NAMELESS: &str = "~";
 
-/// So long a sync takes at most: a kill may fall into it. Unit tests kill by [`Power`].
+/// The maximum duration of a sync, which gives a kill the chance to interrupt it. Unit tests use
+/// [`Power`] instead.
 const PAUSE_MICROS_MAX: u64 = if cfg!(test) { 1 } else { 2000 };
 
-/// Such a folder.
+/// A directory that loses unsynced changes.
 pub(super) struct ForgetfulFolder {
     path: PathBuf,
-    /// The files as the process sees them, and what each would be called after a crash.
+    /// Maps each name that the process sees to the name that the file would have after a crash.
     names: BTreeMap<String, String>,
     nameless: u64,
     rng: SmallRng,
     power: Power,
 }
 
-/// How many calls the power will last.
+/// The number of disk operations that remain until the power fails.
 #[derive(Clone)]
 pub(super) struct Power(Arc<AtomicU64>);
 
@@ -50,8 +52,8 @@ impl Power {
         Power(Arc::new(AtomicU64::new(calls)))
     }
 
-    /// One call. Once the power is gone it stays away.
-    fn use_up(&self) -> io::Result<()> {
+    /// Counts one operation. Once the power has failed, all further operations fail.
+    fn consume(&self) -> io::Result<()> {
         let left = self.0.load(Ordering::Relaxed);
         self.0.store(left.saturating_sub(1), Ordering::Relaxed);
         if left == 0 { Err(io::Error::other("the power is gone")) } else { Ok(()) }
@@ -59,7 +61,7 @@ impl Power {
 }
 
 impl ForgetfulFolder {
-    /// The folder as a crash has left it.
+    /// Opens the directory in the state in which a crash has left it.
     pub(super) fn open(path: &Path, seed: u64, power: Power) -> io::Result<Self> {
         let mut names = BTreeMap::new();
         for entry in fs::read_dir(path)? {
@@ -75,7 +77,7 @@ impl ForgetfulFolder {
     }
 
     /// Makes a file's name durable.
-    fn settle(&mut self, name: &str) -> io::Result<()> {
+    fn make_name_durable(&mut self, name: &str) -> io::Result<()> {
         if let Some(durable) = self.names.get_mut(name).filter(|durable| *durable != name) {
             fs::rename(self.path.join(&*durable), self.path.join(name))?;
             name.clone_into(durable);
@@ -94,7 +96,7 @@ impl Folder for ForgetfulFolder {
     }
 
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>> {
-        self.power.use_up()?;
+        self.power.consume()?;
         self.nameless += 1;
         let durable = format!("{NAMELESS}{}", self.nameless);
         let file = fs::File::create(self.path.join(&durable))?;
@@ -111,22 +113,22 @@ impl Folder for ForgetfulFolder {
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
-        self.power.use_up()?;
+        self.power.consume()?;
         let durable = self.names.remove(from).ok_or(io::ErrorKind::NotFound)?;
         self.names.insert(to.to_owned(), durable);
-        if self.rng.random() { self.settle(to) } else { Ok(()) }
+        if self.rng.random() { self.make_name_durable(to) } else { Ok(()) }
     }
 
     fn remove(&mut self, name: &str) -> io::Result<()> {
-        self.power.use_up()?;
+        self.power.consume()?;
         let durable = self.names.remove(name).ok_or(io::ErrorKind::NotFound)?;
         if self.rng.random() { fs::remove_file(self.path.join(durable)) } else { Ok(()) }
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.power.use_up()?;
+        self.power.consume()?;
         for name in self.names()? {
-            self.settle(&name)?;
+            self.make_name_durable(&name)?;
         }
         for entry in fs::read_dir(&self.path)? {
             let name = entry?.file_name().to_string_lossy().into_owned();
@@ -140,7 +142,7 @@ impl Folder for ForgetfulFolder {
     }
 }
 
-/// A file on such a disk.
+/// A file in a [`ForgetfulFolder`].
 struct ForgetfulFile {
     file: fs::File,
     unsynced: Vec<u8>,
@@ -150,8 +152,8 @@ struct ForgetfulFile {
 }
 
 impl ForgetfulFile {
-    /// Any part from the beginning becomes durable by itself.
-    fn lose_some(&mut self) -> io::Result<()> {
+    /// Makes a random prefix of the unsynced bytes durable.
+    fn persist_random_prefix(&mut self) -> io::Result<()> {
         let length = self.rng.random_range(0..=self.unsynced.len());
         self.file.write_all(&self.unsynced[..length])?;
         self.unsynced.drain(..length);
@@ -165,21 +167,21 @@ impl ForgetfulFile {
 
 impl File for ForgetfulFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.power.use_up()?;
+        self.power.consume()?;
         self.unsynced.extend_from_slice(bytes);
         if self.has_fault("full") {
-            self.lose_some()?;
+            self.persist_random_prefix()?;
             return Err(io::ErrorKind::StorageFull.into());
         }
-        if self.rng.random_ratio(1, 4) { self.lose_some() } else { Ok(()) }
+        if self.rng.random_ratio(1, 4) { self.persist_random_prefix() } else { Ok(()) }
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        let is_powered = self.power.use_up();
+        let is_powered = self.power.consume();
         if is_powered.is_err() || self.has_fault("sync") {
-            self.lose_some()?;
+            self.persist_random_prefix()?;
             self.unsynced.clear();
-            return is_powered.and(Err(io::Error::other("the disk says that it cannot sync")));
+            return is_powered.and(Err(io::Error::other("injected sync failure")));
         }
         thread::sleep(Duration::from_micros(self.rng.random_range(0..PAUSE_MICROS_MAX)));
         self.file.write_all(&self.unsynced)?;

@@ -1,4 +1,4 @@
-//! The contents of a log file, as bytes. No files here.
+//! The binary format of a log file. This module does no I/O.
 //!
 //! ```text
 //! head of the file:  MAGIC  salt:8  frame(owner, snapshot)  frame(change) …  frame()
@@ -7,20 +7,22 @@
 //! frame:             salt:8  length:4  crc32:4  content
 //! ```
 //!
-//! The changes in the head make the state as it was then. A file gets its name when its head is durable.
+//! The changes in the head rebuild the state at the time when the file was created. The file gets
+//! its final name once the head is durable.
 //!
-//! One frame is what one sync made durable, and behind the head nothing is written after a frame before its sync has
-//! succeeded. So a frame that is not whole is either the last one, which nobody was promised, or it was damaged
-//! later. Each file has a salt of its own, which tells the two apart: if a whole frame follows, there was a sync in
-//! between.
+//! After the head, each frame is one sync, and the next frame is written only after that sync has
+//! succeeded. An invalid frame is therefore either the last write, which was never acknowledged, or
+//! it was damaged later. It was damaged if a valid frame follows it. Each file has its own random
+//! salt, so that leftovers of other files are not mistaken for its frames.
 
 use bytes::{Buf, BufMut, Bytes, TryGetError};
 
 use super::Change;
 
-/// The version of a whole data folder, the commands in its log and the snapshots of services included. **What an
-/// older program cannot read gets the next number:** then that program refuses the folder, and leaves it as it is.
-/// Folders of all versions before are read, and go on as this one.
+/// The format version of a data directory, including the commands in its log and the services'
+/// snapshots. **Raise it for any change that an older program cannot read**, so that such a program
+/// refuses the directory and leaves it unchanged. Directories of all earlier versions can be
+/// opened, and are converted to this one.
 ///
 /// | version | what is new |
 /// | --- | --- |
@@ -28,7 +30,7 @@ use super::Change;
 /// | 3 | the group's id and the log's length in the note; limits in commands; group ids in the controller |
 pub const FORMAT: u8 = 3;
 
-/// A log file begins with its format and version.
+/// Returns the first bytes of a log file, which name its format and version.
 const fn magic(version: u8) -> [u8; 12] {
     let mut magic = *b"raft log v0\n";
     magic[10] += version;
@@ -39,7 +41,7 @@ const MAGIC: [u8; 12] = magic(FORMAT);
 const HEAD_BYTES: usize = MAGIC.len() + 8;
 const FRAME_BYTES: usize = 8 + 4 + 4;
 
-/// Whether a later version of the format has written this file.
+/// Returns whether this file has a newer format version than ours.
 pub(super) fn is_newer(file: &[u8]) -> bool {
     let version = file
         .strip_prefix(b"raft log v")
@@ -49,16 +51,16 @@ pub(super) fn is_newer(file: &[u8]) -> bool {
     version.is_some_and(|version| version > FORMAT.into())
 }
 
-/// What a log file says of itself.
+/// The metadata in the first frame of a log file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Label {
-    /// Whose data it is.
+    /// The server to which the data belongs.
     pub(super) owner: String,
     /// The file with the snapshot, if there is one.
     pub(super) snapshot: Option<SnapshotFile>,
 }
 
-/// A snapshot's file, and how it is known to be whole.
+/// The number of a snapshot's file, with its expected length and checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SnapshotFile {
     pub(super) number: u64,
@@ -66,25 +68,25 @@ pub(super) struct SnapshotFile {
     pub(super) crc: u32,
 }
 
-/// A place that should hold something else.
+/// The position and a description of invalid data in a log file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Damage {
     pub(super) offset: usize,
     pub(super) what: &'static str,
 }
 
-/// A log file, read.
+/// The decoded contents of a log file.
 #[derive(Debug)]
 pub(super) struct Contents {
     pub(super) label: Label,
     pub(super) changes: Vec<Change>,
-    /// How many bytes of an unfinished write stood at the end.
+    /// The size of an incomplete write at the end of the file.
     pub(super) torn: usize,
     /// Where the last complete frame ends.
     pub(super) length: usize,
 }
 
-/// The beginning of a log file.
+/// Appends the start of a log file: the format version, the salt and the label.
 pub(super) fn put_label(out: &mut Vec<u8>, salt: u64, label: &Label) {
     out.put_slice(&MAGIC);
     out.put_u64_le(salt);
@@ -97,10 +99,10 @@ pub(super) fn put_label(out: &mut Vec<u8>, salt: u64, label: &Label) {
     });
 }
 
-/// Number 0 is never given to a file.
+/// Encodes the absence of a snapshot. File numbers start at 1.
 const NO_SNAPSHOT: SnapshotFile = SnapshotFile { number: 0, bytes: 0, crc: 0 };
 
-/// All that is to become durable together. No changes: the head ends here.
+/// Appends one frame with all these changes. A frame without changes marks the end of the head.
 pub(super) fn put_changes(out: &mut Vec<u8>, salt: u64, changes: &[Change]) {
     put_frame(out, salt, |out| {
         for Change { head, keep, append, snapshot: _ } in changes {
@@ -135,7 +137,7 @@ pub(super) fn read(file: &Bytes) -> Result<Contents, Damage> {
     let damage = |offset, what| Damage { offset, what };
     let is_known = (1..=FORMAT).any(|version| file.starts_with(&magic(version)));
     if file.len() < HEAD_BYTES || !is_known {
-        return Err(damage(0, "is no log of this version"));
+        return Err(damage(0, "does not start like a Raft log"));
     }
     let salt = (&file[MAGIC.len()..]).get_u64_le();
     let label = frame(file, HEAD_BYTES, salt).ok_or(damage(MAGIC.len(), "is damaged"))?;
@@ -148,19 +150,19 @@ pub(super) fn read(file: &Bytes) -> Result<Contents, Damage> {
         while content.has_remaining() {
             changes.push(
                 get_change(&mut content)
-                    .map_err(|_| damage(at, "is not what this program writes"))?,
+                    .map_err(|_| damage(at, "contains a change that cannot be decoded"))?,
             );
         }
         at = end;
     }
-    if !has_head || follows(file, at, salt) {
+    if !has_head || has_later_frame(file, at, salt) {
         return Err(damage(at, "is damaged"));
     }
     let torn = file[at..].iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
     Ok(Contents { label, changes, torn, length: at })
 }
 
-/// The content of the frame at `at`, if there is a whole one.
+/// Returns the contents of the frame at offset `at`, if there is a valid one.
 fn frame(file: &Bytes, at: usize, salt: u64) -> Option<Bytes> {
     let mut rest = file.get(at..)?;
     if rest.len() < FRAME_BYTES || rest.get_u64_le() != salt {
@@ -171,8 +173,8 @@ fn frame(file: &Bytes, at: usize, salt: u64) -> Option<Bytes> {
     (crc32fast::hash(content) == crc).then(|| file.slice_ref(content))
 }
 
-/// Whether a whole frame begins anywhere behind `at`.
-fn follows(file: &Bytes, at: usize, salt: u64) -> bool {
+/// Returns whether a valid frame starts anywhere after offset `at`.
+fn has_later_frame(file: &Bytes, at: usize, salt: u64) -> bool {
     let salt_bytes = salt.to_le_bytes();
     let tail = file.get(at + 1..).unwrap_or_default();
     let mut places = tail.windows(8).enumerate().filter(|(_, window)| *window == salt_bytes);

@@ -15,62 +15,73 @@ use super::{
     open::{lock, open_in},
 };
 
-/// What has not come by then never will.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+/// How long a test waits for something that should happen immediately.
+pub const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How many syncs may go on, and how many wait.
+/// Blocks file syncs until a test lets them pass.
 #[derive(Default)]
 pub struct Gate {
+    /// The number of syncs that may still pass, and the number that are blocked.
     state: Mutex<(usize, usize)>,
     changed: Condvar,
 }
 
 impl Gate {
     fn pass(&self) {
-        let mut state = self.state.lock().expect("no panic");
+        let mut state = self.state.lock().expect("the lock is not poisoned");
         state.1 += 1;
         self.changed.notify_all();
-        state = self.changed.wait_while(state, |state| state.0 == 0).expect("no panic");
+        state =
+            self.changed.wait_while(state, |state| state.0 == 0).expect("the lock is not poisoned");
         *state = (state.0 - 1, state.1 - 1);
         self.changed.notify_all();
     }
 
     /// Lets all syncs pass, or blocks them.
     pub fn set_open(&self, is_open: bool) {
-        self.state.lock().expect("no panic").0 = if is_open { usize::MAX } else { 0 };
+        self.state.lock().expect("the lock is not poisoned").0 =
+            if is_open { usize::MAX } else { 0 };
         self.changed.notify_all();
     }
 
-    /// One that waits goes on. Returns when the next one waits.
+    /// Lets one blocked sync pass, and waits until the next one is blocked.
     pub fn let_one_pass(&self) {
-        self.state.lock().expect("no panic").0 = 1;
+        self.state.lock().expect("the lock is not poisoned").0 = 1;
         self.changed.notify_all();
-        drop(self.changed.wait_while(self.state.lock().expect("no panic"), |state| state.0 == 1));
+        drop(
+            self.changed
+                .wait_while(self.state.lock().expect("the lock is not poisoned"), |state| {
+                    state.0 == 1
+                }),
+        );
         self.wait_for_one();
     }
 
-    /// Until somebody stands before it. A disk that is never synced would be waited for in vain.
+    /// Waits until a sync is blocked.
+    ///
+    /// # Panics
+    /// If no sync starts within [`TIMEOUT`].
     pub fn wait_for_one(&self) {
-        let state = self.state.lock().expect("no panic");
+        let state = self.state.lock().expect("the lock is not poisoned");
         let (_state, waited) = self
             .changed
-            .wait_timeout_while(state, PATIENCE, |state| state.1 == 0)
-            .expect("no panic");
-        assert!(!waited.timed_out(), "nobody syncs the file");
+            .wait_timeout_while(state, TIMEOUT, |state| state.1 == 0)
+            .expect("the lock is not poisoned");
+        assert!(!waited.timed_out(), "the file was never synced");
     }
 }
 
-/// Opens a gate when a test ends, also when it fails: the test waits for the threads behind it.
-pub struct Keeper(Arc<Gate>);
+/// Opens its gate when dropped, so that a failing test does not hang on the blocked writer thread.
+pub struct GateGuard(Arc<Gate>);
 
-impl std::ops::Deref for Keeper {
+impl std::ops::Deref for GateGuard {
     type Target = Arc<Gate>;
     fn deref(&self) -> &Arc<Gate> {
         &self.0
     }
 }
 
-impl Drop for Keeper {
+impl Drop for GateGuard {
     fn drop(&mut self) {
         self.0.set_open(true);
     }
@@ -110,12 +121,12 @@ impl File for GatedFile {
     }
 }
 
-/// Storage behind such a gate.
-pub fn gated(folder: &Path) -> (Persister, Keeper) {
+/// Opens storage in an empty directory, behind a gate that is open at first.
+pub fn gated(folder: &Path) -> (Persister, GateGuard) {
     let gate = Arc::new(Gate::default());
     gate.set_open(true);
     let disk = Box::new(GatedFolder(RealFolder::new(folder), gate.clone()));
-    let (mut disk, stored, writer) = open_in(disk, "server 0").expect("an empty folder");
-    disk.start(writer, Some(lock(folder).expect("nobody else uses it")));
-    (Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }, Keeper(gate))
+    let (mut disk, stored, writer) = open_in(disk, "server 0").expect("the directory is empty");
+    disk.start(writer, Some(lock(folder).expect("the directory is not in use")));
+    (Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }, GateGuard(gate))
 }

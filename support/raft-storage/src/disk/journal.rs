@@ -1,9 +1,11 @@
-//! The files of one server: a log of changes, and the snapshot that it begins with.
+//! Manages a server's files: a log of changes, and the snapshot that the log refers to.
 //!
-//! Files are numbered, and the newest log counts. It begins with the whole state as it was then; every change since
-//! follows. When there is a new snapshot, or the log is mostly history, a new one is begun (`begin`), and the old
-//! files go. Each step leaves a folder that can be read: a file gets its name when its content is durable, and is
-//! relied on when its name is.
+//! Files are numbered, and only the newest log is used. A log starts with the complete state at the
+//! time of its creation, followed by every later change. When there is a new snapshot, or most of
+//! the log is obsolete, `start_new_log` replaces it and deletes the old files.
+//!
+//! A crash at any point leaves a readable directory. A file gets its final name only once its
+//! contents are durable, and nothing refers to it until that name is durable.
 
 use std::io;
 
@@ -17,13 +19,13 @@ use super::{
     sliced::SlicedSnapshot,
 };
 
-/// A log may hold this many bytes of history, and as much again as its state: so a byte is written again once at
-/// most, on average.
+/// A log is rewritten when it exceeds twice its initial size plus this many bytes. On average, each
+/// saved byte is therefore rewritten at most once.
 const HISTORY_BYTES_MAX: u64 = 64 << 20;
 /// The state is written in pieces of about this size.
 const PIECE_BYTES: usize = 1 << 20;
-/// An open log grows in steps of this size. A sync that changes a file's length has to write the file system's
-/// journal, too, and takes half as long again.
+/// An open log is extended in steps of this size. A sync that changes a file's length must also
+/// write the file system's journal, which makes it about 50 % slower.
 const STEP_BYTES: u64 = 32 << 10;
 
 /// The file with the note: a checksum, [`POSITION_MAGIC`], a [`Position`], and the note. In data
@@ -38,10 +40,10 @@ type Position = (u64, u64);
 /// A position that no log reaches. It marks a shortened log until the next note is written.
 const UNREACHABLE: Position = (u64::MAX, u64::MAX);
 
-/// The end of a name that does not count yet.
+/// The suffix of a file that is still being written.
 const UNFINISHED: &str = ".new";
 
-/// A folder with a server's state, open for writing.
+/// A server's data directory, open for writing.
 pub(super) struct Journal {
     folder: Box<dyn Folder>,
     label: Label,
@@ -51,20 +53,20 @@ pub(super) struct Journal {
     log_number: u64,
     salt: u64,
     log: Box<dyn File>,
-    /// Length of the log, and what it was at the beginning.
+    /// The current length of the log, and its length when it was created.
     length: u64,
-    length_first: u64,
+    initial_length: u64,
     buffer: Vec<u8>,
     sliced: Option<SlicedSnapshot>,
 }
 
-/// What a folder held.
+/// The contents that were read from a directory.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct Recovered {
     pub(super) changes: Vec<Change>,
     pub(super) snapshot: Bytes,
     pub(super) note: Bytes,
-    /// Bytes of a write that was under way when the server died.
+    /// The size of an incomplete write that a crash left at the end of the log.
     pub(super) torn: usize,
     /// The log ends before the position in the note, so it has lost durable changes.
     pub(super) is_shortened: bool,
@@ -72,9 +74,9 @@ pub(super) struct Found {
     number: u64,
 }
 
-/// Reads the newest log and its snapshot. Nothing is changed.
-pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Found, Reason> {
-    let names = folder.names().map_err(|source| Reason::io("read the folder", source))?;
+/// Reads the newest log, its snapshot and the note, without changing any file.
+pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Recovered, Reason> {
+    let names = folder.names().map_err(|source| Reason::io("read the directory", source))?;
     let Some(number) = names.iter().filter_map(|name| number_of(name, "log")).max() else {
         if let Some(name) =
             names.iter().find(|name| number_of(name, "snapshot").is_some() || *name == NOTE)
@@ -85,9 +87,9 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Found, Reason> {
                 what: "has lost its log",
             });
         }
-        return Ok(Found {
+        return Ok(Recovered {
             label: Label { owner: owner.to_owned(), snapshot: None },
-            ..Found::default()
+            ..Recovered::default()
         });
     };
     let log = log_name(number);
@@ -98,8 +100,7 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Found, Reason> {
     };
     let bytes = read_file(folder, &log)?;
     if frame::is_newer(&bytes) {
-        let why =
-            "a newer version of this program has written it, and only that one can go on with it";
+        let why = "it was written by a newer version of this program, so use that version";
         return Err(Reason::io(
             format!("read {log}"),
             io::Error::new(io::ErrorKind::Unsupported, why),
@@ -113,7 +114,7 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Found, Reason> {
         label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
     let (position, note) = read_note(folder, &names)?;
     let is_shortened = (number, length as u64) < position;
-    Ok(Found { changes, snapshot, note, torn, is_shortened, label, number })
+    Ok(Recovered { changes, snapshot, note, torn, is_shortened, label, number })
 }
 
 /// Reads the note, which is empty if there is none, and the position that was saved with it.
@@ -151,14 +152,14 @@ fn read_snapshot(folder: &dyn Folder, file: SnapshotFile) -> Result<Bytes, Reaso
 }
 
 impl Journal {
-    /// Goes on where `found` ends: in a log of its own. What was read may never have been synced, and nobody may rely
-    /// on it before it is; and the torn end of an old log is out of the way.
-    pub(super) fn begin_after(
+    /// Starts a new log with the state that was read. Appending to the old log would be unsafe,
+    /// because it may end in an incomplete write, and what was read may never have been synced.
+    pub(super) fn resume(
         folder: Box<dyn Folder>,
-        found: Found,
+        recovered: Recovered,
         state: &RaftState,
     ) -> io::Result<Journal> {
-        let Found { label, number, note, is_shortened, .. } = found;
+        let Recovered { label, number, note, is_shortened, .. } = recovered;
         let (log, buffer, sliced) = (Box::new(NoFile), Vec::new(), None);
         let mut journal = Journal {
             folder,
@@ -168,7 +169,7 @@ impl Journal {
             salt: 0,
             log,
             length: 0,
-            length_first: 0,
+            initial_length: 0,
             buffer,
             sliced,
         };
@@ -176,24 +177,26 @@ impl Journal {
             // The new log would hide the loss if the server crashed before it has recorded it.
             journal.write_note_at(UNREACHABLE, &note)?;
         }
-        journal.begin(state, None)?;
+        journal.start_new_log(state, None)?;
         Ok(journal)
     }
 
-    /// Makes changes durable, all of them by one sync. After an error the state of the disk is unknown: **never go
-    /// on.** A second sync may well succeed, because the kernel has thrown away what it could not write.
+    /// Appends changes to the log, and makes them durable with one sync.
+    ///
+    /// **Never continue after an error**, because the state of the disk is then unknown. A second
+    /// sync may succeed only because the kernel has discarded the data that it could not write.
     pub(super) fn append(&mut self, changes: &[Change]) -> io::Result<()> {
         self.buffer.clear();
         frame::put_changes(&mut self.buffer, self.salt, changes);
-        self.make_room()?;
+        self.extend_if_needed()?;
         self.write()?;
         self.log.sync()
     }
 
     /// Lengthens the log if the buffer does not fit into it.
-    fn make_room(&mut self) -> io::Result<()> {
+    fn extend_if_needed(&mut self) -> io::Result<()> {
         let room = (self.length + self.buffer.len() as u64).next_multiple_of(STEP_BYTES);
-        if self.length == self.length_first || room > self.length.next_multiple_of(STEP_BYTES) {
+        if self.length == self.initial_length || room > self.length.next_multiple_of(STEP_BYTES) {
             self.log.resize(room)?;
         }
         Ok(())
@@ -214,13 +217,17 @@ impl Journal {
         self.folder.sync()
     }
 
-    /// Whether the log is mostly history.
+    /// Returns whether so much of the log is obsolete that it should be rewritten.
     pub(super) fn is_long(&self) -> bool {
-        is_mostly_history(self.length, self.length_first)
+        is_mostly_history(self.length, self.initial_length)
     }
 
-    /// Begins a new log with this state, and with this snapshot if it is a new one.
-    pub(super) fn begin(&mut self, state: &RaftState, snapshot: Option<&Bytes>) -> io::Result<()> {
+    /// Starts a new log that contains `state`. Pass `snapshot` only if it has changed.
+    pub(super) fn start_new_log(
+        &mut self,
+        state: &RaftState,
+        snapshot: Option<&Bytes>,
+    ) -> io::Result<()> {
         if let Some(bytes) = snapshot {
             self.label.snapshot = self.write_snapshot(bytes)?;
         }
@@ -241,44 +248,46 @@ impl Journal {
         frame::put_changes(&mut self.buffer, self.salt, &[]);
         self.write()?;
         self.log_number = self.number;
-        self.length_first = self.length;
+        self.initial_length = self.length;
         self.log.sync()?;
         self.folder.rename(&new, &name)?;
         self.folder.sync()?;
-        self.remove_others()
+        self.remove_old_files()
     }
 
-    /// From now on a snapshot is written to a file of its own, by [`Journal::write_slice`]. One that was not finished
-    /// is given up.
-    pub(super) fn begin_snapshot(&mut self, bytes: Bytes) -> io::Result<()> {
+    /// Creates the file for a snapshot, which [`Journal::write_slice`] then fills. An unfinished
+    /// earlier snapshot is abandoned.
+    pub(super) fn start_snapshot(&mut self, bytes: Bytes) -> io::Result<()> {
         self.number += 1;
         let file = self.folder.create(&unfinished(&snapshot_name(self.number)))?;
         self.sliced = Some(SlicedSnapshot::new(self.number, bytes, file));
         Ok(())
     }
 
-    /// Writes the next slice of it, and says whether that was the last.
+    /// Writes the next slice of the snapshot, and returns whether the snapshot is complete.
     pub(super) fn write_slice(&mut self) -> io::Result<bool> {
         let Some(sliced) = &mut self.sliced else { return Ok(true) };
         sliced.write_slice()?;
-        Ok(sliced.whole().is_some())
+        Ok(sliced.finished().is_some())
     }
 
-    /// The snapshot that is written in slices, if there is one: from the file, once all of it is there.
+    /// Returns the snapshot that is being written, if any. Once complete, it is mapped from its
+    /// file.
     pub(super) fn sliced_snapshot(&self) -> Option<Bytes> {
         self.sliced.as_ref().map(SlicedSnapshot::bytes)
     }
 
-    /// Durable with its name before a log speaks of it: the two names could become durable in any order.
+    /// Makes a snapshot and its name durable. This must finish before a log refers to it, because
+    /// two unsynced names can become durable in either order.
     fn write_snapshot(&mut self, bytes: &Bytes) -> io::Result<Option<SnapshotFile>> {
         if bytes.is_empty() {
             return Ok(None);
         }
-        if !self.sliced.as_ref().is_some_and(|sliced| sliced.is_of(bytes)) {
-            self.begin_snapshot(bytes.clone())?;
+        if !self.sliced.as_ref().is_some_and(|sliced| sliced.is_writing(bytes)) {
+            self.start_snapshot(bytes.clone())?;
         }
         while !self.write_slice()? {}
-        let file = self.sliced.take().and_then(|sliced| sliced.whole());
+        let file = self.sliced.take().and_then(|sliced| sliced.finished());
         if let Some(SnapshotFile { number, .. }) = file {
             let name = snapshot_name(number);
             self.folder.rename(&unfinished(&name), &name)?;
@@ -294,8 +303,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Older files, and what a crash has left half written. They may come back after another crash, and do no harm.
-    fn remove_others(&mut self) -> io::Result<()> {
+    /// Deletes old and half-written files. It does no harm if they reappear after a crash.
+    fn remove_old_files(&mut self) -> io::Result<()> {
         let snapshot = self.label.snapshot.map(|file| file.number);
         let sliced = self.sliced.as_ref().map(|sliced| unfinished(&snapshot_name(sliced.number())));
         for name in self.folder.names()? {
@@ -311,18 +320,18 @@ impl Journal {
 }
 
 impl Drop for Journal {
-    /// Gives the room back. After a crash it stays, and does no harm.
+    /// Removes the padding from the log. After a crash the padding remains, which does no harm.
     fn drop(&mut self) {
         self.log.resize(self.length).ok();
     }
 }
 
-/// Whether a log of this length, which began with a state of `first` bytes, is worth writing again.
+/// Returns whether a log of this length is worth rewriting, given its initial length `first`.
 pub(super) fn is_mostly_history(length: u64, first: u64) -> bool {
     length > 2 * first + HISTORY_BYTES_MAX
 }
 
-/// A state as changes of an empty one.
+/// Splits a state into changes that rebuild it from empty storage.
 fn pieces(state: &RaftState) -> impl Iterator<Item = Change> {
     let (records, first) = (&state.records, state.first);
     let mut next = 0;
@@ -336,7 +345,7 @@ fn pieces(state: &RaftState) -> impl Iterator<Item = Change> {
             next += 1;
         }
         let append = records.range(start..next).cloned().collect();
-        // Without records there is one piece all the same, with the head.
+        // A state without records still needs one change, for its head.
         next = next.max(1);
         Some(Change {
             head: state.head.clone(),
@@ -347,7 +356,7 @@ fn pieces(state: &RaftState) -> impl Iterator<Item = Change> {
     })
 }
 
-/// What a file is called until all of it is durable.
+/// Returns the temporary name that a file has until its contents are durable.
 fn unfinished(name: &str) -> String {
     format!("{name}{UNFINISHED}")
 }
@@ -360,12 +369,12 @@ fn snapshot_name(number: u64) -> String {
     format!("snapshot-{number:08}")
 }
 
-/// The number in the name of a file of this kind.
+/// Parses the number from a file name such as `log-00000007`, if the name starts with `kind`.
 fn number_of(name: &str, kind: &str) -> Option<u64> {
     name.strip_prefix(kind)?.strip_prefix('-')?.parse().ok()
 }
 
-/// Stands for the log before there is one.
+/// A placeholder for the log file until the first one is created.
 struct NoFile;
 
 impl File for NoFile {

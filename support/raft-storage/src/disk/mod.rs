@@ -1,14 +1,16 @@
-//! Storage in a folder, for real servers: a log of changes with checksums, and snapshots next to it.
+//! Storage in a directory, for real servers: a checksummed log of changes, and a snapshot file.
 //!
-//! | file | its question |
+//! | module | purpose |
 //! | --- | --- |
-//! | `open` | whose folder is this, and is everything in it as it was written? |
-//! | `writer` | the thread that writes: how do many saves share one sync? |
-//! | `journal`, `frame` | when does a new log begin, and what does a record look like? |
-//! | `note` | what else does a server remember? |
-//! | `sliced` | how does a snapshot get to the disk while saves go on? |
-//! | `files` | what is asked of a folder? |
-//! | `forgetful`, `simulated` | what is left after a power failure? (tests only) |
+//! | `open` | locks the directory, checks its files, and restores the state |
+//! | `writer` | the thread that writes, which makes many saves durable with one sync |
+//! | `journal` | manages the files, and starts a new log when the old one is too long |
+//! | `frame` | the binary format of a log file |
+//! | `note` | a small extra file in which Raft records its group |
+//! | `sliced` | writes a snapshot in slices, so that other saves can continue |
+//! | `files` | the file operations that storage needs, as traits |
+//! | `forgetful`, `simulated` | test disks that lose unsynced writes in a power failure |
+//! | `gated` | a test disk whose syncs block |
 
 mod files;
 #[cfg(any(feature = "faults", test))]

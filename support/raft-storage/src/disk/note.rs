@@ -1,4 +1,5 @@
-//! What a server remembers of its group, so that it can recognise an old disk and a new one: see `server/rejoin.rs`.
+//! The *note*: a small value that is stored beside the log. Raft records in it which group the
+//! server belongs to, and whether the server is still recovering from a loss of data.
 
 use std::path::Path;
 
@@ -11,7 +12,7 @@ use super::{
     journal,
 };
 
-/// The note, and whether anybody needs it.
+/// The note, and the settings that control recovery from a loss of data.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Note {
     pub(super) bytes: Bytes,
@@ -22,8 +23,8 @@ pub(crate) struct Note {
 }
 
 impl Persister {
-    /// The same for a server whose disk may be replaced by an empty one, or by an older copy. Such a server asks the
-    /// others of its group before it takes part, so all of them have to offer
+    /// Declares that the disk may be replaced by an empty one or by an older copy. The server then
+    /// asks the others in its group before it takes part, so all of them must offer
     /// `Raft::rejoin_service`.
     #[must_use]
     pub fn replaceable(self) -> Self {
@@ -31,8 +32,8 @@ impl Persister {
         self
     }
 
-    /// The same for a server that goes on with what is left if most servers of its group have lost data: acknowledged
-    /// writes may be gone.
+    /// Allows the server to continue with the surviving data if a majority of its group has lost
+    /// data. Acknowledged writes may then be lost.
     #[must_use]
     pub fn accepting_loss(self) -> Self {
         self.lock().note.accepts_loss = true;
@@ -53,7 +54,7 @@ impl Persister {
     pub async fn close(&self) {
         let Some(disk) = &self.disk else { return };
         disk.seal().await;
-        // Under the lock, so that a newer note cannot be overwritten by this one.
+        // Hold the lock, so that this write cannot overwrite a newer note.
         let written = {
             let stored = self.lock();
             stored.note.is_replaceable.then(|| disk.put_note(stored.note.bytes.clone()))
@@ -82,13 +83,13 @@ impl Persister {
         self.lock().note.is_replaceable
     }
 
-    /// The note; empty if there is none.
+    /// Returns the note, which is empty if none was saved.
     pub fn note(&self) -> Bytes {
         self.lock().note.bytes.clone()
     }
 
-    /// Replaces the note at once. What is returned ends when that is durable: never if the disk has failed, as
-    /// [`Persister::flushed`].
+    /// Replaces the note immediately, and returns a future that completes when it is durable. Like
+    /// [`Persister::flushed`], the future never completes if the disk has failed.
     pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
         let mut stored = self.lock();
         stored.note.bytes = note.clone();

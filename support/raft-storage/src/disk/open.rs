@@ -1,4 +1,4 @@
-//! From a folder to storage: one process at a time, and nothing is guessed.
+//! Opens a data directory: locks it against other processes, checks it, and restores the state.
 
 use std::{
     fs, io,
@@ -11,57 +11,57 @@ use super::forgetful;
 use super::{
     Change, Persister, Stored,
     files::{Folder, RealFolder},
-    journal::{self, Found, Journal},
+    journal::{self, Journal, Recovered},
     writer::{Disk, Writer},
 };
 
-/// Who has this file locked has the folder.
+/// The process that holds the lock on this file owns the directory.
 const LOCK: &str = "lock";
 
-/// Why a folder cannot be used. Nothing in it was changed.
+/// The error for a directory that cannot be opened. Its contents were not changed.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {reason}", folder.display())]
 pub struct OpenError {
-    /// The folder.
+    /// The directory.
     pub folder: PathBuf,
     /// What is wrong with it.
     #[source]
     pub reason: Reason,
 }
 
-/// What is wrong with a folder.
+/// The reason why a directory cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum Reason {
-    /// Two servers that write one log are none.
+    /// Another process has locked the directory.
     #[error("another process uses this folder")]
     InUse,
-    /// The data of another server or cluster.
+    /// The directory belongs to another server or cluster.
     #[error("this is the data of {owner}, not of {expected}")]
     Foreign {
-        /// Whose it is.
+        /// The owner that is recorded in the directory.
         owner: String,
-        /// Who wanted to open it.
+        /// The owner that was passed to [`Persister::open`].
         expected: String,
     },
-    /// A file is not as it was written. What a crash can leave behind is never this: the disk, or somebody, has
-    /// changed the file. To go on without the rest would be to forget what was promised.
+    /// A file was changed in a way that a crash cannot explain. Skipping the damaged part is not
+    /// safe, because it may contain acknowledged writes.
     #[error(
-        "{file} {what} at byte {offset}: restore the folder, or replace this server by a new one"
+        "{file} {what} at byte {offset}: restore the directory, or replace this server with a new one"
     )]
     Damaged {
-        /// Which file.
+        /// The file's name.
         file: String,
-        /// The first byte that cannot be read.
+        /// The offset of the first byte that cannot be read.
         offset: u64,
         /// What is wrong there.
         what: &'static str,
     },
-    /// The machine refuses.
+    /// A file operation has failed.
     #[error("cannot {what}: {source}")]
     Io {
-        /// What was tried.
+        /// The operation, for example "read the directory".
         what: String,
-        /// What the machine says.
+        /// The operating system's error.
         source: io::Error,
     },
 }
@@ -73,16 +73,17 @@ impl Reason {
 }
 
 impl Persister {
-    /// Storage in a folder on a disk, which is made if there is none. `owner` says whose data it is, such as `server
-    /// 2 of cluster 7f3a`: a folder of another owner is refused.
+    /// Opens the storage in a directory, which is created if necessary. `owner` identifies the
+    /// server, for example "server 2 of cluster 7f3a". A directory with another owner is refused.
     ///
-    /// Whatever the last process was doing when it died: all that it had made durable is there, and of the saves
-    /// after that the first few.
+    /// After a crash, the storage contains every save that was durable, and possibly some of the
+    /// saves that came next, in order and without gaps.
     ///
-    /// A disk that fails once is not asked again: saves then never return, and [`Persister::failure`] says why.
+    /// After a disk error, nothing more is written and saves never return. [`Persister::failure`]
+    /// reports the error.
     ///
     /// # Errors
-    /// [`OpenError`]: what is wrong with the folder. It is as it was.
+    /// Returns an error, without changing the data, if the directory cannot be used.
     pub fn open(folder: impl AsRef<Path>, owner: &str) -> Result<Persister, OpenError> {
         let path = folder.as_ref();
         let fail = |reason| OpenError { folder: path.to_owned(), reason };
@@ -93,74 +94,78 @@ impl Persister {
     }
 }
 
-/// The machine's disk, or one that forgets whatever was not synced as soon as the process dies.
+/// Returns the real directory. In tests, the environment variable `FORGETFUL_DISK` selects one that
+/// loses unsynced writes when the process dies.
 fn real_folder(path: &Path) -> Box<dyn Folder> {
     #[cfg(feature = "faults")]
     if let Some(seed) = std::env::var("FORGETFUL_DISK").ok().and_then(|seed| seed.parse().ok()) {
         let power = forgetful::Power::lasting(u64::MAX);
         return Box::new(
-            forgetful::ForgetfulFolder::open(path, seed, power).expect("a folder for tests"),
+            forgetful::ForgetfulFolder::open(path, seed, power)
+                .expect("the test's directory can be opened"),
         );
     }
     Box::new(RealFolder::new(path))
 }
 
-/// Storage as the folder has it, and who is to write there.
+/// Restores the state from a directory, and returns it with a writer that has not been started.
 pub(super) fn open_in(
     folder: Box<dyn Folder>,
     owner: &str,
 ) -> Result<(Disk, Arc<Mutex<Stored>>, Writer), Reason> {
-    let mut found = journal::read(&*folder, owner)?;
-    let stored = restore(&mut found);
-    let journal = Journal::begin_after(folder, found, &stored.state)
-        .map_err(|source| Reason::io("begin a new log", source))?;
+    let mut recovered = journal::read(&*folder, owner)?;
+    let stored = restore(&mut recovered);
+    let journal = Journal::resume(folder, recovered, &stored.state)
+        .map_err(|source| Reason::io("start a new log", source))?;
     let stored = Arc::new(Mutex::new(stored));
     let (disk, writer) = Disk::new(journal, stored.clone());
     Ok((disk, stored, writer))
 }
 
-/// Does once more what was done.
-fn restore(found: &mut Found) -> Stored {
-    let mut stored = Stored { snapshot: std::mem::take(&mut found.snapshot), ..Stored::default() };
-    stored.note.bytes = found.note.clone();
-    stored.note.may_have_forgotten = found.is_shortened;
-    for change in found.changes.drain(..) {
+/// Replays the changes that were read from the log.
+fn restore(recovered: &mut Recovered) -> Stored {
+    let mut stored =
+        Stored { snapshot: std::mem::take(&mut recovered.snapshot), ..Stored::default() };
+    stored.note.bytes = recovered.note.clone();
+    stored.note.may_have_forgotten = recovered.is_shortened;
+    for change in recovered.changes.drain(..) {
         stored.apply(&Change { snapshot: None, ..change });
     }
-    if found.is_shortened {
+    if recovered.is_shortened {
         tracing::warn!(target: "raft", "the log is shorter than it was, so it has lost durable changes");
-    } else if found.torn > 0 {
-        tracing::info!(target: "raft", bytes = found.torn, "the last write was not finished, and is left out");
+    } else if recovered.torn > 0 {
+        tracing::info!(target: "raft", bytes = recovered.torn, "ignoring an incomplete write at the end of the log");
     }
     stored
 }
 
-/// Makes a folder that survives a power failure: its name is written in the folder that it is in, and so on.
-fn make_durable(folder: &Path) -> io::Result<()> {
+/// Creates a directory and its missing ancestors. Syncs the parent of each, so that they survive a
+/// power failure.
+fn create_durably(folder: &Path) -> io::Result<()> {
     if folder.is_dir() {
         return Ok(());
     }
     let parent =
         folder.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    make_durable(parent)?;
-    // Another server may have made it meanwhile.
+    create_durably(parent)?;
+    // Another server may have created it in the meantime.
     fs::create_dir(folder).or_else(|error| if folder.is_dir() { Ok(()) } else { Err(error) })?;
     fs::File::open(parent)?.sync_all()
 }
 
-/// The lock ends with the process, whatever ends it.
+/// Locks the directory. The operating system releases the lock when the process exits or is killed.
 pub(super) fn lock(folder: &Path) -> Result<fs::File, Reason> {
     let io = |what: &str| {
         let what = what.to_owned();
         move |source| Reason::io(what, source)
     };
-    make_durable(folder).map_err(io("make the folder"))?;
-    // One that is there stays as it is, in case the folder is another program's.
+    create_durably(folder).map_err(io("create the directory"))?;
+    // Do not truncate an existing file, in case the directory belongs to another program.
     let file = fs::File::options().append(true).create(true).open(folder.join(LOCK));
-    let file = file.map_err(io("write in the folder"))?;
+    let file = file.map_err(io("write to the directory"))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(fs::TryLockError::WouldBlock) => Err(Reason::InUse),
-        Err(fs::TryLockError::Error(source)) => Err(Reason::io("lock the folder", source)),
+        Err(fs::TryLockError::Error(source)) => Err(Reason::io("lock the directory", source)),
     }
 }

@@ -1,8 +1,8 @@
-//! A disk in the test's own process and on its clock: what the real servers' storage does runs in the simulator too,
-//! and the same seed gives the same run.
+//! An in-memory disk that runs on the test's clock. It lets the simulator run the real servers'
+//! storage code, so that the same seed gives the same run.
 //!
-//! To copy such storage is a power failure: what was not synced is gone, or partly there, in any order.
-//! [`Persister::simulated`] begins with an empty disk.
+//! [`Persister::simulated`] starts with an empty disk. Copying that persister simulates a power
+//! failure, in which unsynced changes may be lost completely or partly, in any order.
 
 use std::{
     collections::BTreeMap,
@@ -17,21 +17,22 @@ use super::{
     Persister,
     files::{File, Folder},
     open::open_in,
-    writer::{Writer, report},
+    writer::{Writer, report_snapshot},
 };
 
-/// Each simulated disk has one server.
+/// The owner's name is always the same, because simulated disks are never shared.
 const OWNER: &str = "a simulated server";
 
-/// How long a sync takes, in microseconds, and how long one in a hundred does: the disk has other things to do.
+/// The duration of a normal sync in microseconds, and that of the one sync in a hundred that is
+/// slow.
 const SYNC_MICROS: std::ops::Range<u64> = 100..1_000;
 const SLOW_SYNC_MICROS: u64 = 20_000;
-/// How long a thread of its own is busy with a snapshot.
+/// The simulated time that another thread needs to encode a snapshot, in microseconds.
 const ENCODING_MICROS: std::ops::Range<u64> = 0..20_000;
 
-/// One operation of a disk. A file is known by its number, whatever its name.
+/// A disk operation. Files are identified by number, because their names can change.
 #[derive(Clone)]
-enum Step {
+enum Operation {
     Create { name: String, file: u64 },
     Write { file: u64, bytes: Vec<u8> },
     SyncFile { file: u64 },
@@ -43,58 +44,60 @@ enum Step {
 #[derive(Clone, Default)]
 struct Contents {
     bytes: Vec<u8>,
-    /// So many of them would survive.
+    /// The number of bytes that are certain to survive a power failure.
     synced: usize,
 }
 
-/// What is on the disk.
+/// The files on the disk.
 #[derive(Clone, Default)]
-struct Surface {
+struct DiskImage {
     files: BTreeMap<u64, Contents>,
-    /// The names that would survive, and what has been done to names since.
+    /// The durable names, and the changes to names since the directory was last synced.
     names: BTreeMap<String, u64>,
-    unsynced: Vec<Step>,
+    unsynced: Vec<Operation>,
 }
 
-impl Surface {
-    fn take(&mut self, step: Step) {
-        match step {
-            Step::Write { file, bytes } => self.files.entry(file).or_default().bytes.extend(bytes),
-            Step::SyncFile { file } => {
+impl DiskImage {
+    fn apply(&mut self, operation: Operation) {
+        match operation {
+            Operation::Write { file, bytes } => {
+                self.files.entry(file).or_default().bytes.extend(bytes);
+            }
+            Operation::SyncFile { file } => {
                 let contents = self.files.entry(file).or_default();
                 contents.synced = contents.bytes.len();
             }
-            Step::SyncFolder => {
-                for step in std::mem::take(&mut self.unsynced) {
-                    self.name(step);
+            Operation::SyncFolder => {
+                for operation in std::mem::take(&mut self.unsynced) {
+                    self.persist_name(operation);
                 }
                 let names = &self.names;
                 self.files.retain(|file, _| names.values().any(|named| named == file));
             }
-            Step::Create { .. } | Step::Rename { .. } | Step::Remove { .. } => {
-                self.unsynced.push(step);
+            Operation::Create { .. } | Operation::Rename { .. } | Operation::Remove { .. } => {
+                self.unsynced.push(operation);
             }
         }
     }
 
-    /// A change of names becomes durable.
-    fn name(&mut self, step: Step) {
-        match step {
-            Step::Create { name, file } => drop(self.names.insert(name, file)),
-            Step::Rename { from, to, file } => {
+    /// Makes the creation, renaming or removal of a file durable.
+    fn persist_name(&mut self, operation: Operation) {
+        match operation {
+            Operation::Create { name, file } => drop(self.names.insert(name, file)),
+            Operation::Rename { from, to, file } => {
                 self.names.remove(&from);
                 self.names.insert(to, file);
             }
-            Step::Remove { name } => drop(self.names.remove(&name)),
-            Step::Write { .. } | Step::SyncFile { .. } | Step::SyncFolder => {}
+            Operation::Remove { name } => drop(self.names.remove(&name)),
+            Operation::Write { .. } | Operation::SyncFile { .. } | Operation::SyncFolder => {}
         }
     }
 
-    /// The power fails. Any part of what was not synced may be durable all the same.
+    /// Simulates a power failure. A random part of the unsynced changes survives.
     fn fail(&mut self, rng: &mut SmallRng) {
-        for step in std::mem::take(&mut self.unsynced) {
+        for operation in std::mem::take(&mut self.unsynced) {
             if rng.random() {
-                self.name(step);
+                self.persist_name(operation);
             }
         }
         for contents in self.files.values_mut() {
@@ -104,45 +107,44 @@ impl Surface {
     }
 }
 
-/// A disk, and the operations that it has not done yet.
-pub(super) struct Machine(Mutex<Inner>);
+/// A simulated disk, and the operations that it has not completed yet.
+pub(super) struct SimulatedDisk(Mutex<Inner>);
 
 struct Inner {
-    surface: Surface,
-    under_way: Vec<Step>,
+    image: DiskImage,
+    pending: Vec<Operation>,
     rng: SmallRng,
 }
 
-impl std::fmt::Debug for Machine {
+impl std::fmt::Debug for SimulatedDisk {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Machine")
+        f.write_str("SimulatedDisk")
     }
 }
 
-impl Machine {
+impl SimulatedDisk {
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn begin(&self, step: Step) {
-        self.lock().under_way.push(step);
+    fn begin(&self, operation: Operation) {
+        self.lock().pending.push(operation);
     }
 
-    /// Does all of them.
+    /// Completes all pending operations.
     fn finish(&self) {
         let mut inner = self.lock();
-        for step in std::mem::take(&mut inner.under_way) {
-            inner.surface.take(step);
+        for operation in std::mem::take(&mut inner.pending) {
+            inner.image.apply(operation);
         }
     }
 
-    /// How long that takes.
-    fn time(&self) -> Duration {
+    /// Returns a random duration for the pending operations.
+    fn pending_duration(&self) -> Duration {
         let mut inner = self.lock();
-        let syncs = inner
-            .under_way
-            .iter()
-            .filter(|step| matches!(step, Step::SyncFile { .. } | Step::SyncFolder));
+        let syncs = inner.pending.iter().filter(|operation| {
+            matches!(operation, Operation::SyncFile { .. } | Operation::SyncFolder)
+        });
         let syncs = syncs.count();
         let mut one = || {
             if inner.rng.random_ratio(1, 100) {
@@ -158,20 +160,20 @@ impl Machine {
         Duration::from_micros(self.lock().rng.random_range(ENCODING_MICROS))
     }
 
-    /// What is there after a power failure in the middle of whatever it does.
-    fn after_power_failure(&self) -> (Surface, u64) {
+    /// Returns the contents after a power failure during the pending operations, and a new seed.
+    fn after_power_failure(&self) -> (DiskImage, u64) {
         let inner = &mut *self.lock();
-        let mut surface = inner.surface.clone();
-        let done = inner.rng.random_range(0..=inner.under_way.len());
-        inner.under_way[..done].iter().for_each(|step| surface.take(step.clone()));
-        surface.fail(&mut inner.rng);
-        (surface, inner.rng.random())
+        let mut image = inner.image.clone();
+        let done = inner.rng.random_range(0..=inner.pending.len());
+        inner.pending[..done].iter().for_each(|operation| image.apply(operation.clone()));
+        image.fail(&mut inner.rng);
+        (image, inner.rng.random())
     }
 }
 
-/// The folder as the process sees it.
+/// The directory as the running process sees it.
 struct SimulatedFolder {
-    machine: Arc<Machine>,
+    simulated: Arc<SimulatedDisk>,
     names: BTreeMap<String, u64>,
     files: u64,
 }
@@ -190,9 +192,9 @@ impl Folder for SimulatedFolder {
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         let file = self.number(name)?;
         Ok(self
-            .machine
+            .simulated
             .lock()
-            .surface
+            .image
             .files
             .get(&file)
             .map_or_else(Vec::new, |file| file.bytes.clone()))
@@ -202,59 +204,60 @@ impl Folder for SimulatedFolder {
         self.files += 1;
         let file = self.files;
         self.names.insert(name.to_owned(), file);
-        self.machine.begin(Step::Create { name: name.to_owned(), file });
-        Ok(Box::new(SimulatedFile { machine: self.machine.clone(), file }))
+        self.simulated.begin(Operation::Create { name: name.to_owned(), file });
+        Ok(Box::new(SimulatedFile { simulated: self.simulated.clone(), file }))
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
         let file = self.number(from)?;
         self.names.remove(from);
         self.names.insert(to.to_owned(), file);
-        self.machine.begin(Step::Rename { from: from.to_owned(), to: to.to_owned(), file });
+        self.simulated.begin(Operation::Rename { from: from.to_owned(), to: to.to_owned(), file });
         Ok(())
     }
 
     fn remove(&mut self, name: &str) -> io::Result<()> {
         self.number(name)?;
         self.names.remove(name);
-        self.machine.begin(Step::Remove { name: name.to_owned() });
+        self.simulated.begin(Operation::Remove { name: name.to_owned() });
         Ok(())
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.machine.begin(Step::SyncFolder);
+        self.simulated.begin(Operation::SyncFolder);
         Ok(())
     }
 }
 
 struct SimulatedFile {
-    machine: Arc<Machine>,
+    simulated: Arc<SimulatedDisk>,
     file: u64,
 }
 
 impl File for SimulatedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.machine.begin(Step::Write { file: self.file, bytes: bytes.to_owned() });
+        self.simulated.begin(Operation::Write { file: self.file, bytes: bytes.to_owned() });
         Ok(())
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.machine.begin(Step::SyncFile { file: self.file });
+        self.simulated.begin(Operation::SyncFile { file: self.file });
         Ok(())
     }
 }
 
 impl Persister {
-    /// Storage on a disk of its own that is simulated, and empty. Saves take their time on the clock of the run, and
-    /// [`Persister::copy`] is a power failure. To be called within a runtime.
+    /// Creates storage on an empty simulated disk. Saves take time on tokio's clock, and
+    /// [`Persister::copy`] simulates a power failure. Must be called within a tokio runtime.
     pub fn simulated() -> Persister {
-        on(Surface::default(), rand::random())
+        open_image(DiskImage::default(), rand::random())
     }
 
-    /// What is there after a power failure, if the disk is a simulated one.
+    /// Returns the storage that a power failure would leave, or `None` if the disk is not
+    /// simulated.
     pub(crate) fn after_power_failure(&self) -> Option<Persister> {
-        let (surface, seed) = self.disk.as_ref()?.machine.as_ref()?.after_power_failure();
-        let persister = Persister { bytes_max: self.bytes_max, ..on(surface, seed) };
+        let (image, seed) = self.disk.as_ref()?.simulated.as_ref()?.after_power_failure();
+        let persister = Persister { bytes_max: self.bytes_max, ..open_image(image, seed) };
         let persister = if self.is_replaceable() { persister.replaceable() } else { persister };
         if persister.raft_state_size() > 0 {
             persister.lock().saves = self.saves();
@@ -263,34 +266,34 @@ impl Persister {
     }
 }
 
-/// Opens what is on this disk.
-fn on(surface: Surface, seed: u64) -> Persister {
+/// Opens storage on a simulated disk with these contents.
+fn open_image(image: DiskImage, seed: u64) -> Persister {
     let (names, files) =
-        (surface.names.clone(), surface.files.keys().next_back().copied().unwrap_or(0));
+        (image.names.clone(), image.files.keys().next_back().copied().unwrap_or(0));
     let rng = SmallRng::seed_from_u64(seed);
-    let machine = Arc::new(Machine(Mutex::new(Inner { surface, under_way: Vec::new(), rng })));
-    let folder = SimulatedFolder { machine: machine.clone(), names, files };
+    let simulated = Arc::new(SimulatedDisk(Mutex::new(Inner { image, pending: Vec::new(), rng })));
+    let folder = SimulatedFolder { simulated: simulated.clone(), names, files };
     let (mut disk, stored, writer) = open_in(Box::new(folder), OWNER)
         .unwrap_or_else(|reason| panic!("after a power failure: {reason}"));
-    machine.finish();
-    disk.machine = Some(machine.clone());
-    tokio::spawn(write(writer, machine));
+    simulated.finish();
+    disk.simulated = Some(simulated.clone());
+    tokio::spawn(write(writer, simulated));
     Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
 }
 
-/// What a thread does for a real disk.
-async fn write(mut writer: Writer, machine: Arc<Machine>) {
-    const SIMULATED: &str = "a simulated disk does not refuse";
+/// The task that replaces the writer thread of a real disk.
+async fn write(mut writer: Writer, simulated: Arc<SimulatedDisk>) {
+    const SIMULATED: &str = "a simulated disk returns no errors";
     loop {
-        writer.has_work().await;
+        writer.wait_for_work().await;
         let Some(saves) = writer.write_next() else { return };
-        tokio::time::sleep(machine.time()).await;
-        machine.finish();
-        writer.note_durable(saves.expect(SIMULATED));
+        tokio::time::sleep(simulated.pending_duration()).await;
+        simulated.finish();
+        writer.report_durable(saves.expect(SIMULATED));
         let written = writer.write_slice().expect(SIMULATED);
-        tokio::time::sleep(machine.time()).await;
-        machine.finish();
-        report(written);
+        tokio::time::sleep(simulated.pending_duration()).await;
+        simulated.finish();
+        report_snapshot(written);
     }
 }
 
@@ -301,61 +304,61 @@ mod tests {
     use super::*;
     use crate::persister::Change;
 
-    /// What power failures leave of a disk after these operations.
-    fn left(done: &[Step]) -> BTreeSet<Vec<(String, usize)>> {
-        let mut surface = Surface::default();
-        done.iter().for_each(|step| surface.take(step.clone()));
+    /// Returns all the file names and lengths that power failures leave after these operations.
+    fn survivors(done: &[Operation]) -> BTreeSet<Vec<(String, usize)>> {
+        let mut image = DiskImage::default();
+        done.iter().for_each(|operation| image.apply(operation.clone()));
         let rng = SmallRng::seed_from_u64(1);
-        let machine = Machine(Mutex::new(Inner { surface, under_way: Vec::new(), rng }));
-        let left = |_| {
-            let (surface, _) = machine.after_power_failure();
+        let simulated = SimulatedDisk(Mutex::new(Inner { image, pending: Vec::new(), rng }));
+        let survivors = |_| {
+            let (image, _) = simulated.after_power_failure();
             let length =
-                |(name, file): (&String, &u64)| (name.clone(), surface.files[file].bytes.len());
-            surface.names.iter().map(length).collect()
+                |(name, file): (&String, &u64)| (name.clone(), image.files[file].bytes.len());
+            image.names.iter().map(length).collect()
         };
-        (0..100).map(left).collect()
+        (0..100).map(survivors).collect()
     }
 
     fn file(name: &str, length: usize) -> Vec<(String, usize)> {
         vec![(name.to_owned(), length)]
     }
 
-    /// Goal: nothing is lost that was synced, and everything else can be. Method: a file that has grown, and one that
-    /// has another name, a hundred power failures each.
+    /// Simulates a hundred power failures each for a file that has grown and one that was renamed.
     #[test]
-    fn what_was_not_synced_may_be_lost() {
-        let write = || Step::Write { file: 1, bytes: vec![0; 2] };
-        let create = Step::Create { name: "a".into(), file: 1 };
-        let synced = [create.clone(), write(), Step::SyncFile { file: 1 }, Step::SyncFolder];
-        assert_eq!(left(&synced), BTreeSet::from([file("a", 2)]));
+    fn only_unsynced_changes_can_be_lost() {
+        let write = || Operation::Write { file: 1, bytes: vec![0; 2] };
+        let create = Operation::Create { name: "a".into(), file: 1 };
+        let synced =
+            [create.clone(), write(), Operation::SyncFile { file: 1 }, Operation::SyncFolder];
+        assert_eq!(survivors(&synced), BTreeSet::from([file("a", 2)]));
         let grown = [&synced[..], &[write()]].concat();
-        assert_eq!(left(&grown), BTreeSet::from([2, 3, 4].map(|length| file("a", length))));
-        let renamed = Step::Rename { from: "a".into(), to: "b".into(), file: 1 };
+        assert_eq!(survivors(&grown), BTreeSet::from([2, 3, 4].map(|length| file("a", length))));
+        let renamed = Operation::Rename { from: "a".into(), to: "b".into(), file: 1 };
         let renamed = [&synced[..], &[renamed]].concat();
-        assert_eq!(left(&renamed), BTreeSet::from([file("a", 2), file("b", 2)]));
+        assert_eq!(survivors(&renamed), BTreeSet::from([file("a", 2), file("b", 2)]));
         assert_eq!(
-            left(&[&renamed[..], &[Step::SyncFolder]].concat()),
+            survivors(&[&renamed[..], &[Operation::SyncFolder]].concat()),
             BTreeSet::from([file("b", 2)])
         );
-        let nameless = [create, write(), Step::SyncFile { file: 1 }];
-        assert_eq!(left(&nameless), BTreeSet::from([vec![], file("a", 2)]));
+        let nameless = [create, write(), Operation::SyncFile { file: 1 }];
+        assert_eq!(survivors(&nameless), BTreeSet::from([vec![], file("a", 2)]));
     }
 
-    /// Goal: a save survives a power failure for certain when it is said to be durable, and not before. Method: the
-    /// power fails while the disk is at work, and when it is done.
+    /// Cuts the power before, during and after a save. Only the completed save is certain to
+    /// survive.
     #[tokio::test(start_paused = true)]
-    async fn a_save_that_is_under_way_may_be_lost() {
+    async fn a_save_in_progress_may_be_lost() {
         let mut survives = BTreeSet::new();
         for seed in 0..50 {
-            let storage = on(Surface::default(), seed);
+            let storage = open_image(DiskImage::default(), seed);
             storage.save_later(Change { head: "state".into(), ..Change::default() });
             assert_eq!(storage.copy().read_raft_state(), b"", "nothing is on the disk yet");
             tokio::task::yield_now().await;
-            assert_eq!(storage.durable_saves(), 0, "a sync takes its time");
+            assert_eq!(storage.durable_saves(), 0, "a sync takes time");
             survives.insert(!storage.copy().read_raft_state().is_empty());
             storage.flushed().await;
-            let left = storage.copy();
-            assert_eq!((left.read_raft_state(), left.saves()), (b"state".to_vec(), 1));
+            let survivors = storage.copy();
+            assert_eq!((survivors.read_raft_state(), survivors.saves()), (b"state".to_vec(), 1));
         }
         assert_eq!(survives, BTreeSet::from([false, true]));
     }

@@ -1,21 +1,23 @@
-//! A snapshot that is written to a file of its own, in slices: saves go on between them.
+//! Writes a snapshot to its own file in slices, so that other saves can proceed between them.
 //!
-//! **No log may begin after a snapshot that is not durable.** So the log stays whole while a snapshot is written: a
-//! crash finds the earlier snapshot and all entries since. Raft compacts its log only when the last slice is synced.
-//! The save that does so has the same bytes, so they are not written again.
+//! **A log must never refer to a snapshot that is not durable.** Raft therefore compacts its log
+//! only after the last slice has been synced. A crash before that leaves the previous snapshot and
+//! all entries since. The save that compacts the log passes the same bytes, which are recognised
+//! and not written again.
 
 use std::{io, mem};
 
 use bytes::Bytes;
 
 use super::{
-    files::{File, drop_aside},
+    files::{File, drop_in_background},
     frame::SnapshotFile,
 };
 
-/// The largest slice: the next save waits for it.
+/// The maximum size of a slice. A save may have to wait for one slice.
 const SLICE_BYTES_MAX: usize = 2 << 20;
-/// A short snapshot has so many slices, too: so every test tries what can happen between them.
+/// Even a small snapshot is split into this many slices, so that tests cover the steps between
+/// them.
 const SLICES_MIN: usize = 4;
 
 /// A snapshot that no log refers to yet.
@@ -23,13 +25,13 @@ pub(super) struct SlicedSnapshot {
     number: u64,
     bytes: Bytes,
     file: Box<dyn File>,
-    /// How much of it is durable, and the checksum of that.
+    /// The number of bytes that are durable, and their checksum.
     written: usize,
     crc: crc32fast::Hasher,
 }
 
 impl SlicedSnapshot {
-    /// Nothing is written yet. `file` is called by the same `number`.
+    /// Prepares to write `bytes` to the empty `file`, whose name contains `number`.
     pub(super) fn new(number: u64, bytes: Bytes, file: Box<dyn File>) -> Self {
         SlicedSnapshot { number, bytes, file, written: 0, crc: crc32fast::Hasher::new() }
     }
@@ -38,8 +40,9 @@ impl SlicedSnapshot {
         self.number
     }
 
-    /// Whether these very bytes are being written. To compare them would take too long.
-    pub(super) fn is_of(&self, snapshot: &Bytes) -> bool {
+    /// Returns whether `snapshot` is the one being written. Compares addresses, because comparing
+    /// the contents would be too slow.
+    pub(super) fn is_writing(&self, snapshot: &Bytes) -> bool {
         self.bytes.as_ptr_range() == snapshot.as_ptr_range()
     }
 
@@ -55,18 +58,18 @@ impl SlicedSnapshot {
         if self.written == self.bytes.len()
             && let Some(mapped) = self.file.mapped()
         {
-            drop_aside(mem::replace(&mut self.bytes, mapped));
+            drop_in_background(mem::replace(&mut self.bytes, mapped));
         }
         Ok(())
     }
 
-    /// The snapshot: from the file, once all of it is there.
+    /// Returns the snapshot. Once it is complete, it is mapped from its file.
     pub(super) fn bytes(&self) -> Bytes {
         self.bytes.clone()
     }
 
-    /// What a log has to say of it, once all of it is durable.
-    pub(super) fn whole(&self) -> Option<SnapshotFile> {
+    /// Returns the description that a log needs of this snapshot, once all of it is durable.
+    pub(super) fn finished(&self) -> Option<SnapshotFile> {
         let (number, bytes, crc) = (self.number, self.written as u64, self.crc.clone().finalize());
         (self.written == self.bytes.len()).then_some(SnapshotFile { number, bytes, crc })
     }

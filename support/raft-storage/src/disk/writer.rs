@@ -1,5 +1,5 @@
-//! The thread that writes. Saves are grouped: while one sync is under way, others queue up, and the next one makes
-//! all of them durable.
+//! The writer thread. Saves queue up while a sync is in progress, and the next sync makes all of
+//! them durable (group commit).
 
 use std::{
     fs, io, mem,
@@ -12,39 +12,40 @@ use tokio::sync::{oneshot, watch};
 
 use super::{Change, Persister, Stored, journal::Journal};
 
-/// How many saves are durable, or why there will never be more.
+/// The number of durable saves, or the error that stopped the writer.
 type Progress = Result<u64, Arc<io::Error>>;
 
-/// A folder that is being written to. Dropping it waits for the last write.
+/// The handle through which saves reach the writer. Dropping it waits for the last write.
 #[derive(Debug)]
 pub(crate) struct Disk {
     queue: Arc<Queue>,
     progress: watch::Receiver<Progress>,
     thread: Option<JoinHandle<()>>,
     lock: Option<fs::File>,
-    /// The disk itself, if it is a simulated one.
+    /// The simulated disk, if one is used.
     #[cfg(feature = "faults")]
-    pub(super) machine: Option<Arc<super::simulated::Machine>>,
+    pub(super) simulated: Option<Arc<super::simulated::SimulatedDisk>>,
 }
 
 #[derive(Debug, Default)]
 struct Queue {
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<QueueState>,
     changed: Condvar,
-    /// The same for a task that writes.
+    /// Like `changed`, but for the writer of a simulated disk, which is a task.
     #[cfg(feature = "faults")]
     woken: tokio::sync::Notify,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct QueueState {
     changes: Vec<Change>,
-    /// How many changes there have been, and how many of them are durable.
+    /// The number of saves so far, and the number of those that are durable.
     saves: u64,
     durable: u64,
-    /// The newest snapshot that is to be written in slices, and the sender that reports it.
+    /// The newest snapshot that waits to be written, and the channel that reports its completion.
     snapshot: Option<(Bytes, oneshot::Sender<Bytes>)>,
-    /// The newest note, if it is not written, and the senders that report it or earlier ones.
+    /// The newest unwritten note, and the channels of all callers that wait for it or an earlier
+    /// one.
     note: Option<Bytes>,
     note_done: Vec<oneshot::Sender<()>>,
     closed: bool,
@@ -53,15 +54,18 @@ struct Waiting {
 }
 
 impl Queue {
-    fn lock(&self) -> MutexGuard<'_, Waiting> {
+    fn lock(&self) -> MutexGuard<'_, QueueState> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn wait_while(&self, condition: impl FnMut(&mut Waiting) -> bool) -> MutexGuard<'_, Waiting> {
+    fn wait_while(
+        &self,
+        condition: impl FnMut(&mut QueueState) -> bool,
+    ) -> MutexGuard<'_, QueueState> {
         self.changed.wait_while(self.lock(), condition).unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// There is something to write, or there will be nothing more.
+    /// Wakes the writer, because it has new work or the queue was closed.
     fn wake(&self) {
         self.changed.notify_all();
         #[cfg(feature = "faults")]
@@ -70,20 +74,29 @@ impl Queue {
 }
 
 impl Persister {
-    /// Has a thread of its own do what takes long: heartbeats need those of the runtime. A run on simulated disks has
-    /// only one thread, so it does that itself, after a while.
+    /// Runs slow work on a separate thread, so that it does not delay heartbeats. With a simulated
+    /// disk there is only one thread, so the work runs on it after a simulated delay.
     ///
     /// # Panics
-    /// If `work` does.
-    #[expect(clippy::disallowed_methods, reason = "only real disks come that far")]
-    pub async fn aside<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+    /// If `work` panics.
+    #[expect(clippy::disallowed_methods, reason = "only real disks use a thread")]
+    pub async fn run_blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
         #[cfg(feature = "faults")]
-        if let Some(machine) = self.disk.as_ref().and_then(|disk| disk.machine.as_ref()) {
-            tokio::time::sleep(machine.encoding_time()).await;
+        if let Some(simulated) = self.disk.as_ref().and_then(|disk| disk.simulated.as_ref()) {
+            tokio::time::sleep(simulated.encoding_time()).await;
             return work();
         }
         let done = tokio::task::spawn_blocking(work).await;
         done.unwrap_or_else(|error| panic!("the service has failed: {error}"))
+    }
+
+    /// An alias of [`Persister::run_blocking`].
+    #[doc(hidden)]
+    pub async fn aside<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+        self.run_blocking(work).await
     }
 }
 
@@ -105,20 +118,21 @@ impl Disk {
             thread: None,
             lock: None,
             #[cfg(feature = "faults")]
-            machine: None,
+            simulated: None,
         };
         (disk, writer)
     }
 
-    /// From now on, what is put is written. `lock` is held as long as that goes on.
-    #[expect(clippy::disallowed_methods, reason = "no test of a lab has a disk")]
+    /// Starts the writer thread. The directory's `lock` is held until this value is dropped.
+    #[expect(clippy::disallowed_methods, reason = "the labs' tests do not use a real disk")]
     pub(super) fn start(&mut self, writer: Writer, lock: Option<fs::File>) {
         let thread = thread::Builder::new().name("raft-disk".into()).spawn(|| writer.run());
-        self.thread = Some(thread.expect("the machine has a thread for us"));
+        self.thread = Some(thread.expect("the writer thread can be spawned"));
         self.lock = lock;
     }
 
-    /// To be called under the lock of what is stored: the order there is the order here.
+    /// Queues a change. Call this with the persister's lock held, so that the disk sees the changes
+    /// in the same order as the in-memory state.
     pub(crate) fn put(&self, change: Change) {
         let mut waiting = self.queue.lock();
         waiting.changes.push(change);
@@ -127,8 +141,9 @@ impl Disk {
         self.queue.wake();
     }
 
-    /// Has a snapshot written in slices, while saves go on. The answer comes when it is durable, and has its bytes
-    /// from there; there is none if a newer snapshot has taken its place.
+    /// Queues a snapshot, which is written in slices between other saves. Once it is durable, the
+    /// channel returns it, mapped from its file. The channel is closed if a newer snapshot replaces
+    /// it.
     pub(crate) fn put_snapshot(&self, snapshot: Bytes) -> oneshot::Receiver<Bytes> {
         let (done, written) = oneshot::channel();
         self.queue.lock().snapshot = Some((snapshot, done));
@@ -136,7 +151,7 @@ impl Disk {
         written
     }
 
-    /// Has a note written in the place of the one before. The answer comes when it is durable.
+    /// Queues a note that replaces the previous one. The channel reports when it is durable.
     pub(super) fn put_note(&self, note: Bytes) -> oneshot::Receiver<()> {
         let (done, written) = oneshot::channel();
         let mut waiting = self.queue.lock();
@@ -147,23 +162,23 @@ impl Disk {
         written
     }
 
-    /// Blocks until all that has been put by now is durable; for ever if the disk has failed.
+    /// Blocks until all queued changes are durable. Never returns if the disk has failed.
     pub(crate) fn wait(&self) {
         assert!(
             self.thread.is_some(),
-            "only a thread writes while the caller waits: save_later, then flushed"
+            "a simulated disk cannot block in `save`; call `save_later` and then `flushed`"
         );
         let saves = self.queue.lock().saves;
         drop(self.queue.wait_while(|waiting| waiting.durable < saves));
     }
 
-    /// How many saves are not durable yet.
+    /// Returns the number of saves that are not durable yet.
     pub(crate) fn waiting_saves(&self) -> u64 {
         let waiting = self.queue.lock();
         waiting.saves - waiting.durable
     }
 
-    /// The same for tasks.
+    /// Like [`Disk::wait`], but asynchronous.
     pub(crate) async fn flushed(&self) {
         let (saves, sealed) = {
             let waiting = self.queue.lock();
@@ -197,14 +212,16 @@ impl Drop for Disk {
         self.queue.lock().closed = true;
         self.queue.wake();
         if let Some(Err(panic)) = self.thread.take().map(JoinHandle::join) {
-            tracing::error!(target: "raft", ?panic, "the thread that writes has panicked");
+            tracing::error!(target: "raft", ?panic, "the writer thread has panicked");
         }
     }
 }
 
 impl Persister {
-    /// Returns when the disk has failed, with the reason: never in memory. **The program must end then.** What the
-    /// disk holds is unknown, and a second try may succeed without having written anything.
+    /// Waits until the disk fails, and returns the error. In-memory storage never fails.
+    ///
+    /// **The program must then exit.** The contents of the disk are unknown, and a retry may appear
+    /// to succeed without writing anything.
     pub async fn failure(&self) -> Arc<io::Error> {
         if let Some(disk) = &self.disk
             && let Ok(failed) = disk.progress.clone().wait_for(Result::is_err).await
@@ -216,37 +233,37 @@ impl Persister {
     }
 }
 
-/// Who writes.
+/// Takes work from the queue, and writes it to the journal.
 pub(super) struct Writer {
     journal: Journal,
     stored: Arc<Mutex<Stored>>,
     queue: Arc<Queue>,
     progress: watch::Sender<Progress>,
-    /// Reports the snapshot that is being written in slices, if there is one.
+    /// The channel that reports the completion of the snapshot being written, if there is one.
     snapshot_done: Option<oneshot::Sender<Bytes>>,
-    /// Report the note that has just been written.
+    /// The channels of the callers that wait for the note that was just written.
     note_done: Vec<oneshot::Sender<()>>,
 }
 
 impl Writer {
     fn run(mut self) {
         while let Some(written) = self.write_next() {
-            // Who has saved something hears of it before the snapshot goes on.
+            // Report durable saves before writing the next slice of a snapshot.
             let written = written.and_then(|saves| {
-                self.note_durable(saves);
+                self.report_durable(saves);
                 self.write_slice()
             });
             match written {
-                Ok(done) => report(done),
-                Err(error) => return self.note_failure(error),
+                Ok(done) => report_snapshot(done),
+                Err(error) => return self.report_failure(error),
             }
         }
     }
 
-    /// All saves up to this one are on the disk, and the note that came with them.
-    pub(super) fn note_durable(&mut self, saves: u64) {
+    /// Reports that the first `saves` saves are durable, as is any note that was written with them.
+    pub(super) fn report_durable(&mut self, saves: u64) {
         for done in self.note_done.drain(..) {
-            // A server that has been given up does not wait any more.
+            // The receiver is gone if the server has stopped.
             done.send(()).ok();
         }
         self.queue.lock().durable = saves;
@@ -254,12 +271,13 @@ impl Writer {
         drop(self.progress.send_replace(Ok(saves)));
     }
 
-    fn note_failure(&self, error: io::Error) {
-        tracing::error!(target: "raft", %error, "the disk has failed: nothing more will be saved");
+    fn report_failure(&self, error: io::Error) {
+        tracing::error!(target: "raft", %error, "the disk has failed, so nothing more will be saved");
         drop(self.progress.send_replace(Err(Arc::new(error))));
     }
 
-    /// Writes all that waits, and says up to which save. `None` when nothing more will come.
+    /// Waits for work, writes all queued changes, and returns the number of saves written so far.
+    /// Returns `None` once the queue is closed and empty.
     pub(super) fn write_next(&mut self) -> Option<io::Result<u64>> {
         let mut waiting = self.queue.wait_while(|waiting| self.is_idle(waiting));
         let (changes, saves) = (mem::take(&mut waiting.changes), waiting.saves);
@@ -276,29 +294,29 @@ impl Writer {
             return Some(Ok(saves));
         }
         if self.journal.is_long() || changes.iter().any(|change| change.snapshot.is_some()) {
-            return Some(self.begin(&changes));
+            return Some(self.start_new_log(&changes));
         }
         Some(self.journal.append(&changes).map(|()| saves))
     }
 
-    /// Returns when there is something to write, or nothing will come any more.
+    /// Waits until there is something to write, or the queue is closed.
     #[cfg(feature = "faults")]
-    pub(super) async fn has_work(&mut self) {
+    pub(super) async fn wait_for_work(&mut self) {
         while self.is_idle(&self.queue.lock()) {
             self.queue.woken.notified().await;
         }
     }
 
-    fn is_idle(&self, waiting: &Waiting) -> bool {
+    fn is_idle(&self, waiting: &QueueState) -> bool {
         let has_snapshot = self.snapshot_done.is_some() || waiting.snapshot.is_some();
         waiting.changes.is_empty() && waiting.note.is_none() && !waiting.closed && !has_snapshot
     }
 
     /// Writes the next slice of a snapshot, if there is one. After the last one, returns what to report.
-    pub(super) fn write_slice(&mut self) -> io::Result<Option<Written>> {
+    pub(super) fn write_slice(&mut self) -> io::Result<Option<WrittenSnapshot>> {
         if self.snapshot_done.is_none() {
             let Some((snapshot, done)) = self.queue.lock().snapshot.take() else { return Ok(None) };
-            self.journal.begin_snapshot(snapshot)?;
+            self.journal.start_snapshot(snapshot)?;
             self.snapshot_done = Some(done);
         }
         let is_last = self.journal.write_slice()?;
@@ -309,9 +327,9 @@ impl Writer {
         })
     }
 
-    /// Begins a new log with what is stored now. That has all changes in it that wait by now: nothing is put while we
-    /// look.
-    pub(super) fn begin(&mut self, changes: &[Change]) -> io::Result<u64> {
+    /// Starts a new log from the in-memory state. That state includes all queued changes, so they
+    /// are removed from the queue. Holding the persister's lock keeps new ones out meanwhile.
+    pub(super) fn start_new_log(&mut self, changes: &[Change]) -> io::Result<u64> {
         let (state, snapshot, more, saves) = {
             let stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
             let mut waiting = self.queue.lock();
@@ -323,18 +341,18 @@ impl Writer {
             )
         };
         let is_new = changes.iter().chain(&more).any(|change| change.snapshot.is_some());
-        self.journal.begin(&state, is_new.then_some::<&Bytes>(&snapshot))?;
+        self.journal.start_new_log(&state, is_new.then_some::<&Bytes>(&snapshot))?;
         Ok(saves)
     }
 }
 
 /// A snapshot that is durable, and the sender that reports it.
-type Written = (oneshot::Sender<Bytes>, Bytes);
+type WrittenSnapshot = (oneshot::Sender<Bytes>, Bytes);
 
-/// A snapshot is durable.
-pub(super) fn report(written: Option<Written>) {
+/// Sends a durable snapshot to the caller that waits for it.
+pub(super) fn report_snapshot(written: Option<WrittenSnapshot>) {
     if let Some((done, snapshot)) = written {
-        // A server that has been given up does not wait any more.
+        // The receiver is gone if the server has stopped.
         done.send(snapshot).ok();
     }
 }

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use bytes::Bytes;
 use labgob::Tag;
 
-use super::super::record::{Record, Standing};
+use super::super::record::{Membership, Record};
 use crate::{Persister, persister::Change};
 
 fn open(directory: &Path) -> Result<Persister, crate::persister::OpenError> {
@@ -27,8 +27,8 @@ async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
     let mut opened = 0;
     for length in 0..=log.len() {
         let copy = tempfile::tempdir().expect("a directory");
-        fs::write(copy.path().join("log-00000001"), &log[..length]).expect("room");
-        fs::write(copy.path().join("note"), &note).expect("room");
+        fs::write(copy.path().join("log-00000001"), &log[..length]).expect("the write succeeds");
+        fs::write(copy.path().join("note"), &note).expect("the write succeeds");
         // The second start stands for a crash right after the first has begun a new log.
         for start in 0..2 {
             let Ok(persister) = open(copy.path()) else { break };
@@ -45,14 +45,14 @@ async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
 
 #[test]
 fn a_note_of_format_2_gives_the_standing_and_the_size_of_the_group() {
-    for (stored, standing) in [
-        (0_u32, Standing::Empty),
-        (1, Standing::Empty),
-        (2, Standing::Recovering),
-        (3, Standing::Member),
+    for (stored, membership) in [
+        (0_u32, Membership::Empty),
+        (1, Membership::Empty),
+        (2, Membership::Recovering),
+        (3, Membership::Member),
     ] {
         let note = Tag::new("raft::Memory").encode(&(stored, vec![u64::MAX; 5])).expect("numbers");
-        assert_eq!(Record::decode(&note).expect("a note"), Record::new(standing, 5));
+        assert_eq!(Record::decode(&note).expect("a note"), Record::new(membership, 5));
     }
 }
 
@@ -60,5 +60,5 @@ fn a_note_of_format_2_gives_the_standing_and_the_size_of_the_group() {
 #[test]
 fn a_record_is_stored_as_in_format_3() {
     let stored = Tag::new("raft::Record").encode(&(3_u32, Some(7_u64), 5_u64)).expect("numbers");
-    assert_eq!(Record::new(Standing::Member, 5).in_group(7).encode(), stored);
+    assert_eq!(Record::new(Membership::Member, 5).in_group(7).encode(), stored);
 }

@@ -1,7 +1,7 @@
 //! The steps of the recovery rule, one at a time, in situations that random runs rarely reach.
 
 use super::super::{
-    record::{Identity, Mismatch, Record, Standing},
+    record::{Identity, Membership, Mismatch, Record},
     recovery::{Answer, LogEnd, Recovery},
 };
 use crate::{
@@ -21,7 +21,7 @@ struct Server {
 
 fn member(term: Term, log_end: LogEnd) -> Answer {
     Answer {
-        record: Record::new(Standing::Member, 3).in_group(GROUP),
+        record: Record::new(Membership::Member, 3).in_group(GROUP),
         term,
         log_end,
         acknowledged: None,
@@ -29,8 +29,8 @@ fn member(term: Term, log_end: LogEnd) -> Answer {
 }
 
 impl Server {
-    fn new(standing: Standing) -> Server {
-        let recovery = Recovery::new(0, Record::new(standing, 3).in_group(GROUP), 1, false);
+    fn new(membership: Membership) -> Server {
+        let recovery = Recovery::new(0, Record::new(membership, 3).in_group(GROUP), 1, false);
         Server { core: Core::new(0, 3, Saved::default(), 1, Time::ZERO), recovery }
     }
 
@@ -51,8 +51,8 @@ impl Server {
         }
     }
 
-    fn after(standing: Standing, rounds: usize, answers: [Option<Answer>; 2]) -> Server {
-        let mut server = Server::new(standing);
+    fn after(membership: Membership, rounds: usize, answers: [Option<Answer>; 2]) -> Server {
+        let mut server = Server::new(membership);
         (0..rounds).for_each(|_| server.round(answers));
         server
     }
@@ -66,9 +66,12 @@ impl Server {
 
 #[test]
 fn a_recovered_server_takes_no_part_in_past_terms() {
-    let mut server =
-        Server::after(Standing::Recovering, 2, [Some(member(5, (0, 0))), Some(member(4, (0, 0)))]);
-    assert!(server.recovery.may_stand());
+    let mut server = Server::after(
+        Membership::Recovering,
+        2,
+        [Some(member(5, (0, 0))), Some(member(4, (0, 0)))],
+    );
+    assert!(server.recovery.may_campaign());
     let entries = Vec::new();
     let heartbeat = AppendEntriesArgs {
         term: 4,
@@ -86,61 +89,61 @@ fn a_recovered_server_takes_no_part_in_past_terms() {
 /// one, crashes before its own write is durable, and answers without the entry.
 #[test]
 fn the_second_round_finds_a_commit_that_the_first_has_missed() {
-    let mut server = Server::after(Standing::Recovering, 1, [Some(member(5, (5, 8))); 2]);
+    let mut server = Server::after(Membership::Recovering, 1, [Some(member(5, (5, 8))); 2]);
     assert!(!server.recovery.follows());
     server.round([Some(member(5, (5, 9))), Some(member(5, (5, 8)))]);
     assert!(!server.votes(6, (5, 8)));
-    assert!(server.votes(7, (5, 9)) && !server.recovery.may_stand());
+    assert!(server.votes(7, (5, 9)) && !server.recovery.may_campaign());
 }
 
 #[test]
 fn only_an_ordinary_restart_goes_on_without_a_dead_peer() {
     let answers = [Some(member(5, (0, 0))), None];
-    assert!(Server::after(Standing::Member, 2, answers).recovery.may_stand());
-    assert!(!Server::after(Standing::Recovering, 10, answers).recovery.follows());
-    assert!(!Server::after(Standing::Member, 10, [None; 2]).recovery.follows());
+    assert!(Server::after(Membership::Member, 2, answers).recovery.may_campaign());
+    assert!(!Server::after(Membership::Recovering, 10, answers).recovery.follows());
+    assert!(!Server::after(Membership::Member, 10, [None; 2]).recovery.follows());
 }
 
 #[test]
 fn an_undeclared_copy_does_not_vote_against_a_reachable_peer_with_a_longer_log() {
     let mut server =
-        Server::after(Standing::Member, 2, [Some(member(5, (5, 25))), Some(member(5, (5, 5)))]);
-    assert!(!server.recovery.may_stand() && !server.votes(6, (5, 5)));
+        Server::after(Membership::Member, 2, [Some(member(5, (5, 25))), Some(member(5, (5, 5)))]);
+    assert!(!server.recovery.may_campaign() && !server.votes(6, (5, 5)));
 }
 
 #[test]
 fn a_server_that_lacks_an_acknowledged_entry_starts_to_recover() {
     let leader = Answer { acknowledged: Some((5, 3)), ..member(5, (5, 3)) };
-    let server = Server::after(Standing::Member, 10, [Some(leader), None]);
-    assert_eq!(server.recovery.record().standing, Standing::Recovering);
+    let server = Server::after(Membership::Member, 10, [Some(leader), None]);
+    assert_eq!(server.recovery.record().membership, Membership::Recovering);
     assert!(!server.recovery.follows());
 }
 
 #[test]
 fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
     let leader = Answer { acknowledged: Some((0, 0)), ..member(2, (0, 0)) };
-    let server = Server::after(Standing::Recovering, 2, [Some(leader), Some(member(2, (1, 1)))]);
-    assert!(server.recovery.may_stand());
+    let server = Server::after(Membership::Recovering, 2, [Some(leader), Some(member(2, (1, 1)))]);
+    assert!(server.recovery.may_campaign());
 }
 
 /// `TestCount2B` counts these questions when it runs with `DISK=1`.
 #[test]
 fn a_new_group_begins_after_two_rounds() {
-    let answer = |standing| {
-        Some(Answer { record: Record::new(standing, 3).in_group(1), ..member(0, (0, 0)) })
+    let answer = |membership| {
+        Some(Answer { record: Record::new(membership, 3).in_group(1), ..member(0, (0, 0)) })
     };
-    let mut server = Server::after(Standing::Empty, 1, [answer(Standing::Empty); 2]);
-    server.round([answer(Standing::Founder), answer(Standing::Empty)]);
+    let mut server = Server::after(Membership::Empty, 1, [answer(Membership::Empty); 2]);
+    server.round([answer(Membership::Founder), answer(Membership::Empty)]);
     assert_eq!((server.recovery.follows(), server.recovery.unanswered()), (false, vec![2]));
-    server.round([None, answer(Standing::Founder)]);
-    assert!(server.recovery.may_stand());
+    server.round([None, answer(Membership::Founder)]);
+    assert!(server.recovery.may_campaign());
 }
 
 #[test]
 fn no_server_votes_when_a_majority_has_forgotten() {
-    let empty = Answer { record: Record::new(Standing::Empty, 3), ..member(0, (0, 0)) };
+    let empty = Answer { record: Record::new(Membership::Empty, 3), ..member(0, (0, 0)) };
     let mut server =
-        Server::after(Standing::Recovering, 10, [Some(empty), Some(member(5, (5, 8)))]);
+        Server::after(Membership::Recovering, 10, [Some(empty), Some(member(5, (5, 8)))]);
     assert!(server.recovery.is_lost() && !server.votes(6, (5, 8)));
 }
 
@@ -148,7 +151,7 @@ fn no_server_votes_when_a_majority_has_forgotten() {
 fn servers_of_another_group_count_for_nothing() {
     let foreign = |identity| {
         Some(Answer {
-            record: Record { standing: Standing::Member, identity },
+            record: Record { membership: Membership::Member, identity },
             ..member(9, (9, 9))
         })
     };
@@ -156,11 +159,11 @@ fn servers_of_another_group_count_for_nothing() {
         (Identity { group: Some(8), servers: 3 }, Mismatch::Group { own: GROUP, peers: 8 }),
         (Identity { group: Some(GROUP), servers: 5 }, Mismatch::PeersSize { listed: 3, peers: 5 }),
     ] {
-        let Server { recovery, .. } = Server::after(Standing::Member, 10, [foreign(identity); 2]);
+        let Server { recovery, .. } = Server::after(Membership::Member, 10, [foreign(identity); 2]);
         assert_eq!((recovery.follows(), recovery.mismatch()), (false, Some(mismatch)));
         let Server { recovery, core } =
-            Server::after(Standing::Member, 2, [foreign(identity), Some(member(5, (0, 0)))]);
-        assert!(recovery.may_stand() && recovery.may_send_to(2) && !recovery.may_send_to(1));
+            Server::after(Membership::Member, 2, [foreign(identity), Some(member(5, (0, 0)))]);
+        assert!(recovery.may_campaign() && recovery.may_send_to(2) && !recovery.may_send_to(1));
         assert_eq!((core.current_term, recovery.mismatch()), (5, None));
     }
 }

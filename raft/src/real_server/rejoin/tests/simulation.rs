@@ -8,7 +8,7 @@ use bytes::Bytes;
 use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 
 use super::super::{
-    record::{GroupId, Record, Standing},
+    record::{GroupId, Membership, Record},
     recovery::{Answer, Question, Recovery},
 };
 use crate::{
@@ -117,7 +117,7 @@ impl<'a> Simulation<'a> {
             up: None,
             incarnation: 0,
             disk: Saved::default(),
-            record: Record::new(Standing::Empty, servers),
+            record: Record::new(Membership::Empty, servers),
             copies: Vec::new(),
         };
         let mut simulation = Simulation {
@@ -156,7 +156,7 @@ impl<'a> Simulation<'a> {
         self.run(Time::from_secs(10));
         for (me, machine) in self.machines.iter().enumerate() {
             let (_, recovery) = machine.up.as_ref().expect("all are up");
-            assert!(recovery.may_stand(), "server {me} never takes part again: {recovery:?}");
+            assert!(recovery.may_campaign(), "server {me} never takes part again: {recovery:?}");
         }
         let before = self.committed.len();
         self.submit();
@@ -194,7 +194,7 @@ impl<'a> Simulation<'a> {
             {
                 self.now = self.now.max(at);
                 self.step(me, |core, recovery, now| {
-                    if recovery.may_stand() {
+                    if recovery.may_campaign() {
                         core.tick(now);
                     } else {
                         core.reset_election_timer(now);

@@ -1,5 +1,5 @@
-//! Goal: a save is over when the kernel has been asked to make it durable: that file, with all its bytes. Method:
-//! this program has `fdatasync` and `fsync` of its own, which write down what they are called for, and pass it on.
+//! Checks that a save returns only after the kernel has synced the right file. This test program
+//! overrides `fdatasync` and `fsync`, to record each call before it makes the system call.
 
 #![allow(
     unsafe_code,
@@ -14,40 +14,43 @@ use std::{
 
 use super::*;
 
-/// Every sync of this program: the file's path, and how many bytes had been written to it.
+/// Every sync in this process, as the file's path and the number of bytes written to it.
 static SYNCS: Mutex<Vec<(PathBuf, u64)>> = Mutex::new(Vec::new());
 
-fn note(file: c_int) {
-    // Both are gone only if the test's folder is.
+fn record_sync(file: c_int) {
+    // These lookups fail only if the test's directory has been deleted.
     if let Ok(path) = fs::read_link(format!("/proc/self/fd/{file}"))
-        && let Ok(about) = fs::metadata(&path)
+        && let Ok(metadata) = fs::metadata(&path)
     {
-        // SAFETY: it takes numbers, and moves nothing.
-        let length =
-            if about.is_dir() { 0 } else { unsafe { libc::lseek(file, 0, libc::SEEK_CUR) as u64 } };
+        // SAFETY: `lseek` takes no pointers, and an offset of 0 leaves the file position unchanged.
+        let length = if metadata.is_dir() {
+            0
+        } else {
+            unsafe { libc::lseek(file, 0, libc::SEEK_CUR) as u64 }
+        };
         SYNCS.lock().unwrap_or_else(PoisonError::into_inner).push((path, length));
     }
 }
 
-/// `fdatasync(2)` as the C library offers it.
+/// Overrides the C library's `fdatasync(2)`.
 #[unsafe(no_mangle)]
 extern "C" fn fdatasync(file: c_int) -> c_int {
-    note(file);
-    // SAFETY: it takes a number, and refuses a wrong one.
+    record_sync(file);
+    // SAFETY: the call takes no pointers, and an invalid descriptor only returns an error.
     unsafe { libc::syscall(libc::SYS_fdatasync, file) as c_int }
 }
 
-/// `fsync(2)` likewise.
+/// Overrides the C library's `fsync(2)`.
 #[unsafe(no_mangle)]
 extern "C" fn fsync(file: c_int) -> c_int {
-    note(file);
+    record_sync(file);
     // SAFETY: as above.
     unsafe { libc::syscall(libc::SYS_fsync, file) as c_int }
 }
 
-/// The syncs in this folder since it was last asked, by name of the file. The folder itself has none.
+/// Removes and returns the recorded syncs in this directory. An empty name is the directory itself.
 fn syncs(folder: &Path) -> Vec<(String, u64)> {
-    let folder = folder.canonicalize().expect("it is there");
+    let folder = folder.canonicalize().expect("the file exists");
     let mut syncs = SYNCS.lock().unwrap_or_else(PoisonError::into_inner);
     let here = syncs.extract_if(.., |(path, _)| path.starts_with(&folder));
     let name = |path: &Path| {
@@ -72,12 +75,13 @@ fn a_save_returns_when_the_kernel_has_synced_the_log() {
         assert_eq!(
             syncs(folder.path()),
             expected,
-            "save {number} has returned: who has synced what?"
+            "save {number} must sync the whole log, and nothing else"
         );
     }
 }
 
-/// Few syncs have a new length to write. The room behind the last save is no unfinished write, and is gone when the log is closed.
+/// The log is padded so that few syncs change its length. The padding is not an incomplete write,
+/// and is removed when the log is closed.
 #[test]
 fn an_open_log_grows_in_steps() {
     let folder = folder();
@@ -89,18 +93,17 @@ fn an_open_log_grows_in_steps() {
     }
     lengths.dedup();
     assert_eq!(lengths, [32 << 10, 64 << 10]);
-    let (killed, saved) = (fs::read(&log).expect("the log"), seen(&persister));
+    let (killed, saved) = (fs::read(&log).expect("the log"), state_of(&persister));
     drop(persister);
     assert_eq!(fs::read(&log).expect("the log").last(), Some(&b'x'));
-    assert_eq!(frame::read(&killed.clone().into()).expect("it is whole").torn, 0);
+    assert_eq!(frame::read(&killed.clone().into()).expect("the data is valid").torn, 0);
     replace_log(folder.path(), &log, &killed);
-    assert_eq!(seen(&open(folder.path())), saved);
+    assert_eq!(state_of(&open(folder.path())), saved);
 }
 
-/// A file is durable before it has its name, a snapshot before a log speaks of it, and a name before anything relies
-/// on it.
+/// A file must be synced before it is renamed, and its name before anything refers to it.
 #[test]
-fn a_new_log_relies_on_what_the_kernel_has_synced() {
+fn files_are_synced_before_they_are_renamed_or_referenced() {
     let folder = folder();
     let persister = open(folder.path());
     let length = |name: &str| fs::metadata(folder.path().join(name)).expect("a file").len();
@@ -117,7 +120,7 @@ fn a_new_log_relies_on_what_the_kernel_has_synced() {
     assert_eq!(syncs(folder.path()), expected);
 }
 
-/// After a power failure a new data folder is there, and so are the folders that were made for it.
+/// A new data directory and its new ancestors must survive a power failure.
 #[test]
 fn a_new_folder_is_durable_before_anything_is_saved_in_it() {
     let folder = folder();

@@ -1,13 +1,13 @@
-//! Goal: whatever a crash leaves, storage comes up with all that was durable, and with the first few of the saves after that; what no crash
-//! can leave is refused. Method: log files cut and changed at every byte; and a disk that forgets what was not synced, on which the power
-//! fails between any two calls.
+//! Checks that storage recovers from any crash with all durable saves, and refuses damage that a
+//! crash cannot cause. The tests truncate and corrupt log files at every byte, and cut the power
+//! between any two disk operations.
 
 #[cfg(target_os = "linux")]
 mod kernel;
-mod long;
-mod order;
-mod power;
-mod traces;
+mod large_data;
+mod leftovers;
+mod test_disks;
+mod writer_thread;
 
 use std::{collections::BTreeMap, fs, path::Path, sync::Arc};
 
@@ -23,18 +23,18 @@ use super::{
     frame::{self, Label, SnapshotFile},
     journal,
     open::open_in,
-    writer::{Writer, report},
+    writer::{Writer, report_snapshot},
 };
 
-/// How many disks lose their power; `LAB_POWER_FAILURES=100000` looks longer.
+/// Returns the number of seeds to try. Set `LAB_POWER_FAILURES=100000` for a longer search.
 fn seeds() -> u64 {
     std::env::var("LAB_POWER_FAILURES").map_or(300, |count| count.parse().expect("a number"))
 }
 
-/// All that can be seen of storage.
-type Seen = (Bytes, BTreeMap<u64, Bytes>, Bytes);
+/// The head, the records by number, and the snapshot.
+type StoredState = (Bytes, BTreeMap<u64, Bytes>, Bytes);
 
-fn seen(persister: &Persister) -> Seen {
+fn state_of(persister: &Persister) -> StoredState {
     let state = persister.raft_state();
     (state.head, (state.first..).zip(state.records).collect(), persister.read_snapshot())
 }
@@ -49,28 +49,28 @@ fn folder() -> TempDir {
 }
 
 fn open(folder: &Path) -> Persister {
-    Persister::open(folder, "server 1").expect("a folder of its own")
+    Persister::open(folder, "server 1").expect("the directory can be opened")
 }
 
-/// The same without a real sync, for tests that do it a thousand times. Nobody writes there.
-fn look(folder: &Path) -> Result<Persister, Reason> {
+/// Like `open`, but without real syncs or a writer thread, for tests that open thousands of times.
+fn open_without_syncs(folder: &Path) -> Result<Persister, Reason> {
     forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX)
         .map(|forgetful| forgetful.persister)
 }
 
-fn refusal(folder: &Path) -> Reason {
+fn open_error(folder: &Path) -> Reason {
     Persister::open(folder, "server 1").expect_err("it should be refused").reason
 }
 
-/// The newest log.
+/// Returns the path of the newest log.
 fn log_of(folder: &Path) -> std::path::PathBuf {
     let entries =
         fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
     entries.filter(|path| path.to_string_lossy().contains("log-")).max().expect("a log")
 }
 
-/// A folder after some saves, and what was seen after each.
-fn filled(folder: &Path) -> Vec<Seen> {
+/// Makes four saves in a directory, and returns the state after each.
+fn save_examples(folder: &Path) -> Vec<StoredState> {
     let persister = open(folder);
     let first =
         Change { snapshot: Some("snapshot".into()), ..change("head 1", 1..1, &["a", "bb"]) };
@@ -84,26 +84,26 @@ fn filled(folder: &Path) -> Vec<Seen> {
         .into_iter()
         .map(|change| {
             persister.save(change);
-            seen(&persister)
+            state_of(&persister)
         })
         .collect()
 }
 
 #[test]
-fn what_was_saved_is_there_again() {
+fn saved_state_survives_reopening() {
     let folder = folder();
     let path = &folder.path().join("made/when/needed");
-    let last = filled(path).pop();
+    let last = save_examples(path).pop();
     for _ in 0..3 {
-        assert_eq!(Some(seen(&open(path))), last);
+        assert_eq!(Some(state_of(&open(path))), last);
     }
     let persister = open(path).limited(1000);
     persister.save_state_and_snapshot(b"the course's way", b"");
     drop(persister);
-    assert_eq!(seen(&open(path)), ("the course's way".into(), BTreeMap::new(), Bytes::new()));
+    assert_eq!(state_of(&open(path)), ("the course's way".into(), BTreeMap::new(), Bytes::new()));
 }
 
-/// Leaves one log in the folder, with these bytes.
+/// Replaces all logs in the directory with one that contains `bytes`.
 fn replace_log(folder: &Path, name: &Path, bytes: &[u8]) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
@@ -114,20 +114,20 @@ fn replace_log(folder: &Path, name: &Path, bytes: &[u8]) {
     fs::write(name, bytes).expect("another log");
 }
 
-/// A crash may cut the last write anywhere: then the one before it counts. The head of a log is durable before the log has a name, so one that is cut
-/// there was damaged.
+/// A crash can truncate the last write anywhere, and storage then falls back to the previous save.
+/// A cut inside the head of the log is damage, because the head is durable before the log is used.
 #[test]
-fn a_log_that_is_cut_anywhere_ends_with_a_whole_save() {
+fn a_truncated_log_falls_back_to_the_last_complete_save() {
     let folder = folder();
-    let states = filled(folder.path());
+    let states = save_examples(folder.path());
     let log = log_of(folder.path());
     let bytes = fs::read(&log).expect("the log");
     let mut reached = Vec::new();
     for length in (0..=bytes.len()).rev() {
         replace_log(folder.path(), &log, &bytes[..length]);
-        match look(folder.path()) {
+        match open_without_syncs(folder.path()) {
             Ok(persister) => {
-                reached.push(states.iter().position(|state| *state == seen(&persister)));
+                reached.push(states.iter().position(|state| *state == state_of(&persister)));
             }
             Err(Reason::Damaged { .. }) => reached.push(None),
             Err(error) => panic!("cut to {length} bytes: {error}"),
@@ -137,7 +137,7 @@ fn a_log_that_is_cut_anywhere_ends_with_a_whole_save() {
     assert_eq!(reached, [Some(3), Some(2), Some(1), Some(0), None]);
 }
 
-/// A log that has just been begun is all head. That was durable before the log had its name, so nothing of it may be missing.
+/// A new log consists only of its head, so any truncation is damage.
 #[test]
 fn a_log_that_ends_within_its_head_is_refused() {
     let folder = folder();
@@ -147,16 +147,19 @@ fn a_log_that_ends_within_its_head_is_refused() {
     let bytes = fs::read(&log).expect("the log");
     for length in 0..bytes.len() {
         replace_log(folder.path(), &log, &bytes[..length]);
-        assert!(matches!(refusal(folder.path()), Reason::Damaged { .. }), "cut to {length} bytes");
+        assert!(
+            matches!(open_error(folder.path()), Reason::Damaged { .. }),
+            "cut to {length} bytes"
+        );
     }
 }
 
-/// A byte that has changed is found wherever it is. In the last save it looks like a write that was not finished; before that the folder is
-/// refused, with the place.
+/// A corrupt byte in the last save looks like an incomplete write. Anywhere earlier, the directory
+/// is refused, and the error gives the offset.
 #[test]
-fn a_log_that_has_changed_is_refused() {
+fn a_corrupt_log_is_refused() {
     let folder = folder();
-    let states = filled(folder.path());
+    let states = save_examples(folder.path());
     let log = log_of(folder.path());
     let bytes = fs::read(&log).expect("the log");
     let mut torn = 0;
@@ -164,9 +167,9 @@ fn a_log_that_has_changed_is_refused() {
         let mut changed = bytes.clone();
         changed[place] ^= 0x10;
         replace_log(folder.path(), &log, &changed);
-        match look(folder.path()) {
+        match open_without_syncs(folder.path()) {
             Ok(persister) => {
-                assert_eq!(seen(&persister), states[2], "byte {place} of {}", bytes.len());
+                assert_eq!(state_of(&persister), states[2], "byte {place} of {}", bytes.len());
                 torn += 1;
             }
             Err(Reason::Damaged { file, offset, .. }) => {
@@ -183,76 +186,77 @@ fn a_log_that_has_changed_is_refused() {
 }
 
 #[test]
-fn a_snapshot_that_has_changed_or_is_gone_is_refused() {
+fn a_corrupt_or_missing_snapshot_is_refused() {
     let folder = folder();
-    filled(folder.path());
+    save_examples(folder.path());
     let snapshot = folder.path().join("snapshot-00000002");
     fs::write(&snapshot, "snapshoT").expect("another snapshot");
     assert!(
-        matches!(refusal(folder.path()), Reason::Damaged { file, .. } if file == "snapshot-00000002")
+        matches!(open_error(folder.path()), Reason::Damaged { file, .. } if file == "snapshot-00000002")
     );
-    fs::remove_file(&snapshot).expect("it is there");
-    assert!(matches!(refusal(folder.path()), Reason::Io { .. }));
+    fs::remove_file(&snapshot).expect("the file exists");
+    assert!(matches!(open_error(folder.path()), Reason::Io { .. }));
 }
 
-/// What cannot be read may be there tomorrow: to begin without it would be to forget it. Method: a folder in the place of the log, and a folder that is not there.
+/// A read error may be temporary, so it must not be treated as empty storage.
 #[test]
-fn what_cannot_be_read_is_not_taken_for_nothing() {
+fn a_read_error_is_not_treated_as_empty_storage() {
     let folder = folder();
-    filled(folder.path());
+    save_examples(folder.path());
     let log = log_of(folder.path());
-    fs::remove_file(&log).expect("it is there");
-    fs::create_dir(&log).expect("room");
+    fs::remove_file(&log).expect("the file exists");
+    fs::create_dir(&log).expect("the write succeeds");
     assert!(
-        matches!(refusal(folder.path()), Reason::Io { what, .. } if what.starts_with("read log"))
+        matches!(open_error(folder.path()), Reason::Io { what, .. } if what.starts_with("read log"))
     );
     let gone = RealFolder::new(&folder.path().join("gone"));
     assert!(matches!(journal::read(&gone, "server 1"), Err(Reason::Io { .. })));
 }
 
-/// Goal: a server that is killed again and again does not fill its disk.
+/// Otherwise a server that crashes repeatedly would fill its disk.
 #[test]
-fn what_a_crash_has_left_unfinished_is_removed() {
+fn unfinished_files_are_removed_on_opening() {
     let folder = folder();
-    filled(folder.path());
+    save_examples(folder.path());
     let left = ["log-00000001.new", "snapshot-00000009.new"].map(|name| folder.path().join(name));
     left.iter().for_each(|file| fs::write(file, "half").expect("it is written"));
     open(folder.path());
     assert!(!left.iter().any(|file| file.exists()));
 }
 
-/// What a newer version has written is named, and not taken for damage: to restore the folder would not help.
+/// A newer format must not be reported as damage, because restoring the directory would not help.
 #[test]
-fn a_log_of_any_newer_version_is_named() {
+fn a_newer_log_format_is_reported_as_such() {
     let folder = folder();
-    filled(folder.path());
+    save_examples(folder.path());
     for version in [u32::from(frame::FORMAT) + 1, 10, 1000] {
         fs::write(log_of(folder.path()), format!("raft log v{version}\nSALTSALT"))
             .expect("it is written");
-        let refusal = refusal(folder.path()).to_string();
+        let open_error = open_error(folder.path()).to_string();
         assert!(
-            refusal.contains("a newer version of this program"),
-            "version {version}: {refusal}"
+            open_error.contains("a newer version of this program"),
+            "version {version}: {open_error}"
         );
     }
 }
 
-/// A snapshot without a log is no new server: it would forget for whom it has voted.
+/// Starting as a new server would forget the server's vote.
 #[test]
 fn a_folder_that_has_lost_its_log_is_refused() {
     let folder = folder();
-    filled(folder.path());
-    fs::remove_file(log_of(folder.path())).expect("it is there");
-    assert!(matches!(refusal(folder.path()), Reason::Damaged { what: "has lost its log", .. }));
+    save_examples(folder.path());
+    fs::remove_file(log_of(folder.path())).expect("the file exists");
+    assert!(matches!(open_error(folder.path()), Reason::Damaged { what: "has lost its log", .. }));
 }
 
 #[test]
 fn a_folder_has_one_owner_and_one_process() {
     let folder = folder();
     let persister = open(folder.path());
-    assert!(matches!(refusal(folder.path()), Reason::InUse));
+    assert!(matches!(open_error(folder.path()), Reason::InUse));
     drop(persister);
-    let error = Persister::open(folder.path(), "server 2").expect_err("it is another server's");
+    let error = Persister::open(folder.path(), "server 2")
+        .expect_err("the directory belongs to another server");
     let expected =
         format!("{}: this is the data of server 1, not of server 2", folder.path().display());
     assert_eq!(error.to_string(), expected);
@@ -286,9 +290,10 @@ fn the_format_is_that_of_version_3() {
     assert_eq!(log.escape_ascii().to_string(), expected);
 }
 
-// --- A disk that forgets ---
+// --- Power failures ---
 
-/// Storage on such a disk, and who writes: by hand, so that a seed decides everything.
+/// Storage on a disk that loses unsynced writes. The test drives the writer, so that the seed
+/// determines the whole run.
 struct Forgetful {
     persister: Persister,
     writer: Writer,
@@ -304,21 +309,25 @@ fn forgetful(path: &Path, rng: &mut SmallRng, calls: u64) -> Result<Forgetful, R
     })
 }
 
-/// A new log has all that is stored by then in it, so also the snapshot of a save that has come while it was about to begin.
+/// A new log is written from the in-memory state, so it must include a snapshot that was saved just
+/// before.
 #[test]
-fn a_snapshot_that_comes_while_a_log_begins_is_in_it() {
+fn a_new_log_includes_a_snapshot_that_was_just_saved() {
     let folder = folder();
     let Forgetful { persister, mut writer } =
         forgetful(folder.path(), &mut SmallRng::seed_from_u64(1), u64::MAX)
             .expect("an empty folder");
     persister.save_later(Change { snapshot: Some("snapshot".into()), ..change("head", 0..0, &[]) });
-    writer.begin(&[change("before", 0..0, &[])]).expect("room");
-    assert_eq!(look(folder.path()).expect("it is whole").read_snapshot(), "snapshot");
+    writer.start_new_log(&[change("before", 0..0, &[])]).expect("the write succeeds");
+    assert_eq!(
+        open_without_syncs(folder.path()).expect("the data is valid").read_snapshot(),
+        "snapshot"
+    );
 }
 
-/// Goal: a full store can still be emptied. Method: where a service counts what it has stored, its deletes have some room more than its writes.
+/// If the service reports its size, a full store must still accept the commands that delete data.
 #[test]
-fn a_full_store_takes_what_frees_room() {
+fn a_full_store_accepts_commands_that_free_space() {
     let persister = Persister::new().limited(20);
     persister
         .save(Change { snapshot: Some("snap".into()), ..change("head", 1..1, &["1234567890"]) });
@@ -330,7 +339,7 @@ fn a_full_store_takes_what_frees_room() {
     assert_eq!(
         [2, 3].map(|bytes| persister.takes(bytes)),
         [true, false],
-        "nobody says what is stored"
+        "the service has not reported its size"
     );
     persister.count(Some(20));
     assert_eq!(
@@ -339,22 +348,22 @@ fn a_full_store_takes_what_frees_room() {
     );
     assert!(!persister.has_room(1) && Persister::new().has_room(usize::MAX / 2));
     persister.count(Some(0));
-    assert!(!persister.takes((64 << 20) + 10), "a log takes room, too");
+    assert!(!persister.takes((64 << 20) + 10), "the limit also applies to the log");
 }
 
-/// Goal: a snapshot that is on the disk takes no other memory, and is written once. Method: look where its bytes are, and how its file is called.
+/// Checks, by its address and file name, that a prepared snapshot is mapped and not written twice.
 #[tokio::test]
-async fn a_durable_snapshot_is_used_from_its_file() {
+async fn a_durable_snapshot_is_mapped_from_its_file() {
     let folder = folder();
     let persister = open(folder.path());
     let name = || {
         let names = fs::read_dir(folder.path())
-            .expect("it is there")
-            .map(|entry| entry.expect("it is there").file_name());
+            .expect("the file exists")
+            .map(|entry| entry.expect("the file exists").file_name());
         names.filter_map(|name| name.into_string().ok()).find(|name| name.starts_with("snapshot"))
     };
     let made = Bytes::from(vec![b'x'; 10_000]);
-    let durable = persister.prepared(made.clone()).await.expect("there is no other");
+    let durable = persister.prepared(made.clone()).await.expect("no newer snapshot replaces it");
     assert!(durable == made && durable.as_ptr() != made.as_ptr());
     let written = name().expect("it has a file");
     persister.save(Change { snapshot: Some(durable), ..change("head", 1..1, &[]) });
@@ -366,8 +375,8 @@ async fn a_durable_snapshot_is_used_from_its_file() {
 /// A snapshot that is being written in slices.
 type SlicedSnapshot = Option<oneshot::Receiver<Bytes>>;
 
-/// A change as Raft makes them: appends, replaces an end, forgets a beginning with a snapshot. That may have come from a leader, or have been
-/// written in slices before.
+/// Returns a change like Raft's: it appends records, and may truncate the log or compact it with a
+/// snapshot. The snapshot either comes from a leader or has been written in slices.
 fn random_change(persister: &Persister, sliced: &mut SlicedSnapshot, rng: &mut SmallRng) -> Change {
     let state = persister.raft_state();
     let (first, next) = (state.first, state.first + state.records.len() as u64);
@@ -382,18 +391,17 @@ fn random_change(persister: &Persister, sliced: &mut SlicedSnapshot, rng: &mut S
     Change { head: format!("head {number}").into(), keep: start..end, append, snapshot }
 }
 
-/// What has come of a call, unless the power was gone. Nothing else may go wrong.
-fn has_power<T>(outcome: std::io::Result<T>) -> Option<T> {
+/// Returns the result of an operation, or `None` after the power failure. Panics on any other
+/// error.
+fn unless_power_failed<T>(outcome: std::io::Result<T>) -> Option<T> {
     let is_gone = |error: &std::io::Error| error.to_string() == "the power is gone";
-    outcome
-        .inspect_err(|error| assert!(is_gone(error), "the journal has lost its way: {error}"))
-        .ok()
+    outcome.inspect_err(|error| assert!(is_gone(error), "unexpected journal error: {error}")).ok()
 }
 
-/// The power fails after any call to the disk, again and again, also while storage comes up. What was durable stays, and what comes after
-/// it is what was saved next.
+/// Cuts the power repeatedly at random operations, including during recovery. The recovered state
+/// must be that of the last durable save, or of a later one.
 #[test]
-fn what_was_durable_outlives_the_power() {
+fn durable_saves_survive_power_failures() {
     for seed in 0..seeds() {
         let (folder, mut rng) = (folder(), SmallRng::seed_from_u64(seed));
         let mut states = vec![Default::default()];
@@ -408,33 +416,33 @@ fn what_was_durable_outlives_the_power() {
                     }
                     Err(error) => panic!("seed {seed}, incarnation {incarnation}: {error}"),
                 };
-            let now = seen(&persister);
+            let now = state_of(&persister);
             let Some(at) = states[durable..].iter().rposition(|state| *state == now) else {
                 panic!(
                     "seed {seed}, incarnation {incarnation}: {now:?} is none of {:?}",
                     &states[durable..]
                 );
             };
-            // What storage comes up with is durable again: it was written once more.
+            // The recovered state is durable, because opening the storage writes it to a new log.
             states.truncate(durable + at + 1);
             durable += at;
             let (disk, mut sliced) = (persister.disk.clone().expect("a disk"), None);
             loop {
                 for _ in 0..rng.random_range(1..4) {
                     persister.save_later(random_change(&persister, &mut sliced, &mut rng));
-                    states.push(seen(&persister));
+                    states.push(state_of(&persister));
                 }
                 if sliced.is_none() && rng.random() {
                     let snapshot = Bytes::from(format!("sliced {}", rng.random::<u32>()));
                     sliced = Some(disk.put_snapshot(snapshot));
                 }
-                let written = writer.write_next().expect("something was to be written");
-                if has_power(written).is_none() {
+                let written = writer.write_next().expect("the queue is not closed");
+                if unless_power_failed(written).is_none() {
                     break;
                 }
                 durable = states.len() - 1;
-                match has_power(writer.write_slice()) {
-                    Some(done) => report(done),
+                match unless_power_failed(writer.write_slice()) {
+                    Some(done) => report_snapshot(done),
                     None => break,
                 }
             }

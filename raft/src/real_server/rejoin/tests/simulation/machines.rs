@@ -57,7 +57,7 @@ impl Simulation<'_> {
     /// Whether fewer than a majority will have forgotten something if `me` does.
     fn may_forget(&self, me: ServerId) -> bool {
         let forgetful =
-            self.others(me).filter(|other| other.record.standing.may_have_forgotten()).count();
+            self.others(me).filter(|other| other.record.membership.may_have_forgotten()).count();
         forgetful < self.machines.len() / 2
     }
 
@@ -75,7 +75,7 @@ impl Simulation<'_> {
             self.replace_disk(
                 me,
                 Saved::default(),
-                Record::new(Standing::Empty, self.machines.len()),
+                Record::new(Membership::Empty, self.machines.len()),
             );
         }
     }
@@ -97,7 +97,7 @@ impl Simulation<'_> {
 
     /// Restores a copy without telling the server. No other fault happens until it has caught up.
     fn restore_undeclared(&mut self, me: ServerId) {
-        let are_intact = self.others(me).all(|other| other.record.standing == Standing::Member);
+        let are_intact = self.others(me).all(|other| other.record.membership == Membership::Member);
         if let Some((disk, record)) = self.copy(me).filter(|_| are_intact && self.may_forget(me)) {
             self.counts.undeclared += 1;
             self.replace_disk(me, disk, record);
@@ -141,12 +141,12 @@ impl Simulation<'_> {
         }
         self.advance(me);
         let Some((_, recovery)) = &self.machines[me].up else { return };
-        let (round, question, may_stand) =
-            (recovery.round(), recovery.question(), recovery.may_stand());
+        let (round, question, may_campaign) =
+            (recovery.round(), recovery.question(), recovery.may_campaign());
         for to in recovery.unanswered() {
             self.travel(Event::Question { to, incarnation, round, question });
         }
-        let interval = if may_stand { 10 * ASK_INTERVAL } else { ASK_INTERVAL };
+        let interval = if may_campaign { 10 * ASK_INTERVAL } else { ASK_INTERVAL };
         self.schedule(interval, Event::Ask { server: me, incarnation });
     }
 
@@ -177,12 +177,12 @@ impl Simulation<'_> {
             machine.record = record;
             recovery.saved(record);
         }
-        if machine.record.standing == Standing::Member {
+        if machine.record.membership == Membership::Member {
             let id = machine.record.identity.group.expect("a member knows its group");
             assert_eq!(*self.group.get_or_insert(id), id, "the group has two ids");
         }
         if self.restored == Some(me)
-            && (recovery.may_stand() || machine.record.standing.may_have_forgotten())
+            && (recovery.may_campaign() || machine.record.membership.may_have_forgotten())
         {
             self.restored = None;
         }

@@ -1,5 +1,4 @@
-//! Goal: what is longer than any limit inside is stored whole. Method: one file, one state and one snapshot of
-//! several pieces each.
+//! Checks files, states and snapshots that are larger than the pieces in which they are processed.
 
 use std::{
     io::{Seek, SeekFrom, Write},
@@ -25,26 +24,26 @@ fn a_long_file_is_read_to_its_end() {
     let mut file = fs::File::create(folder.path().join("log")).expect("a file");
     for (place, mark) in [(0, "begin"), (64 * MB - 2, "middle"), (length - 3, "end")] {
         file.seek(SeekFrom::Start(place as u64)).expect("a place");
-        file.write_all(mark.as_bytes()).expect("room");
+        file.write_all(mark.as_bytes()).expect("the write succeeds");
     }
-    let bytes = RealFolder::new(folder.path()).read("log").expect("it is there");
+    let bytes = RealFolder::new(folder.path()).read("log").expect("the file exists");
     assert_eq!(bytes.len(), length, "the file is not read to its end");
     assert!(bytes.starts_with(b"begin") && bytes.ends_with(b"end"));
     assert_eq!(&bytes[64 * MB - 2..][..6], b"middle", "the parts do not follow each other");
 }
 
-/// A disk that is nearly full takes the first part of a write, and says so only to the next one. Method: a file that
-/// takes no more for a while.
+/// A nearly full disk accepts part of a write and reports the error only on the next one. A
+/// non-blocking socket behaves the same way.
 #[test]
-fn what_was_written_in_part_is_not_written() {
+fn a_partial_write_is_an_error() {
     let (ours, _theirs) = UnixStream::pair().expect("two sockets");
     ours.set_nonblocking(true).expect("an option");
     let mut file = fs::File::from(OwnedFd::from(ours));
     File::write(&mut file, &vec![0; 64 * MB]).expect_err("there is no room for all of it");
 }
 
-/// A state is written in pieces of 1 MB, a snapshot in slices of 2 MB; each byte differs from its neighbours in other
-/// pieces.
+/// A state is written in pieces of 1 MB, and a snapshot in slices of 2 MB. The data is random, so
+/// that misplaced pieces are noticed.
 #[test]
 fn a_state_of_many_pieces_is_stored_whole() {
     let folder = folder();
@@ -57,11 +56,11 @@ fn a_state_of_many_pieces_is_stored_whole() {
     let snapshot = Some(bytes(11 * MB + 1, 99));
     let persister = open(folder.path());
     persister.save(Change { head: "head".into(), keep: 5..5, append, snapshot });
-    let last = seen(&persister);
+    let last = state_of(&persister);
     drop(persister);
     for incarnation in 1..4 {
-        let now = seen(&open(folder.path()));
-        // Not `assert_eq`, which would show all of it.
+        let now = state_of(&open(folder.path()));
+        // `assert_eq` would print megabytes of data.
         assert!(
             now == last,
             "incarnation {incarnation}: {:?} bytes instead of {lengths:?}",
@@ -70,9 +69,9 @@ fn a_state_of_many_pieces_is_stored_whole() {
     }
 }
 
-/// A log that has become mostly history is replaced by a short one, and goes on. So is the next one.
+/// Fills two logs in a row with obsolete records, and checks that each is replaced.
 #[test]
-fn a_log_that_has_become_long_is_begun_again() {
+fn a_long_log_is_rewritten() {
     let folder = folder();
     let persister = open(folder.path());
     let record = Bytes::from(vec![7; 9 * MB]);
@@ -85,21 +84,15 @@ fn a_log_that_has_become_long_is_begun_again() {
             let append = vec![record.clone(), saves.to_string().into()];
             persister.save(Change { head: "head".into(), keep: 1..1, append, snapshot: None });
         }
-        assert!(
-            saves > least,
-            "after {saves} saves the log is written again: each byte is to be so once at most"
-        );
+        assert!(saves > least, "the log was rewritten too early, after {saves} saves");
     }
     persister.save(change("last", 2..3, &["more"]));
-    let last = seen(&persister);
+    let last = state_of(&persister);
     drop(persister);
-    assert!(
-        seen(&open(folder.path())) == last,
-        "the new log does not go on where the old one ended"
-    );
+    assert!(state_of(&open(folder.path())) == last, "the new log does not continue the old one");
 }
 
-/// However large the state is, a byte of it is written once more for each byte that was saved, at most.
+/// The state is rewritten only after at least as many bytes have been appended.
 #[test]
 fn a_large_state_is_not_written_again_with_each_save() {
     let first = 1000 * MB as u64;
@@ -107,20 +100,21 @@ fn a_large_state_is_not_written_again_with_each_save() {
     assert!(!is_long(first) && is_long(first + 65 * MB as u64));
 }
 
-/// A log may become too long while a snapshot is written in slices: the clean-up after the new log leaves that file
-/// alone.
+/// Deleting old files after a new log must spare a snapshot that is still being written.
 #[test]
-fn a_snapshot_on_its_way_outlives_a_new_log() {
+fn an_unfinished_snapshot_survives_a_new_log() {
     let folder = folder();
     let real = || Box::new(RealFolder::new(folder.path()));
-    let found = journal::read(&*real(), "server 1").expect("an empty folder");
+    let recovered = journal::read(&*real(), "server 1").expect("an empty folder");
     let state = RaftState { head: "head".into(), ..RaftState::default() };
-    let mut journal = Journal::begin_after(real(), found, &state).expect("room");
+    let mut journal = Journal::resume(real(), recovered, &state).expect("the write succeeds");
     let snapshot = Bytes::from("snapshot");
-    journal.begin_snapshot(snapshot.clone()).expect("room");
-    assert!(!journal.write_slice().expect("room"), "there are more slices to come");
-    journal.begin(&state, None).expect("room");
-    journal.begin(&state, Some(&snapshot)).expect("the file that is being written is still there");
+    journal.start_snapshot(snapshot.clone()).expect("the write succeeds");
+    assert!(!journal.write_slice().expect("the write succeeds"), "there are more slices to come");
+    journal.start_new_log(&state, None).expect("the write succeeds");
+    journal
+        .start_new_log(&state, Some(&snapshot))
+        .expect("the file that is being written is still there");
     drop(journal);
     assert_eq!(open(folder.path()).read_snapshot(), snapshot);
 }

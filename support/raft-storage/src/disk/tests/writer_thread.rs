@@ -1,7 +1,7 @@
-//! Goal: what is put is written, whatever comes between, and a task that waits for it learns it then, and not before.
-//! Method: a writer that takes its turns by hand, or a disk whose syncs wait for the test.
+//! Checks that every queued save is written, and that its caller is told only once it is durable.
+//! The tests either drive the writer step by step, or block its syncs.
 
-#![expect(clippy::disallowed_methods, reason = "no test of a lab has a disk")]
+#![expect(clippy::disallowed_methods, reason = "the labs' tests do not use a real disk")]
 
 use std::{
     pin::{Pin, pin},
@@ -14,37 +14,40 @@ use std::{
 };
 
 use super::{
-    super::gated::{PATIENCE, gated},
+    super::gated::{TIMEOUT, gated},
     *,
 };
 
-/// One step; `None` stands for "not yet".
-fn step<F: Future>(future: &mut Pin<&mut F>) -> Option<F::Output> {
+/// Polls a future once, and returns `None` if it is pending.
+fn poll_once<F: Future>(future: &mut Pin<&mut F>) -> Option<F::Output> {
     match future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(output) => Some(output),
         Poll::Pending => None,
     }
 }
 
-fn on(folder: &Path) -> Forgetful {
+fn open_forgetful(folder: &Path) -> Forgetful {
     forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX).expect("an empty folder")
 }
 
-/// A server that has to end has acknowledged what it has saved: that is written before its storage is given up.
+/// Saves that are still queued when the storage is dropped must be written.
 #[test]
-fn what_waits_at_the_end_is_written() {
+fn queued_saves_are_written_after_drop() {
     let folder = folder();
-    let Forgetful { persister, mut writer } = on(folder.path());
+    let Forgetful { persister, mut writer } = open_forgetful(folder.path());
     persister.save_later(change("last", 0..0, &[]));
     drop(persister);
     assert!(matches!(writer.write_next(), Some(Ok(1))), "the last save is forgotten");
     assert!(writer.write_next().is_none());
-    assert_eq!(look(folder.path()).expect("it is whole").raft_state().head, "last");
+    assert_eq!(
+        open_without_syncs(folder.path()).expect("the data is valid").raft_state().head,
+        "last"
+    );
 }
 
-/// The folder is free when its storage has gone, and not before: nobody writes there any more.
+/// The directory must stay locked until the writer thread has finished.
 #[test]
-fn who_gives_up_storage_waits_for_its_thread() {
+fn dropping_storage_waits_for_the_writer_thread() {
     let folder = folder();
     let (persister, gate) = gated(folder.path());
     let stored = persister.stored.clone();
@@ -53,64 +56,65 @@ fn who_gives_up_storage_waits_for_its_thread() {
     gate.wait_for_one();
     let (begins, has_begun) = mpsc::channel();
     let ends = thread::spawn(move || {
-        begins.send(()).expect("the test goes on");
+        begins.send(()).expect("the test is still running");
         drop(persister);
     });
-    has_begun.recv().expect("it begins");
-    // A drop that does not wait has returned by then.
+    has_begun.recv().expect("the thread starts");
+    // Give a drop that wrongly does not wait the time to return.
     (0..1000).for_each(|_| thread::yield_now());
-    assert!(matches!(refusal(folder.path()), Reason::InUse));
+    assert!(matches!(open_error(folder.path()), Reason::InUse));
     gate.set_open(true);
     ends.join().expect("no panic");
-    assert_eq!(Arc::strong_count(&stored), 1, "the thread that writes still has its part");
+    assert_eq!(Arc::strong_count(&stored), 1, "the writer thread is still running");
 }
 
-/// Of two snapshots that wait for the disk, the newer one is written, and who brought the other hears that it is not
-/// there.
+/// If two snapshots are queued, only the newer one is written. The other's caller gets `None`.
 #[test]
-fn a_newer_snapshot_takes_the_place_of_one_that_waits() {
+fn a_newer_snapshot_replaces_a_queued_one() {
     let folder = folder();
-    let Forgetful { persister, mut writer } = on(folder.path());
+    let Forgetful { persister, mut writer } = open_forgetful(folder.path());
     let (mut older, mut newer) =
         (pin!(persister.prepared("old".into())), pin!(persister.prepared("new".into())));
-    assert_eq!((step(&mut older), step(&mut newer)), (None, None));
-    assert_eq!(step(&mut older), Some(None), "the newer one has its place");
+    assert_eq!((poll_once(&mut older), poll_once(&mut newer)), (None, None));
+    assert_eq!(poll_once(&mut older), Some(None), "the newer snapshot replaces the older one");
     let written = loop {
-        writer.write_next().expect("it has work").expect("room");
-        report(writer.write_slice().expect("room"));
-        if let Some(written) = step(&mut newer) {
+        writer.write_next().expect("it has work").expect("the write succeeds");
+        report_snapshot(writer.write_slice().expect("the write succeeds"));
+        if let Some(written) = poll_once(&mut newer) {
             break written;
         }
     };
     assert_eq!(written, Some("new".into()));
 }
 
-/// A new log holds all that was saved until it was begun, and so makes it durable.
+/// A new log contains all saves so far, including those that are still queued.
 #[test]
 fn a_new_log_makes_all_saves_before_it_durable() {
     let folder = folder();
-    let Forgetful { persister, mut writer } = on(folder.path());
+    let Forgetful { persister, mut writer } = open_forgetful(folder.path());
     for head in ["taken", "waits", "waits, too"] {
         persister.save_later(change(head, 0..0, &[]));
     }
-    assert_eq!(writer.begin(&[change("taken", 0..0, &[])]).expect("room"), 3);
-    assert_eq!(look(folder.path()).expect("it is whole").raft_state().head, "waits, too");
+    assert_eq!(writer.start_new_log(&[change("taken", 0..0, &[])]).expect("the write succeeds"), 3);
+    assert_eq!(
+        open_without_syncs(folder.path()).expect("the data is valid").raft_state().head,
+        "waits, too"
+    );
 }
 
-/// A task that waits when the disk fails never learns that its save is durable.
+/// After the writer has stopped, `flushed` must not report an unwritten save as durable.
 #[test]
-fn nobody_hears_of_a_save_without_a_writer() {
+fn flushed_never_returns_for_an_unwritten_save() {
     let folder = folder();
-    let Forgetful { persister, writer } = on(folder.path());
+    let Forgetful { persister, writer } = open_forgetful(folder.path());
     persister.save_later(change("lost", 0..0, &[]));
     let mut flushed = pin!(persister.flushed());
-    assert!(step(&mut flushed).is_none());
+    assert!(poll_once(&mut flushed).is_none());
     drop(writer);
-    assert!(step(&mut flushed).is_none(), "it was never written");
+    assert!(poll_once(&mut flushed).is_none(), "it was never written");
 }
 
-/// Goal: a save is counted when its own sync is over. Method: a second one comes while the first is on its way, and
-/// waits for the next sync.
+/// A save that is queued during a sync becomes durable only with the next sync.
 #[test]
 fn a_save_is_durable_after_its_own_sync() {
     let folder = folder();
@@ -119,18 +123,18 @@ fn a_save_is_durable_after_its_own_sync() {
     persister.save_later(change("first", 0..0, &[]));
     gate.wait_for_one();
     let mut flushed = pin!(persister.flushed());
-    assert!(step(&mut flushed).is_none());
+    assert!(poll_once(&mut flushed).is_none());
     persister.save_later(change("second", 0..0, &[]));
     assert_eq!((persister.saves(), persister.durable_saves()), (2, 0));
     gate.let_one_pass();
     assert_eq!((persister.saves(), persister.durable_saves()), (2, 1));
-    assert!(step(&mut flushed).is_some(), "it waits for a save that has come later");
+    assert!(poll_once(&mut flushed).is_some(), "flushed waits for a later save");
     gate.set_open(true);
     persister.save(change("third", 0..0, &[]));
     assert_eq!((persister.saves(), persister.durable_saves()), (3, 3));
 }
 
-/// … and `save` returns after that, also if everything is on its way already, and nothing waits to be written.
+/// A blocking wait must also cover a save that has left the queue but is not synced yet.
 #[test]
 fn a_save_returns_after_its_own_sync() {
     let folder = folder();
@@ -141,7 +145,7 @@ fn a_save_returns_after_its_own_sync() {
     let (opener, is_open) = (Arc::clone(&gate), Arc::new(AtomicBool::new(false)));
     let opens = is_open.clone();
     thread::spawn(move || {
-        // A call that does not wait has returned before that.
+        // Give a call that wrongly does not wait the time to return.
         (0..10).for_each(|_| thread::yield_now());
         opens.store(true, Ordering::Release);
         opener.set_open(true);
@@ -150,9 +154,9 @@ fn a_save_returns_after_its_own_sync() {
     assert!(is_open.load(Ordering::Acquire), "nothing has been synced yet");
 }
 
-/// One sync may be what many have waited for: all of them hear of it.
+/// One sync can complete many saves, and must wake all their callers.
 #[test]
-fn all_who_wait_for_one_sync_return() {
+fn one_sync_wakes_all_waiting_callers() {
     const COUNT: u64 = 5;
     let folder = folder();
     let (persister, gate) = gated(folder.path());
@@ -162,7 +166,7 @@ fn all_who_wait_for_one_sync_return() {
         let (persister, returned) = (persister.clone(), returned.clone());
         thread::spawn(move || {
             persister.save(change("head", 0..0, &[]));
-            returned.send(()).expect("the test goes on");
+            returned.send(()).expect("the test is still running");
         });
     }
     while persister.saves() < COUNT {
@@ -170,11 +174,11 @@ fn all_who_wait_for_one_sync_return() {
     }
     gate.set_open(true);
     for _ in 0..COUNT {
-        returns.recv_timeout(PATIENCE).expect("somebody was forgotten");
+        returns.recv_timeout(TIMEOUT).expect("every caller is woken");
     }
 }
 
-/// Storage on a forgetful disk, and a thread that writes there.
+/// Opens storage on a disk that loses unsynced writes, with a running writer thread.
 fn with_thread(folder: &Path) -> Persister {
     let folder = ForgetfulFolder::open(folder, 1, Power::lasting(u64::MAX)).expect("a folder");
     let (mut disk, stored, writer) =
@@ -183,31 +187,32 @@ fn with_thread(folder: &Path) -> Persister {
     Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
 }
 
-/// After an error nobody knows what the disk holds, and the next sync may succeed all the same: nothing more is
-/// written, or promised.
+/// After an error the disk's contents are unknown, even if the next sync succeeds. Nothing more may
+/// be written or reported as durable.
 #[tokio::test]
-async fn a_disk_that_has_failed_is_not_asked_again() {
+async fn nothing_is_written_after_a_disk_error() {
     for (fault, is_snapshot) in [("sync", false), ("full", false), ("sync", true), ("full", true)] {
         let folder = folder();
         let persister = with_thread(folder.path());
         persister.save(change("durable", 0..0, &[]));
-        fs::write(folder.path().join("fault"), fault).expect("room");
+        fs::write(folder.path().join("fault"), fault).expect("the write succeeds");
         if is_snapshot {
             drop(persister.disk.as_ref().expect("a disk").put_snapshot("uncertain".into()));
         } else {
             persister.save_later(change("uncertain", 0..0, &[]));
         }
-        tokio::time::timeout(PATIENCE, persister.failure()).await.expect("nobody hears of it");
-        fs::remove_file(folder.path().join("fault")).expect("it is there");
+        tokio::time::timeout(TIMEOUT, persister.failure()).await.expect("the failure is reported");
+        fs::remove_file(folder.path().join("fault")).expect("the file exists");
         persister.save_later(change("refused", 0..0, &[]));
-        assert_eq!(persister.durable_saves(), 1, "nothing is promised after a failure");
+        assert_eq!(persister.durable_saves(), 1, "no save is durable after a failure");
         assert!(
-            step(&mut pin!(persister.flushed())).is_none(),
-            "a task that waits believes that all is durable"
+            poll_once(&mut pin!(persister.flushed())).is_none(),
+            "flushed returned after a failure"
         );
         // This waits for the last write.
         drop(persister);
-        let head = look(folder.path()).expect("what was durable is whole").raft_state().head;
+        let head =
+            open_without_syncs(folder.path()).expect("what was durable is whole").raft_state().head;
         assert!(
             head == "durable" || head == "uncertain",
             "{head:?} was saved after the disk had failed"
@@ -215,9 +220,9 @@ async fn a_disk_that_has_failed_is_not_asked_again() {
     }
 }
 
-/// Goal: heartbeats go on while a snapshot is made. Method: see which thread is at work.
+/// Otherwise, encoding a snapshot would delay heartbeats.
 #[tokio::test]
-async fn long_work_has_a_thread_of_its_own() {
-    let at_work = Persister::new().aside(|| thread::current().id()).await;
-    assert_ne!(at_work, thread::current().id());
+async fn blocking_work_runs_on_another_thread() {
+    let worker = Persister::new().run_blocking(|| thread::current().id()).await;
+    assert_ne!(worker, thread::current().id());
 }

@@ -1,9 +1,8 @@
-//! Goal: what earlier files leave in a folder, or on its disk, does no harm. Method: look at all files, and put old
-//! bytes where a crash can leave them.
+//! Checks that old files are deleted, and that their leftover bytes do no harm.
 
 use super::*;
 
-/// All files with their content.
+/// Returns the name and contents of every file.
 fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     let entries = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry"));
     let name = |entry: &fs::DirEntry| entry.file_name().into_string().expect("UTF-8");
@@ -17,15 +16,16 @@ fn a_folder_that_is_refused_stays_as_it_was() {
     let persister = open(folder.path());
     persister.save(change("head", 1..1, &["a"]));
     let before = files(folder.path());
-    assert!(matches!(refusal(folder.path()), Reason::InUse));
+    assert!(matches!(open_error(folder.path()), Reason::InUse));
     assert_eq!(files(folder.path()), before, "its log has been replaced while it is in use");
     drop(persister);
     let before = files(folder.path());
-    Persister::open(folder.path(), "server 2").expect_err("it is another server's");
+    Persister::open(folder.path(), "server 2")
+        .expect_err("the directory belongs to another server");
     assert_eq!(files(folder.path()), before);
 }
 
-/// Goal: a store of which snapshots are taken does not fill its disk.
+/// Otherwise, repeated snapshots would fill the disk.
 #[test]
 fn a_folder_holds_one_log_and_one_snapshot() {
     let folder = folder();
@@ -37,10 +37,10 @@ fn a_folder_holds_one_log_and_one_snapshot() {
     assert_eq!(names, ["lock", "log-00000007", "snapshot-00000006"]);
 }
 
-/// A file may grow before its new bytes are on the disk. Then its end is whatever stood there, such as a save of an
-/// older log: that is not done again.
+/// In a crash, a file can grow without getting its new bytes. It then ends in stale disk contents,
+/// such as a save from an older log, which must not be replayed.
 #[test]
-fn a_save_of_an_older_log_is_none_of_this_one() {
+fn a_stale_save_from_an_older_log_is_ignored() {
     let folder = folder();
     let persister = open(folder.path());
     let old_log = log_of(folder.path());
@@ -51,16 +51,18 @@ fn a_save_of_an_older_log_is_none_of_this_one() {
     drop(persister);
     let log = log_of(folder.path());
     let bytes = [fs::read(&log).expect("the log"), old_save].concat();
-    fs::write(log, bytes).expect("room");
-    assert_eq!(look(folder.path()).expect("it is whole").raft_state().head, "new");
+    fs::write(log, bytes).expect("the write succeeds");
+    assert_eq!(
+        open_without_syncs(folder.path()).expect("the data is valid").raft_state().head,
+        "new"
+    );
 }
 
-/// Damage may be longer than one save. As long as any whole one follows, there were syncs in between, and something
-/// is lost that was promised.
+/// Damage can span several saves. If any valid save follows, acknowledged data has been lost.
 #[test]
-fn several_damaged_saves_are_no_unfinished_write() {
+fn several_damaged_saves_are_not_an_incomplete_write() {
     let folder = folder();
-    filled(folder.path());
+    save_examples(folder.path());
     let log = log_of(folder.path());
     let mut bytes = fs::read(&log).expect("the log");
     let salt = bytes[12..20].to_vec();
@@ -70,22 +72,22 @@ fn several_damaged_saves_are_no_unfinished_write() {
     for save in [first, second] {
         bytes[save + 16] ^= 1;
     }
-    fs::write(&log, bytes).expect("room");
+    fs::write(&log, bytes).expect("the write succeeds");
     assert!(
-        matches!(refusal(folder.path()), Reason::Damaged { offset, .. } if offset == first as u64)
+        matches!(open_error(folder.path()), Reason::Damaged { offset, .. } if offset == first as u64)
     );
 }
 
-/// Goal: a server does not stand still while its last snapshot is freed. Method: bytes that say which thread drops them.
+/// Otherwise, freeing an old snapshot would block the server.
 #[test]
 fn a_snapshot_is_freed_by_another_thread() {
-    struct Witness(std::sync::mpsc::Sender<std::thread::ThreadId>);
-    impl Drop for Witness {
+    struct DropReporter(std::sync::mpsc::Sender<std::thread::ThreadId>);
+    impl Drop for DropReporter {
         fn drop(&mut self) {
             self.0.send(std::thread::current().id()).expect("the test waits");
         }
     }
-    let (report, dropped_by) = std::sync::mpsc::channel();
-    drop(crate::disk::files::FreedAside(Some(Witness(report))));
+    let (sender, dropped_by) = std::sync::mpsc::channel();
+    drop(crate::disk::files::DroppedInBackground(Some(DropReporter(sender))));
     assert_ne!(dropped_by.recv().expect("it is dropped"), std::thread::current().id());
 }

@@ -1,0 +1,263 @@
+//! The backend of a real server, on which saves and large requests take time.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
+
+use bytes::Bytes;
+use tarpc::context;
+
+use super::{
+    State,
+    pieces::{LargeReply, LargeRequest},
+};
+use crate::{
+    Index, Raft, ServerId, Status, Term,
+    append_entries::{AppendEntriesArgs, AppendEntriesSent},
+    backend::Backend,
+    install_snapshot::{InstallSnapshotArgs, InstallSnapshotSent},
+    node::Shared,
+    ready::{Message, Request},
+    state::Core,
+    timing::APPEND_BYTES_MAX,
+};
+
+/// The sequence number of a request that did not come from the core.
+const UNNUMBERED: u64 = u64::MAX;
+
+/// The backend for storage that is on a disk, or that may be replaced.
+#[derive(Debug)]
+pub(crate) struct Durable(pub(crate) State);
+
+impl Backend for Durable {
+    fn send(&self, shared: Arc<Shared>, message: Message) {
+        tokio::spawn(shared.send_when_allowed(message));
+    }
+
+    fn snapshot(&self, shared: &Arc<Shared>, index: Index, snapshot: Bytes) {
+        if shared.persister.is_on_disk() {
+            tokio::spawn(shared.clone().save_snapshot(index, snapshot));
+        } else {
+            shared.compact_log(index, snapshot);
+        }
+    }
+
+    #[cfg(feature = "disk")]
+    fn service(&self, raft: Raft) -> labrpc::Service {
+        raft.service_while_rejoining()
+    }
+
+    #[cfg(feature = "disk")]
+    fn after_start(&self, shared: &Arc<Shared>) {
+        shared.clone().rejoin();
+    }
+
+    #[cfg(feature = "disk")]
+    fn before_tick(&self, shared: &Shared) {
+        shared.postpone_election_while_rejoining();
+    }
+
+    /// Treats the leader's disk like another follower: it counts towards a majority once it has
+    /// confirmed the write.
+    fn after_save(&self, shared: &Arc<Shared>, core: &Core) {
+        let ((term, is_leader), last_index) = (core.state(), core.log().last_index());
+        if shared.persister.is_on_disk() && is_leader {
+            let shared = shared.clone();
+            tokio::spawn(async move {
+                shared.persister.flushed().await;
+                shared.handle_reply(|core, _| core.saved(term, last_index));
+            });
+        }
+    }
+
+    #[cfg(feature = "disk")]
+    fn special_role(&self) -> Option<&'static str> {
+        self.0.rejoining.as_ref()?.role()
+    }
+
+    fn real_server(&self) -> &State {
+        &self.0
+    }
+}
+
+/// The snapshot that is being saved, and the large requests that are being sent.
+#[derive(Debug)]
+pub(super) struct InFlight {
+    /// The last index of the newest snapshot that was passed to the disk.
+    newest_snapshot: AtomicU64,
+    /// For each peer, 0 if no large request to it is in flight. Otherwise 1 plus the sequence
+    /// number of the core's latest large request to it, which the one in flight will answer.
+    large: Vec<AtomicU64>,
+}
+
+impl InFlight {
+    pub(super) fn new(servers: usize) -> InFlight {
+        let large = (0..servers).map(|_| AtomicU64::new(0)).collect();
+        InFlight { newest_snapshot: AtomicU64::new(0), large }
+    }
+}
+
+impl Raft {
+    /// Like [`Raft::snapshot`], but waits until the snapshot is on disk and the log is compacted.
+    pub async fn save_snapshot(&self, index: Index, snapshot: Bytes) {
+        self.shared.clone().save_snapshot(index, snapshot).await;
+    }
+}
+
+impl Shared {
+    /// Writes the service's snapshot to the disk, and compacts the log once it is durable.
+    async fn save_snapshot(self: Arc<Self>, index: Index, snapshot: Bytes) {
+        let Status { first_index, last_applied, .. } = self.lock().core.status();
+        // Ignore an older snapshot, which would replace the newest one in the disk's queue.
+        let newest = &self.real_server().in_flight.newest_snapshot;
+        if !(first_index..=last_applied).contains(&index)
+            || newest.fetch_max(index, Ordering::AcqRel) >= index
+        {
+            return;
+        }
+        if let Some(snapshot) = self.persister.prepared(snapshot).await
+            && !self.is_killed()
+        {
+            self.compact_log(index, snapshot);
+        }
+    }
+
+    /// Sends a request like `Shared::send`, with three differences. It is sent only to a member of
+    /// this group, a vote request waits until the candidate's own vote is durable, and a large
+    /// request is sent in pieces.
+    async fn send_when_allowed(self: Arc<Self>, Message { to, seq, request }: Message) {
+        #[cfg(feature = "disk")]
+        if !self.is_in_group(to).await {
+            let term = match &request {
+                Request::RequestVote(args) => args.term,
+                Request::AppendEntries(args) => args.term,
+                Request::InstallSnapshot(args) => args.term,
+            };
+            // Avoid a busy loop: a candidate retries at once, and a server of another group answers
+            // without delay.
+            tokio::time::sleep(crate::timing::HEARTBEAT_INTERVAL).await;
+            return self.handle_reply(|core, _| core.no_answer(to, seq, term));
+        }
+        if matches!(request, Request::RequestVote(_)) {
+            self.persister.flushed().await;
+        }
+        let bytes = |args: &AppendEntriesArgs| {
+            args.entries.iter().map(|entry| entry.command.len()).sum::<usize>()
+        };
+        match request {
+            Request::AppendEntries(args) if bytes(&args) > APPEND_BYTES_MAX => {
+                self.send_large_entry(to, seq, args).await;
+            }
+            Request::InstallSnapshot(args) => self.send_snapshot(to, seq, args).await,
+            request => self.send(Message { to, seq, request }).await,
+        }
+    }
+
+    /// Sends a large entry, unless one is already in flight.
+    ///
+    /// The transfer can last for many heartbeats, and the core repeats an unanswered request with
+    /// each of them. On a real network a lost request returns an error, so it is enough to send the
+    /// entry once, and only empty heartbeats in the meantime.
+    async fn send_large_entry(self: Arc<Self>, to: ServerId, seq: u64, args: AppendEntriesArgs) {
+        if !self.begin_large(to, seq, args.term).await {
+            return;
+        }
+        let sent = args.sent(seq);
+        let reply = self.send_pieces(to, LargeRequest::Entry(args)).await;
+        let sent = AppendEntriesSent { seq: self.end_large(to), ..sent };
+        self.handle_reply(|core, now| match reply {
+            Ok(LargeReply::Entry(reply)) => core.append_entries_reply(to, sent, reply, now),
+            _ => core.no_answer(to, sent.seq, sent.term),
+        });
+    }
+
+    /// Like [`Shared::send_large_entry`], but for a snapshot.
+    async fn send_snapshot(self: Arc<Self>, to: ServerId, seq: u64, args: InstallSnapshotArgs) {
+        if !self.begin_large(to, seq, args.term).await {
+            return;
+        }
+        let (term, last_included_index) = (args.term, args.last_included_index);
+        let reply = self.send_pieces(to, LargeRequest::Snapshot(args)).await;
+        let sent = InstallSnapshotSent { term, last_included_index, seq: self.end_large(to) };
+        self.handle_reply(|core, now| match reply {
+            // A server that is still rejoining refuses with term 0, and has installed nothing.
+            Ok(LargeReply::Snapshot(reply)) if reply.term >= term => {
+                core.install_snapshot_reply(to, sent, reply, now);
+            }
+            _ => core.no_answer(to, sent.seq, sent.term),
+        });
+    }
+
+    /// Sends a heartbeat, and returns whether the large request `seq` may follow it.
+    ///
+    /// Returns false if another large request to this peer is in flight, whose reply then also
+    /// answers this one. Also returns false if the peer does not answer the heartbeat, so that a
+    /// dead peer is not sent the whole payload again and again.
+    async fn begin_large(self: &Arc<Self>, to: ServerId, seq: u64, term: Term) -> bool {
+        let heartbeat = self.heartbeat(term);
+        if self.real_server().in_flight.large[to].swap(seq + 1, Ordering::AcqRel) != 0 {
+            let request = Request::AppendEntries(heartbeat);
+            self.clone().send(Message { to, seq: UNNUMBERED, request }).await;
+            return false;
+        }
+        let reply = self.peers[to].append_entries(context::current(), heartbeat).await;
+        // A peer that is still rejoining replies with a stale term.
+        let is_ready = reply.is_ok_and(|reply| reply.term >= term);
+        if !is_ready {
+            let seq = self.end_large(to);
+            self.handle_reply(|core, _| core.no_answer(to, seq, term));
+        }
+        is_ready
+    }
+
+    /// Marks the large request to a peer as finished. Returns the sequence number of the core's
+    /// latest repetition of it, which is the request whose reply the core expects.
+    fn end_large(&self, to: ServerId) -> u64 {
+        self.real_server().in_flight.large[to].swap(0, Ordering::AcqRel) - 1
+    }
+
+    /// Returns a heartbeat that any log accepts, because its `prev_log_index` is 0.
+    fn heartbeat(&self, term: Term) -> AppendEntriesArgs {
+        let (leader_id, entries) = (self.lock().core.me, Vec::new());
+        let (prev_log_index, prev_log_term, leader_commit) = (0, 0, 0);
+        AppendEntriesArgs { term, leader_id, prev_log_index, prev_log_term, entries, leader_commit }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labrpc::{Latency, Network, Server};
+
+    use super::*;
+    use crate::{Persister, apply_channel};
+
+    /// A large request is sent only once however many heartbeats pass, and is sent again to a peer
+    /// that becomes reachable again.
+    #[tokio::test(start_paused = true)]
+    async fn only_one_large_request_is_in_flight_per_peer() {
+        let net = Network::new(1, Latency::None);
+        let server = |me: ServerId| {
+            let end = |to: ServerId| {
+                let end = net.make_end(format!("{me} to {to}"));
+                net.connect(format!("{me} to {to}"), to);
+                net.enable(format!("{me} to {to}"), true);
+                end.client()
+            };
+            let raft = Raft::make([0, 1].map(end).into(), me, Persister::new(), apply_channel().0);
+            net.add_server(me, Server::new().with(raft.service()));
+            raft
+        };
+        let (shared, follower) = (server(0).shared.clone(), server(1));
+        assert!(shared.begin_large(1, 5, 1).await, "the peer is reachable");
+        assert_eq!(follower.get_state().0, 1, "the heartbeat has the term of the large request");
+        let count = net.total_count();
+        assert!(!shared.begin_large(1, 6, 1).await, "another large request is in flight");
+        assert_eq!(net.total_count(), count + 1, "the follower still gets a heartbeat");
+        assert_eq!(shared.end_large(1), 6, "the reply answers the latest repetition");
+        net.enable("0 to 1", false);
+        assert!(!shared.begin_large(1, 7, 1).await, "the peer is unreachable");
+        net.enable("0 to 1", true);
+        assert!(shared.begin_large(1, 8, 1).await, "the peer is reachable again");
+    }
+}

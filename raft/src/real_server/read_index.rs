@@ -1,0 +1,128 @@
+//! Linearizable reads that do not append to the log (Ongaro's dissertation, section 6.4).
+//!
+//! A leader may answer a read from its own state if it knows that it is still the leader. It checks
+//! this with a round of heartbeats, sent *after* the read arrived. If a majority accepts them, no
+//! other leader had been elected, so the commit index at the start of the round covers every write
+//! that completed before the read. Concurrent reads share a round, but a read that arrives during a
+//! round must wait for the next one.
+
+#[cfg(test)]
+mod tests;
+
+use std::{
+    mem,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use tarpc::context;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::{
+    Index, Raft, append_entries::AppendEntriesArgs, node::Shared, state::Core,
+    timing::ELECTION_TIMEOUT,
+};
+
+/// Reads that wait for the next round.
+#[derive(Debug, Default)]
+pub(super) struct PendingReads(Mutex<Waiting>);
+
+#[derive(Debug, Default)]
+struct Waiting {
+    reads: Vec<oneshot::Sender<Option<Index>>>,
+    is_confirming: bool,
+}
+
+impl Raft {
+    /// Returns the index that the service must have applied before it answers a read that has
+    /// already arrived.
+    ///
+    /// Returns `None` if this server is not the leader, or has not committed an entry in its own
+    /// term yet. The read must then go through the log. A leader that is cut off from the majority
+    /// returns `None` within an election timeout.
+    ///
+    /// A leader that is cut off finds out within an election timeout.
+    pub async fn read_index(&self) -> Option<Index> {
+        let (sender, answer) = oneshot::channel();
+        let is_confirming = {
+            let mut waiting =
+                self.shared.real_server().reads.0.lock().unwrap_or_else(PoisonError::into_inner);
+            waiting.reads.push(sender);
+            mem::replace(&mut waiting.is_confirming, true)
+        };
+        if !is_confirming {
+            tokio::spawn(self.shared.clone().confirm_reads());
+        }
+        answer.await.ok().flatten()
+    }
+}
+
+impl Shared {
+    /// Runs rounds of heartbeats for as long as reads are waiting.
+    async fn confirm_reads(self: Arc<Self>) {
+        loop {
+            let reads = {
+                let mut waiting =
+                    self.real_server().reads.0.lock().unwrap_or_else(PoisonError::into_inner);
+                waiting.is_confirming = !waiting.reads.is_empty();
+                mem::take(&mut waiting.reads)
+            };
+            if reads.is_empty() {
+                return;
+            }
+            // A server that cannot reach a majority for this long has probably been deposed.
+            let index = tokio::time::timeout(ELECTION_TIMEOUT.end, self.clone().confirm())
+                .await
+                .ok()
+                .flatten();
+            // The receiver is gone if the reader has given up.
+            for read in reads {
+                read.send(index).ok();
+            }
+        }
+    }
+
+    /// Returns the current commit index, if a majority confirms that this server is still the
+    /// leader.
+    async fn confirm(self: Arc<Self>) -> Option<Index> {
+        let (heartbeat, majority, me) = {
+            let core = &self.lock().core;
+            (core.read_heartbeat()?, core.majority(), core.me)
+        };
+        let (term, index) = (heartbeat.term, heartbeat.leader_commit);
+        let (confirmation, mut confirmed) = mpsc::unbounded_channel();
+        for peer in (0..self.peers.len()).filter(|&peer| peer != me) {
+            let (shared, heartbeat, confirmation) =
+                (self.clone(), heartbeat.clone(), confirmation.clone());
+            tokio::spawn(async move {
+                let reply = shared.peers[peer].append_entries(context::current(), heartbeat).await;
+                if reply.is_ok_and(|reply| reply.term == term) {
+                    // The receiver is gone if a majority has already answered.
+                    confirmation.send(()).ok();
+                }
+            });
+        }
+        drop(confirmation);
+        for _ in 1..majority {
+            confirmed.recv().await?;
+        }
+        Some(index)
+    }
+}
+
+impl Core {
+    /// Returns a heartbeat for confirming leadership, or `None` if this server is not the leader.
+    /// Also returns `None` before its first commit in this term, because its commit index may then
+    /// be out of date (§8).
+    fn read_heartbeat(&self) -> Option<AppendEntriesArgs> {
+        let (term, is_leader) = self.state();
+        let index = self.commit_index;
+        (is_leader && self.log.term(index) == Some(term)).then(|| AppendEntriesArgs {
+            term,
+            leader_id: self.me,
+            prev_log_index: index,
+            prev_log_term: term,
+            entries: Vec::new(),
+            leader_commit: index,
+        })
+    }
+}
