@@ -10,7 +10,7 @@ use std::{fs, path::Path, process::Command};
 use test_support::{Served, Stage, figure_8, folder, lab, text};
 
 /// Mutants with a wrong vote, election, commit and log entry, and one that violates no invariant.
-const BUGS: [&str; 5] = [
+const MUTANTS: [&str; 5] = [
     "raft/two-votes-in-a-term",
     "raft/half-is-a-majority",
     "raft/figure8-rule-missing",
@@ -19,32 +19,33 @@ const BUGS: [&str; 5] = [
 ];
 
 #[test]
-fn the_first_wrong_event_of_known_bugs_is_named() {
+fn trace_tools_find_the_first_wrong_event_of_each_mutant() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut zoo = Command::new(folder().join("lab-staff"));
     let output =
-        zoo.arg("zoo").args(BUGS).current_dir(&root).output().expect("lab-staff can be started");
-    let said = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{said}{}", text(&output.stderr));
-    for bug in BUGS {
-        let trace = root.join("target/zoo/traces").join(bug.replace('/', "-") + ".jsonl");
+        zoo.arg("zoo").args(MUTANTS).current_dir(&root).output().expect("lab-staff can be started");
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
+    for mutant in MUTANTS {
+        let trace = root.join("target/zoo/traces").join(mutant.replace('/', "-") + ".jsonl");
         let view =
             Command::new(lab()).arg("view").arg(&trace).output().expect("lab can be started");
-        assert_eq!(view.status.code(), Some(0), "{bug}: {}", text(&view.stderr));
-        let page = fs::read_to_string(trace.with_extension("html")).expect("the page is there");
+        assert_eq!(view.status.code(), Some(0), "{mutant}: {}", text(&view.stderr));
+        let page =
+            fs::read_to_string(trace.with_extension("html")).expect("`lab view` wrote the page");
         assert!(
             page.contains("FAILURE: ") && !page.contains("\"failure\":null"),
-            "{bug}: no failure on its page"
+            "{mutant}: the diagram does not mark the failure"
         );
     }
-    figure_8_is_found_and_played(&root);
-    figure_8_is_played_by_clicks(&root);
-    a_missing_compiler_is_named(&root);
+    figure_8_is_found_and_replayed(&root);
+    figure_8_is_reproduced_in_the_browser(&root);
+    missing_cargo_is_reported(&root);
 }
 
 /// If cargo cannot be started, the command says so and does not count the mutant as undetected.
-fn a_missing_compiler_is_named(root: &Path) {
-    let empty = tempfile::tempdir().expect("a folder");
+fn missing_cargo_is_reported(root: &Path) {
+    let empty = tempfile::tempdir().expect("a temporary folder can be created");
     let mut zoo = Command::new(folder().join("lab-staff"));
     zoo.args(["zoo", "raft/conflicts-kept"])
         .current_dir(root)
@@ -52,21 +53,21 @@ fn a_missing_compiler_is_named(root: &Path) {
         .env_remove("CARGO_HOME");
     let output = zoo.env("PATH", empty.path()).env("HOME", empty.path()).output();
     let output = output.expect("lab-staff can be started");
-    let said = text(&output.stderr);
-    assert!(said.contains("`cargo`, which builds everything, cannot be started"), "{said}");
-    assert_eq!(output.status.code(), Some(5), "{said}");
+    let printed = text(&output.stderr);
+    assert!(printed.contains("`cargo`, which builds everything, cannot be started"), "{printed}");
+    assert_eq!(output.status.code(), Some(5), "{printed}");
 }
 
 /// Exploration alone finds the bug from the paper's Figure 8, and the hand-written schedule
 /// reproduces it. The reference passes with the same schedule.
-fn figure_8_is_found_and_played(root: &Path) {
+fn figure_8_is_found_and_replayed(root: &Path) {
     let mut search = Command::new(folder().join("lab-staff"));
     let output =
         search.args(["zoo", "--search", "raft/figure8-rule-missing"]).current_dir(root).output();
     let output = output.expect("lab-staff can be started");
-    let said = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{said}{}", text(&output.stderr));
-    assert!(said.contains("1 of 1 mutants found by exploration alone"), "{said}");
+    let printed = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
+    assert!(printed.contains("1 of 1 mutants found by exploration alone"), "{printed}");
     for (suites, code) in [(root.join("target/zoo/target/debug"), 1), (folder().to_owned(), 0)] {
         let mut play = Command::new(lab());
         play.args([
@@ -78,16 +79,20 @@ fn figure_8_is_found_and_played(root: &Path) {
         ]);
         let output =
             play.current_dir(root).env("LAB_SUITES", suites).output().expect("lab can be started");
-        let said = text(&output.stdout);
-        assert_eq!(output.status.code(), Some(code), "{said}");
-        assert_eq!(said.contains("No commit of an older term by counting"), code == 1, "{said}");
-        assert!(!said.contains("never came about"), "{said}");
+        let printed = text(&output.stdout);
+        assert_eq!(output.status.code(), Some(code), "{printed}");
+        assert_eq!(
+            printed.contains("No commit of an older term by counting"),
+            code == 1,
+            "{printed}"
+        );
+        assert!(!printed.contains("never came about"), "{printed}");
     }
 }
 
 /// A student who plays Figure 8 in the browser sees the bug, and sees it disappear after saving a
 /// fix while the page is open.
-fn figure_8_is_played_by_clicks(root: &Path) {
+fn figure_8_is_reproduced_in_the_browser(root: &Path) {
     let (zoo, rules) = (root.join("target/zoo"), "raft/src/rules.rs");
     let mut play = Command::new(lab());
     play.args(["play", "--no-browser", "2A"]).current_dir(zoo.join("workspace"));
@@ -96,12 +101,9 @@ fn figure_8_is_played_by_clicks(root: &Path) {
         .env("CARGO_TARGET_DIR", zoo.join("target"));
     let served = Served::by(play);
     let Some(mut stage) = Stage::open(&served) else { return };
-    let said = figure_8(&mut stage);
-    assert!(said.contains("No commit of an older term by counting"), "{said}");
-    fs::copy(root.join(rules), zoo.join("workspace").join(rules)).expect("it can be written");
+    let printed = figure_8(&mut stage);
+    assert!(printed.contains("No commit of an older term by counting"), "{printed}");
+    fs::copy(root.join(rules), zoo.join("workspace").join(rules)).expect("the fix can be copied");
     stage.shows("element('outcome').textContent === '✓ no invariant is broken'");
-    assert!(
-        stage.holds("view.parted !== null"),
-        "the diagram marks from when on it is another run"
-    );
+    assert!(stage.holds("view.parted !== null"), "the diagram marks where the new run diverges");
 }

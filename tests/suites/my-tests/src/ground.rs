@@ -16,8 +16,8 @@ async fn mine_labrpc(sim: Sim) {
     setup.start_of(0).await;
     setup.net.enable("end", false);
     let ended = ends([call]).await;
-    sim.check(!ended[0].answered, "an answer came through an end that was off");
-    let _step = sim.step("waiting for the handler to end");
+    sim.check(!ended[0].answered, "a reply arrived through a disabled endpoint");
+    let _step = sim.step("waiting for the handler to finish");
     while setup.probe.ended(0).is_none() {
         tokio::time::sleep(std::time::Duration::from_millis(1)).await;
     }

@@ -4,7 +4,7 @@ use raft_suite::{Config, ELECTION_TIMEOUT, Submitters, Value};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
-    "2B" Extra "TestMine2B" mine_2b "Test (2B): nothing of a deposed leader is delivered";
+    "2B" Extra "TestMine2B" mine_2b "Test (2B): a deposed leader's commands are never delivered";
     "2D" Extra "TestMine2D" mine_2d "Test (2D): churn with snapshots";
 };
 
@@ -15,12 +15,12 @@ async fn mine_2b(sim: Sim) {
     let servers = 5;
     // Five servers, a reliable network, no snapshots.
     let cfg = Config::make(&sim, servers, true, false).begun();
-    // One command, delivered by all five; submitted again if it does not get through.
+    // Submit one command and wait until all five servers deliver it, retrying if necessary.
     cfg.one(1, servers, true).await;
     let old = cfg.check_one_leader().await;
     cfg.disconnect(old);
     for command in 100..110 {
-        // Accepted by a leader that nobody hears. Whether it accepts does not matter here.
+        // The old leader cannot replicate these, so it does not matter whether it accepts them.
         cfg.start_on(old, command);
     }
     cfg.one(2, servers - 1, true).await;
@@ -32,8 +32,11 @@ async fn mine_2b(sim: Sim) {
             count == servers,
             format!("index {index} was delivered by {count} of {servers} servers"),
         );
-        let is_lost = matches!(value, Some(Value::Int(100..110)));
-        sim.check(!is_lost, format!("index {index} holds {value:?}, which was never committed"));
+        let is_from_old_leader = matches!(value, Some(Value::Int(100..110)));
+        sim.check(
+            !is_from_old_leader,
+            format!("index {index} holds {value:?}, which was never committed"),
+        );
     }
     // Reports the statistics, kills the servers, and shuts down the network.
     cfg.end("");
@@ -54,7 +57,7 @@ async fn mine_2d(sim: Sim) {
     let last = cfg.one(cfg.big(), servers, true).await;
     let committed = cfg.committed_up_to(last, servers).await;
     for value in seen {
-        sim.check(committed.contains(&value), format!("{value} was committed, and is lost"));
+        sim.check(committed.contains(&value), format!("{value} was committed, but has been lost"));
     }
     cfg.end("");
 }

@@ -24,13 +24,13 @@ async fn mine_3a(sim: Sim) {
             writer.append("k", &element(0, n)).await;
             writer
         });
-        // An append takes about that long.
+        // An append takes up to about 15 ms, so the disconnection usually interrupts it.
         tokio::time::sleep(Duration::from_millis(cfg.random_fault(15))).await;
         cfg.disconnect_client(number, &cfg.all());
         tokio::time::sleep(Duration::from_millis(100)).await;
         interrupted += usize::from(!call.is_finished());
         cfg.connect_client(number, &cfg.all());
-        writer = call.await.expect("the client ends well");
+        writer = call.await.expect("the client does not panic");
     }
     sim.check(interrupted > 0, "no call was interrupted");
     let value = reader.get("k").await;

@@ -94,7 +94,7 @@ impl Model for TicketsModel {
     }
 
     fn describe_state(&self, last: &u64) -> String {
-        format!("{last} is the last")
+        format!("last ticket: {last}")
     }
 }
 
@@ -125,12 +125,12 @@ async fn mine_3b(sim: Sim) {
     partitions.abort();
     cfg.connect_all();
     for client in clients {
-        client.await.expect("the client ends well");
+        client.await.expect("the client does not panic");
     }
     cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
     cfg.all().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
-    take(0, 1).await.expect("the client ends well");
+    take(0, 1).await.expect("the client does not panic");
     cfg.check_sizes();
     log.must_be_linearizable(&sim, sim.title());
     cfg.finish();

@@ -4,7 +4,7 @@ use shardctrler_suite::{Config, check, numbered};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
-    "4A" Extra "TestMine4A" mine_4a "Test: every change outlives the leader that made it";
+    "4A" Extra "TestMine4A" mine_4a "Test: every change survives the crash of its leader";
 };
 
 /// Goal: an acknowledged change survives the crash of its leader, and the shards stay balanced.
@@ -15,13 +15,16 @@ async fn mine_4a(sim: Sim) {
     let mut clerk = cfg.make_client(&cfg.all());
     let mut groups = Vec::new();
     for gid in 1..=6 {
-        let made = clerk.join(numbered(gid, &["a", "b", "c"])).await;
+        let joined = clerk.join(numbered(gid, &["a", "b", "c"])).await;
         groups.push(gid);
         let leader = cfg.leader();
         leader.into_iter().for_each(|i| cfg.shutdown_server(i));
         let newest = clerk.newest().await;
         check(&sim, &groups, &newest);
-        sim.check(newest == made, format!("Join has made {made:?}, and now there is {newest:?}"));
+        sim.check(
+            newest == joined,
+            format!("Join created {joined:?}, but Query returns {newest:?}"),
+        );
         leader.into_iter().for_each(|i| cfg.start_server(i));
         cfg.connect_all();
     }

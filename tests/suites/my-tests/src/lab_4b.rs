@@ -6,7 +6,7 @@ use shardkv_suite::{Appending, Config, ten_keys};
 use simulator::{Case, Sim, cases};
 
 pub(crate) const CASES: &[Case] = cases! {
-    "4B" Extra "TestMine4B" mine_4b "Test: shards go through the hands of six groups";
+    "4B" Extra "TestMine4B" mine_4b "Test: shards move through six groups";
 };
 
 /// How long the groups may take until all shards are where they belong.
@@ -19,11 +19,11 @@ const SETTLED_WITHIN: Duration = Duration::from_secs(10);
 async fn mine_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 6, true, Some(1000)).begun();
     let (mut client, values) = ten_keys(&cfg).await;
-    let mut absent = cfg.make_client();
-    values.verify_one(&mut absent, 0).await;
-    let name = absent.name().to_owned();
+    let mut isolated = cfg.make_client();
+    values.verify_one(&mut isolated, 0).await;
+    let name = isolated.name().to_owned();
     cfg.disconnect_client(&name);
-    let asked = tokio::spawn(async move { absent.get("0").await });
+    let pending_get = tokio::spawn(async move { isolated.get("0").await });
     let appending =
         Appending { length: 5, pause: Some(Duration::from_millis(20)), made_by_main: false };
     let appenders = appending.start(&cfg, values);
@@ -34,9 +34,9 @@ async fn mine_4b(sim: Sim) {
     }
     let values = appenders.values().await;
     values.verify(&mut client).await;
-    sim.check(!asked.is_finished(), "a clerk that is cut off got an answer");
+    sim.check(!pending_get.is_finished(), "a disconnected clerk got a reply");
     cfg.connect_client(&name);
-    let found = asked.await.expect("the clerk ends well");
+    let found = pending_get.await.expect("the clerk does not panic");
     sim.check(found == values.0[0], format!("the clerk found {found}, not {}", values.0[0]));
     // No shard is in transit in any group, and the last group serves them all.
     cfg.settle(&cfg.all(), SETTLED_WITHIN).await;

@@ -8,7 +8,7 @@ fn folder() -> &'static Path {
 }
 
 fn page(name: &str) -> String {
-    fs::read_to_string(folder().join("../../../docs/src").join(name)).expect("the page is text")
+    fs::read_to_string(folder().join("../../../docs/src").join(name)).expect("the page can be read")
 }
 
 /// Returns the Rust code blocks of a page.
@@ -18,21 +18,22 @@ fn blocks(page: &str) -> Vec<&str> {
 
 fn sources() -> Vec<String> {
     let files = fs::read_dir(folder().join("src")).expect("the sources can be listed");
-    let read = |file: fs::DirEntry| fs::read_to_string(file.path()).expect("a source is text");
-    files.map(|file| read(file.expect("a file can be named"))).collect()
+    let read =
+        |file: fs::DirEntry| fs::read_to_string(file.path()).expect("the source file can be read");
+    files.map(|file| read(file.expect("the directory entry can be read"))).collect()
 }
 
 /// Goal: the code that pages show has been compiled.
 /// Method: the test looks for each block verbatim in the sources.
 #[test]
-fn what_pages_show_is_compiled() {
+fn code_on_the_pages_is_compiled() {
     let sources = sources();
     for page in ["your-own-test.md", "own-program.md"].map(page) {
         let blocks = blocks(&page);
-        assert!(!blocks.is_empty(), "the page shows nothing");
+        assert!(!blocks.is_empty(), "the page has no Rust code");
         for block in blocks {
-            let stands = sources.iter().any(|source| source.contains(block));
-            assert!(stands, "this stands nowhere in the sources:\n{block}");
+            let is_in_sources = sources.iter().any(|source| source.contains(block));
+            assert!(is_in_sources, "no source file contains this block:\n{block}");
         }
     }
 }

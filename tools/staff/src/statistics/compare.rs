@@ -22,13 +22,13 @@ pub(super) enum Figure {
     Operations,
 }
 
-/// What `course.toml` holds.
+/// The contents of `course.toml`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Course {
     /// The explanations of our differences, by short name.
     pub(super) reason: BTreeMap<String, Reason>,
-    section: Vec<Known>,
+    section: Vec<PublishedSection>,
     /// The total duration of each part's tests, in seconds.
     pub(super) part: BTreeMap<String, f64>,
 }
@@ -44,7 +44,7 @@ pub(super) struct Reason {
 /// One section of the published output.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Known {
+struct PublishedSection {
     title: String,
     seconds: f64,
     rpcs: f64,
@@ -58,7 +58,7 @@ struct Known {
 #[derive(Debug, Default)]
 pub(super) struct Measured {
     sections: Vec<(String, Vec<[f64; 4]>)>,
-    /// Seconds that all sections of a part have taken in all runs.
+    /// The total seconds of each part, summed over all sections and runs.
     parts: BTreeMap<String, f64>,
     runs: BTreeMap<String, u64>,
 }
@@ -75,22 +75,22 @@ pub(super) struct Row {
 
 impl Course {
     pub(super) fn read() -> Self {
-        toml::from_str(include_str!("course.toml"))
-            .expect("course.toml is part of this program, and tested")
+        toml::from_str(include_str!("course.toml")).expect("the embedded course.toml is valid")
     }
 
-    /// Each published section compared with ours of the same title.
+    /// Pairs each published section with our measurements for the same title.
     pub(super) fn compared_with(&self, measured: &Measured) -> Vec<Row> {
-        self.section.iter().map(|known| self.row(known, measured)).collect()
+        self.section.iter().map(|section| self.row(section, measured)).collect()
     }
 
-    fn row(&self, known: &Known, measured: &Measured) -> Row {
-        let theirs = [Some(known.seconds), Some(known.rpcs), known.bytes, Some(known.operations)];
+    fn row(&self, section: &PublishedSection, measured: &Measured) -> Row {
+        let theirs =
+            [Some(section.seconds), Some(section.rpcs), section.bytes, Some(section.operations)];
         let pairs = FIGURES.into_iter().zip(theirs).filter_map(|(figure, theirs)| {
-            Some((figure, (theirs?, measured.median(&known.title, figure)?)))
+            Some((figure, (theirs?, measured.median(&section.title, figure)?)))
         });
-        let why = known.why.iter().map(|name| (name.clone(), self.reason[name].figure));
-        Row { title: known.title.clone(), pairs: pairs.collect(), why: why.collect() }
+        let why = section.why.iter().map(|name| (name.clone(), self.reason[name].figure));
+        Row { title: section.title.clone(), pairs: pairs.collect(), why: why.collect() }
     }
 }
 
@@ -116,13 +116,13 @@ impl Measured {
 
     /// Returns the median of a figure. For an even count, it is the lower of the two middle values.
     fn median(&self, title: &str, figure: Figure) -> Option<f64> {
-        let (_, all) = self.sections.iter().find(|(known, _)| known == title)?;
+        let (_, all) = self.sections.iter().find(|(name, _)| name == title)?;
         let mut values: Vec<f64> = all.iter().map(|figures| figures[figure as usize]).collect();
         values.sort_by(f64::total_cmp);
         values.get((values.len() - 1) / 2).copied()
     }
 
-    /// How long the tests of a part take together, on average.
+    /// Returns the average time, in seconds, that one run of all of a part's tests takes.
     pub(super) fn seconds_of(&self, part: &str) -> f64 {
         let runs = self.runs.values().max().copied().unwrap_or(1);
         self.parts.get(part).copied().unwrap_or_default() / runs as f64
@@ -142,27 +142,28 @@ fn agrees((theirs, ours): (f64, f64)) -> bool {
 
 impl Row {
     /// Returns a message for each reason that is missing, and for each that explains no difference.
-    pub(super) fn complaints(&self) -> Vec<String> {
+    pub(super) fn problems(&self) -> Vec<String> {
         let title = &self.title;
         if self.pairs.is_empty() {
-            return vec![format!("{title}: no test has a section of this title")];
+            return vec![format!("{title}: no test has a section with this title")];
         }
         let unexplained = self.pairs.iter().filter(|(figure, pair)| {
             differs(**pair) && !self.why.iter().any(|(_, explained)| explained == *figure)
         });
-        let needless = self
+        let unnecessary = self
             .why
             .iter()
             .filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(agrees));
         let unexplained = unexplained.map(|(figure, (theirs, ours))| {
             format!(
-                "{title}: {figure:?} differ by more than half, {ours} and {theirs}: say why in course.toml"
+                "{title}: {figure:?} differ by more than half ({ours} here, {theirs} in the course); \
+                 add a reason to course.toml"
             )
         });
-        let needless = needless.map(|(name, figure)| {
-            format!("{title}: `{name}` explains {figure:?}, which do not differ")
+        let unnecessary = unnecessary.map(|(name, figure)| {
+            format!("{title}: remove the reason `{name}`, because {figure:?} do not differ")
         });
-        unexplained.chain(needless).collect()
+        unexplained.chain(unnecessary).collect()
     }
 }
 
@@ -181,38 +182,38 @@ mod tests {
     /// Goal: exactly the real differences are explained. Method: try a row on each side of the
     /// threshold, with and without a reason.
     #[test]
-    fn more_than_half_wants_a_reason() {
-        assert!(row(150.0, &[]).complaints().is_empty() && row(50.0, &[]).complaints().is_empty());
-        assert!(row(151.0, &[Figure::Rpcs]).complaints().is_empty());
-        assert!(row(151.0, &[]).complaints()[0].contains("say why"));
+    fn a_difference_of_more_than_half_needs_a_reason() {
+        assert!(row(150.0, &[]).problems().is_empty() && row(50.0, &[]).problems().is_empty());
+        assert!(row(151.0, &[Figure::Rpcs]).problems().is_empty());
+        assert!(row(151.0, &[]).problems()[0].contains("add a reason"));
         assert!(
-            row(49.0, &[Figure::Bytes]).complaints().len() == 2,
-            "one is missing, one explains nothing"
+            row(49.0, &[Figure::Bytes]).problems().len() == 2,
+            "one reason is missing, and one is unnecessary"
         );
         assert!(
-            row(140.0, &[Figure::Rpcs]).complaints().is_empty(),
-            "other seeds may say more than half"
+            row(140.0, &[Figure::Rpcs]).problems().is_empty(),
+            "with other seeds, the difference may exceed half"
         );
-        assert!(row(120.0, &[Figure::Rpcs]).complaints()[0].contains("do not differ"));
+        assert!(row(120.0, &[Figure::Rpcs]).problems()[0].contains("do not differ"));
     }
 
     /// Goal: the stored figures belong to tests that exist. Method: check that every test with an
     /// official title is listed, and that every reason is defined.
     #[test]
-    fn the_published_figures_are_of_our_tests() {
+    fn published_figures_cover_the_official_tests() {
         let course = Course::read();
-        let named: Vec<&String> = course.section.iter().flat_map(|known| &known.why).collect();
-        assert!(named.iter().all(|name| course.reason.contains_key(*name)), "{named:?}");
+        let cited: Vec<&String> = course.section.iter().flat_map(|section| &section.why).collect();
+        assert!(cited.iter().all(|name| course.reason.contains_key(*name)), "{cited:?}");
         assert!(
-            course.reason.keys().all(|name| named.contains(&name)),
-            "a reason that nobody gives"
+            course.reason.keys().all(|name| cited.contains(&name)),
+            "a reason is defined but never used"
         );
         let official = |case: &&protocol::TestCase| {
             case.kind == protocol::Kind::Official && case.part.starts_with(['2', '3'])
         };
         for case in test_support::cases().iter().filter(official) {
-            let is_there = course.section.iter().any(|known| known.title == case.title);
-            assert!(is_there, "{}: {} is missing in course.toml", case.name, case.title);
+            let is_listed = course.section.iter().any(|section| section.title == case.title);
+            assert!(is_listed, "{}: {} is missing from course.toml", case.name, case.title);
         }
     }
 }

@@ -46,10 +46,10 @@ pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
         note(&format!("error: cannot write {}: {error}", file.display()));
         return Ok(USAGE);
     }
-    rows.iter().try_for_each(|row| line(&page::plainly(row)))?;
-    let complaints: Vec<String> = rows.iter().flat_map(Row::complaints).collect();
-    complaints.iter().for_each(|complaint| note(complaint));
-    Ok(if complaints.is_empty() { PASSED } else { FAILED })
+    rows.iter().try_for_each(|row| line(&page::terminal_line(row)))?;
+    let problems: Vec<String> = rows.iter().flat_map(Row::problems).collect();
+    problems.iter().for_each(|problem| note(problem));
+    Ok(if problems.is_empty() { PASSED } else { FAILED })
 }
 
 /// Runs all official tests on the virtual clock. If one fails, prints a note and returns `None`.
@@ -79,7 +79,7 @@ fn measure(options: &cli::Statistics) -> io::Result<Option<Measured>> {
         measured.add(&run.record);
     }
     if !output.status.success() {
-        note(&format!("`lab test` ended with {}", output.status));
+        note(&format!("`lab test` failed with {}", output.status));
         return Ok(None);
     }
     Ok(Some(measured))

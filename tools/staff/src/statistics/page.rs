@@ -11,17 +11,17 @@ use super::{
 
 /// The text above the tables.
 const PREFACE: &str = include_str!("page.md");
-const FITS: &str = "a String takes everything";
+const WRITE_TO_STRING: &str = "writing to a String cannot fail";
 
 /// Formats the course's figures and ours as one line for the terminal.
-pub(super) fn plainly(row: &Row) -> String {
+pub(super) fn terminal_line(row: &Row) -> String {
     let pairs = row.pairs.iter().map(|(figure, (theirs, ours))| {
         format!("{} {} / {}", name(*figure), number(*figure, *theirs), number(*figure, *ours))
     });
     format!("{}: {}", row.title, pairs.collect::<Vec<_>>().join(", "))
 }
 
-/// The whole page.
+/// Renders the documentation page.
 pub(super) fn markdown(
     course: &Course,
     rows: &[Row],
@@ -30,17 +30,17 @@ pub(super) fn markdown(
 ) -> String {
     let mut text = PREFACE.to_owned();
     writeln!(text, "\nMedians of {} runs, seeds {} and up.\n", options.runs, options.seed)
-        .expect(FITS);
+        .expect(WRITE_TO_STRING);
     let (raft, services): (Vec<&Row>, Vec<&Row>) =
         rows.iter().partition(|row| row.pairs.contains_key(&Figure::Bytes));
     let letters: Vec<&String> = course.reason.keys().collect();
     table(&mut text, "Lab 2", "entries", &raft, &letters);
-    table(&mut text, "Lab 3", "calls of clients", &services, &letters);
+    table(&mut text, "Lab 3", "client calls", &services, &letters);
     parts(&mut text, course, measured);
-    text += "\n## Why\n\n";
-    for (place, reason) in course.reason.values().enumerate() {
-        writeln!(text, "* **{}**: {}", letter(place), reason.text.trim().replace('\n', "\n  "))
-            .expect(FITS);
+    text += "\n## Why the numbers differ\n\n";
+    for (index, reason) in course.reason.values().enumerate() {
+        writeln!(text, "* **{}**: {}", letter(index), reason.text.trim().replace('\n', "\n  "))
+            .expect(WRITE_TO_STRING);
     }
     text
 }
@@ -50,21 +50,23 @@ fn table(text: &mut String, title: &str, operations: &str, rows: &[&Row], letter
         .into_iter()
         .filter(|figure| rows.iter().any(|row| row.pairs.contains_key(figure)))
         .collect();
-    let heads = figures.iter().map(|figure| match figure {
+    let headings = figures.iter().map(|figure| match figure {
         Figure::Operations => operations,
         other => name(*other),
     });
-    writeln!(text, "## {title}\n\n| test | {} | why |", heads.collect::<Vec<_>>().join(" | "))
-        .expect(FITS);
-    writeln!(text, "| --- |{}", " --- |".repeat(figures.len() + 1)).expect(FITS);
+    writeln!(text, "## {title}\n\n| test | {} | why |", headings.collect::<Vec<_>>().join(" | "))
+        .expect(WRITE_TO_STRING);
+    writeln!(text, "| --- |{}", " --- |".repeat(figures.len() + 1)).expect(WRITE_TO_STRING);
     for row in rows {
         let cells = figures.iter().map(|figure| cell(*figure, row.pairs.get(figure).copied()));
-        let why =
-            row.why.iter().filter_map(|(name, _)| letters.iter().position(|known| *known == name));
-        let why = why.collect::<BTreeSet<_>>().into_iter().map(|place| letter(place).to_string());
+        let why = row
+            .why
+            .iter()
+            .filter_map(|(name, _)| letters.iter().position(|reason| *reason == name));
+        let why = why.collect::<BTreeSet<_>>().into_iter().map(|index| letter(index).to_string());
         let why = why.collect::<Vec<_>>().join(", ");
         let cells = cells.collect::<Vec<_>>().join(" | ");
-        writeln!(text, "| {} | {cells} | {why} |", row.title).expect(FITS);
+        writeln!(text, "| {} | {cells} | {why} |", row.title).expect(WRITE_TO_STRING);
     }
     text.push('\n');
 }
@@ -79,7 +81,8 @@ fn cell(figure: Figure, pair: Option<(f64, f64)>) -> String {
 fn parts(text: &mut String, course: &Course, measured: &Measured) {
     *text += "## All tests of a part together\n\n| part | seconds |\n| --- | --- |\n";
     for (part, theirs) in &course.part {
-        writeln!(text, "| {part} | {theirs:.1} / {:.1} |", measured.seconds_of(part)).expect(FITS);
+        writeln!(text, "| {part} | {theirs:.1} / {:.1} |", measured.seconds_of(part))
+            .expect(WRITE_TO_STRING);
     }
 }
 
@@ -97,6 +100,6 @@ fn number(figure: Figure, value: f64) -> String {
 }
 
 /// Returns the letter that labels a reason on the page.
-fn letter(place: usize) -> char {
-    ('a'..='z').nth(place).unwrap_or('?')
+fn letter(index: usize) -> char {
+    ('a'..='z').nth(index).unwrap_or('?')
 }

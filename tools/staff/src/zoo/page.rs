@@ -18,45 +18,47 @@ type Row<'a> = (&'a Patch, Outcome);
 pub(super) fn line(outcome: &Outcome) -> String {
     let Outcome { mutant, verdicts, seconds, build_seconds, .. } = outcome;
     let Verdicts { all, plain, official } = verdicts;
-    let mut what = match all {
+    let mut result = match all {
         Verdict::Detected(detection @ Detection { message, .. }) => {
-            format!("{}, seed {}: {message}", test_of(detection), detection.seed)
+            format!("{}, seed {}: {message}", describe_test(detection), detection.seed)
         }
         Verdict::Undetected { seeds } => format!("passed all tests with {seeds} seeds"),
     };
     if let Verdict::Detected(first) = all {
         let was_run = |verdict: &Verdict| !matches!(verdict, Verdict::Undetected { seeds: 0 });
-        if !is_plain(first) && was_run(plain) {
-            write!(what, "; without --extra {}", shortly(plain)).expect(FITS);
+        if !runs_by_default(first) && was_run(plain) {
+            write!(result, "; without --extra: {}", describe_verdict(plain))
+                .expect(WRITE_TO_STRING);
         }
         if first.kind != Kind::Official && was_run(official) {
-            write!(what, "; of the official ones {}", shortly(official)).expect(FITS);
+            write!(result, "; official tests only: {}", describe_verdict(official))
+                .expect(WRITE_TO_STRING);
         }
     }
-    format!("{mutant}: {what} [built in {build_seconds:.0} s, {seconds:.0} s in all]")
+    format!("{mutant}: {result} [built in {build_seconds:.0} s, {seconds:.0} s in total]")
 }
 
 /// Returns whether the test runs by default, without `--extra`.
-fn is_plain(detection: &Detection) -> bool {
+fn runs_by_default(detection: &Detection) -> bool {
     detection.early || matches!(detection.kind, Kind::Official | Kind::Threaded)
 }
 
-fn test_of(Detection { part, test, kind, early, .. }: &Detection) -> String {
+fn describe_test(Detection { part, test, kind, early, .. }: &Detection) -> String {
     let kind = match kind {
         Kind::Official => "official",
-        Kind::Threaded => "several threads",
-        _ if *early => "extra, runs by itself",
+        Kind::Threaded => "multi-threaded",
+        _ if *early => "extra, runs by default",
         _ => "extra",
     };
     format!("{part} {test} ({kind})")
 }
 
-fn shortly(verdict: &Verdict) -> String {
+fn describe_verdict(verdict: &Verdict) -> String {
     match verdict {
         Verdict::Detected(Detection { part, test, seed, .. }) => {
             format!("{part} {test}, seed {seed}")
         }
-        Verdict::Undetected { seeds } => format!("none with {seeds} seeds"),
+        Verdict::Undetected { seeds } => format!("undetected after {seeds} seeds"),
     }
 }
 
@@ -68,10 +70,10 @@ pub(super) fn summary(rows: &[Row<'_>]) -> String {
         let detection = match &outcome.verdicts.all {
             Verdict::Detected(detection) => detection,
             Verdict::Undetected { seeds } => {
-                let known = if patch.uncaught.is_some() { ", as is known" } else { "" };
+                let remark = if patch.uncaught.is_some() { ", as expected" } else { "" };
                 lines.extend(
                     (!is_harmless)
-                        .then(|| format!("{name} is undetected after {seeds} seeds{known}")),
+                        .then(|| format!("{name} is undetected after {seeds} seeds{remark}")),
                 );
                 continue;
             }
@@ -80,26 +82,26 @@ pub(super) fn summary(rows: &[Row<'_>]) -> String {
         if is_harmless {
             lines.push(format!("{name} is harmless, but {test} fails"));
         } else if patch.script.is_none() && !patch.expect.contains(test) {
-            lines.push(format!("{name} was expected to be detected by other tests than {test}"));
+            lines.push(format!("{name} was detected by {test}, which is not in its `expect` list"));
         }
-        if !patch.is_named_by(detection) {
-            let wanted = patch.first_bad.as_deref().unwrap_or("anything at all");
-            let said = detection.first_bad.as_deref().unwrap_or_default();
+        if !patch.matches_first_bad(detection) {
+            let expected = patch.first_bad.as_deref().unwrap_or("any event");
+            let reported = detection.first_bad.as_deref().unwrap_or_default();
             lines.push(format!(
-                "{name}: `lab logs --first-bad` was expected to say `{wanted}`, and says `{said}`"
+                "{name}: `lab logs --first-bad` should report `{expected}`, but reports `{reported}`"
             ));
         }
     }
-    lines.push(figures(rows));
+    lines.push(totals(rows));
     lines.join("\n")
 }
 
-const FITS: &str = "a String takes everything";
+const WRITE_TO_STRING: &str = "writing to a String cannot fail";
 
-fn figures(rows: &[Row<'_>]) -> String {
+fn totals(rows: &[Row<'_>]) -> String {
     let (harmless, mutants): (Vec<&Row<'_>>, Vec<&Row<'_>>) =
         rows.iter().partition(|(patch, _)| patch.group == Group::Harmless);
-    let Detected { seeds, plain, official } = Detected::of(mutants.iter().copied());
+    let DetectionCounts { seeds, plain, official } = DetectionCounts::of(mutants.iter().copied());
     let passed = harmless
         .iter()
         .filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none())
@@ -107,19 +109,21 @@ fn figures(rows: &[Row<'_>]) -> String {
     let mut text = format!("{} of {} mutants detected", seeds.len(), mutants.len());
     if let Some(median) = median(seeds) {
         let seeds = if median == 1 { "seed" } else { "seeds" };
-        write!(text, ", median {median} {seeds} to the first failure").expect(FITS);
+        write!(text, ", median {median} {seeds} to the first failure").expect(WRITE_TO_STRING);
     }
-    let in_labs = mutants.iter().filter(|(patch, _)| patch.group != Group::Given).count();
+    let in_labs = mutants.iter().filter(|(patch, _)| patch.group != Group::Provided).count();
     if in_labs > 0 {
-        write!(text, ". Of the {in_labs} in the labs, `make test-…` detects {plain}").expect(FITS);
-        write!(text, ", and the official tests alone detect {official}").expect(FITS);
+        write!(text, ". Of the {in_labs} in the labs, `make test-…` detects {plain}")
+            .expect(WRITE_TO_STRING);
+        write!(text, ", and the official tests alone detect {official}").expect(WRITE_TO_STRING);
     }
-    write!(text, ". {passed} of {} harmless changes passed", harmless.len()).expect(FITS);
+    write!(text, ". {passed} of {} harmless changes passed", harmless.len())
+        .expect(WRITE_TO_STRING);
     text
 }
 
 /// How many mutants each set of tests detected.
-struct Detected {
+struct DetectionCounts {
     /// The number of seeds needed for each mutant that any test detected.
     seeds: Vec<u64>,
     /// The number detected by the tests that run by default.
@@ -128,13 +132,13 @@ struct Detected {
     official: usize,
 }
 
-impl Detected {
+impl DetectionCounts {
     fn of<'a>(rows: impl Iterator<Item = &'a Row<'a>> + Clone) -> Self {
         let count = |verdict: fn(&Verdicts) -> &Verdict| {
             rows.clone()
                 .filter_map(move |(_, outcome)| seeds_of_failure(verdict(&outcome.verdicts)))
         };
-        Detected {
+        DetectionCounts {
             seeds: count(|verdicts| &verdicts.all).collect(),
             plain: count(|verdicts| &verdicts.plain).count(),
             official: count(|verdicts| &verdicts.official).count(),
@@ -179,49 +183,53 @@ pub(super) const EXERCISES: [&str; 20] = [
     "moves/delete-by-shard",
 ];
 
-/// Renders the documentation page. `untried` is the number of mutants that are omitted because
-/// their current version has no result.
-pub(super) fn markdown(rows: &[Row<'_>], all: &[Patch], untried: usize) -> String {
+/// Renders the documentation page. `without_result` is the number of mutants that are omitted
+/// because their current version has no result.
+pub(super) fn markdown(rows: &[Row<'_>], all: &[Patch], without_result: usize) -> String {
     let mut text = PREFACE.to_owned();
-    let others =
-        if untried == 0 { String::new() } else { format!(" {untried} more have no result yet.") };
-    writeln!(text, "\n{}.{others}\n\n{KINDS}", figures(rows)).expect(FITS);
+    let others = if without_result == 0 {
+        String::new()
+    } else {
+        format!(" {without_result} more have no result yet.")
+    };
+    writeln!(text, "\n{}.{others}\n\n{TABLE_HEADER}", totals(rows)).expect(WRITE_TO_STRING);
     for (folder, group, title) in
         FOLDERS.into_iter().filter(|(_, group, _)| *group != Group::Harmless)
     {
-        let is_inside = |(patch, _): &&Row<'_>| patch.name.split('/').next() == Some(folder);
-        let rows: Vec<&Row<'_>> = rows.iter().filter(is_inside).collect();
+        let is_in_folder = |(patch, _): &&Row<'_>| patch.name.split('/').next() == Some(folder);
+        let rows: Vec<&Row<'_>> = rows.iter().filter(is_in_folder).collect();
         if !rows.is_empty() {
             text += &group_row(group, title, &rows);
         }
     }
-    writeln!(text, "\n{TRY}").expect(FITS);
+    writeln!(text, "\n{EXERCISES_HEADER}").expect(WRITE_TO_STRING);
     for name in EXERCISES {
-        let patch = all.iter().find(|patch| patch.name == name).expect("a test looks for them");
+        let patch =
+            all.iter().find(|patch| patch.name == name).expect("every exercise is a mutant");
         let Patch { title, rule, section, .. } = patch;
-        writeln!(text, "| `{name}` | {title} | {rule} ({section}) |").expect(FITS);
+        writeln!(text, "| `{name}` | {title} | {rule} ({section}) |").expect(WRITE_TO_STRING);
     }
     text
 }
 
-const TRY: &str = "\
+const EXERCISES_HEADER: &str = "\
 ## Exercises
 
-Guess which test fails first, and what its report says. Then let `make zoo ARGS=NAME` do it.
+Guess which test fails first, and what its report says. Then run `make zoo ARGS=NAME` to check your guess.
 
-| name | what is wrong | what it breaks |
+| name | bug | rule that it breaks |
 | --- | --- | --- |";
 
-const KINDS: &str = "| kind | mutants | detected by official tests alone | by `make test-…` | with `--extra` | seeds, median | at most |\n\
+const TABLE_HEADER: &str = "| kind | mutants | detected by official tests alone | by `make test-…` | with `--extra` | median seeds | maximum seeds |\n\
                      | --- | --- | --- | --- | --- | --- | --- |";
 
 fn group_row(group: Group, title: &str, rows: &[&Row<'_>]) -> String {
-    let Detected { seeds, plain, official } = Detected::of(rows.iter().copied());
+    let DetectionCounts { seeds, plain, official } = DetectionCounts::of(rows.iter().copied());
     let (mutants, all) = (rows.len(), seeds.len());
-    let most = seeds.iter().max().map(u64::to_string).unwrap_or_default();
+    let maximum = seeds.iter().max().map(u64::to_string).unwrap_or_default();
     let median = median(seeds).map(|median| median.to_string()).unwrap_or_default();
-    if group == Group::Given {
-        return format!("| {title} | {mutants} | | | {all} | {median} | {most} |\n");
+    if group == Group::Provided {
+        return format!("| {title} | {mutants} | | | {all} | {median} | {maximum} |\n");
     }
-    format!("| {title} | {mutants} | {official} | {plain} | {all} | {median} | {most} |\n")
+    format!("| {title} | {mutants} | {official} | {plain} | {all} | {median} | {maximum} |\n")
 }

@@ -11,7 +11,10 @@ use std::{
 use runner::{build, select::most_alike, suites};
 use serde::{Deserialize, de::DeserializeOwned};
 
-use super::results::Detection;
+use super::{
+    error::{EditError, Error},
+    results::Detection,
+};
 
 /// One file below `tests/mutants`.
 #[derive(Debug, Deserialize)]
@@ -22,7 +25,7 @@ pub(super) struct Patch {
     pub(super) name: String,
     #[serde(skip)]
     pub(super) group: Group,
-    /// What is wrong, in words.
+    /// A one-line description of the change.
     #[serde(rename = "name")]
     pub(super) title: String,
     /// The rule that it breaks or, for a harmless change, why it breaks none.
@@ -70,7 +73,7 @@ pub(super) enum Group {
     Alternative,
     /// Code that students do not write. The reference's internal checks are kept, because its unit
     /// tests rely on them.
-    Given,
+    Provided,
     /// Nothing that affects correctness, so these changes must pass all tests.
     #[default]
     Harmless,
@@ -80,17 +83,17 @@ pub(super) enum Group {
 pub(super) const FOLDERS: [(&str, Group, &str); 13] = [
     ("raft", Group::Lab, "Raft: elections and the log"),
     ("snapshots", Group::Lab, "Raft: snapshots and persistence"),
-    ("replies", Group::Lab, "Raft: late, twice, in another term"),
+    ("replies", Group::Lab, "Raft: late, duplicated and stale messages"),
     ("timers", Group::Lab, "Raft: timers and liveness"),
     ("mapreduce", Group::Lab, "Lab 1: MapReduce"),
     ("lab-3", Group::Lab, "Lab 3"),
-    ("sessions", Group::Lab, "Services: exactly once, and reads"),
+    ("sessions", Group::Lab, "Services: duplicate detection and reads"),
     ("lab-4", Group::Lab, "Lab 4"),
-    ("moves", Group::Lab, "Lab 4B: shards that move"),
-    ("real-servers", Group::Given, "Real servers: storage, reads, transport, clients"),
-    ("framework", Group::Given, "Test framework: simulator, invariants, checker"),
-    ("second", Group::Alternative, "Another design, official tests alone"),
-    ("harmless", Group::Harmless, "What is harmless"),
+    ("moves", Group::Lab, "Lab 4B: shard transfers"),
+    ("real-servers", Group::Provided, "Real servers: storage, reads, transport, clients"),
+    ("framework", Group::Provided, "Test framework: simulator, invariants, checker"),
+    ("second", Group::Alternative, "Alternative solutions (official tests only)"),
+    ("harmless", Group::Harmless, "Harmless changes"),
 ];
 
 /// The file of edits that remove the reference's internal checks. A student's code has no such
@@ -121,27 +124,27 @@ struct Edit {
 pub(super) type Changes = BTreeMap<PathBuf, String>;
 
 /// Reads all mutants, group by group, in the order of names.
-pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
+pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, Error> {
     let mut patches = Vec::new();
     let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(UNGUARDED))?.edits.into();
     for (name, group, _) in FOLDERS {
-        let inner = folder.join(name);
-        let entries = fs::read_dir(&inner)
-            .map_err(|error| format!("no mutants in {}: {error}", inner.display()))?;
+        let subfolder = folder.join(name);
+        let entries = fs::read_dir(&subfolder).map_err(|source| Error::File {
+            action: "list",
+            path: subfolder.clone(),
+            source,
+        })?;
         let mut files: Vec<PathBuf> =
             entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
         files.retain(|file| file.extension().is_some_and(|extension| extension == "toml"));
         files.sort();
-        let is_guarded = matches!(group, Group::Alternative | Group::Given);
+        let keeps_assertions = matches!(group, Group::Alternative | Group::Provided);
         for file in files {
             let name = format!("{name}/{}", file.file_stem().unwrap_or_default().display());
-            let unguarded = if is_guarded { Rc::default() } else { Rc::clone(&unguarded) };
+            let unguarded = if keeps_assertions { Rc::default() } else { Rc::clone(&unguarded) };
             let patch = Patch { name, group, unguarded, ..parse(&file)? };
             if patch.edits.is_empty() && group != Group::Harmless {
-                return Err(format!(
-                    "{}: a mutant without an [[edit]] changes nothing",
-                    file.display()
-                ));
+                return Err(Error::NoEdits(file));
             }
             patches.push(patch);
         }
@@ -149,33 +152,41 @@ pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
     Ok(patches)
 }
 
-fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, String> {
-    let cannot = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
-    let text = fs::read_to_string(file).map_err(|error| cannot(&error))?;
-    toml::from_str(&text).map_err(|error| cannot(&error))
+fn parse<T: DeserializeOwned>(file: &Path) -> Result<T, Error> {
+    let text = fs::read_to_string(file).map_err(|source| Error::File {
+        action: "read",
+        path: file.to_owned(),
+        source,
+    })?;
+    toml::from_str(&text)
+        .map_err(|error| Error::InvalidToml { path: file.to_owned(), source: Box::new(error) })
 }
 
 /// Returns the mutants with these names or in these folders, or all of them if `names` is empty.
-pub(super) fn choose<'a>(all: &'a [Patch], names: &[String]) -> Result<Vec<&'a Patch>, String> {
-    let is_meant = |patch: &Patch, name: &str| {
-        let (folder, inside) = patch.name.split_once('/').unwrap_or_default();
-        let in_folder = |known: &str| {
-            name.trim_end_matches('/') == known || name == format!("{known}/{inside}")
+pub(super) fn select_mutants<'a>(
+    all: &'a [Patch],
+    names: &[String],
+) -> Result<Vec<&'a Patch>, Error> {
+    let matches_name = |patch: &Patch, name: &str| {
+        let (folder, stem) = patch.name.split_once('/').unwrap_or_default();
+        let in_folder = |folder: &str| {
+            name.trim_end_matches('/') == folder || name == format!("{folder}/{stem}")
         };
         // A release had these two folders as one, and users' commands may still contain its name.
-        inside == name
+        stem == name
             || in_folder(folder)
             || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")
     };
-    if let Some(unknown) = names.iter().find(|name| !all.iter().any(|patch| is_meant(patch, name)))
+    if let Some(unknown) =
+        names.iter().find(|name| !all.iter().any(|patch| matches_name(patch, name)))
     {
-        let nearest = most_alike(all.iter().map(|patch| patch.name.as_str()), unknown);
-        let hint = nearest.map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
-        return Err(format!("no mutant and no folder of mutants is called `{unknown}`{hint}"));
+        let closest = most_alike(all.iter().map(|patch| patch.name.as_str()), unknown);
+        let closest = closest.map(str::to_owned);
+        return Err(Error::UnknownMutant { name: unknown.clone(), closest });
     }
-    let wanted =
-        |patch: &&Patch| names.is_empty() || names.iter().any(|name| is_meant(patch, name));
-    Ok(all.iter().filter(wanted).collect())
+    let is_selected =
+        |patch: &&Patch| names.is_empty() || names.iter().any(|name| matches_name(patch, name));
+    Ok(all.iter().filter(is_selected).collect())
 }
 
 impl Patch {
@@ -184,26 +195,28 @@ impl Patch {
     /// # Errors
     /// If an edit no longer applies to the reference. The message names the stale patch and the
     /// file.
-    pub(super) fn changes(&self, reference: &Path) -> Result<Changes, String> {
+    pub(super) fn changes(&self, reference: &Path) -> Result<Changes, Error> {
         let mut changes = Changes::new();
         let common =
             (1..).zip(&*self.unguarded).map(|(number, edit)| (UNGUARDED.to_owned(), number, edit));
         let own = (1..)
             .zip(&self.edits)
             .map(|(number, edit)| (format!("{}.toml", self.name), number, edit));
-        for (from, number, edit) in common.chain(own) {
-            let stale = |why: String| {
-                let file = edit.file.display();
-                format!("{}/{from} is stale: edit {number} of {file}: {why}", super::FOLDER)
+        for (patch_file, number, edit) in common.chain(own) {
+            let stale = |source| Error::StaleEdit {
+                name: patch_file.clone(),
+                number,
+                file: edit.file.clone(),
+                source,
             };
             let text = match changes.remove(&edit.file) {
                 Some(text) => text,
                 None => fs::read_to_string(reference.join(&edit.file))
-                    .map_err(|error| stale(error.to_string()))?,
+                    .map_err(|error| stale(EditError::Unreadable(error)))?,
             };
             let count = text.matches(&edit.find).count();
             if count != 1 {
-                return Err(stale(format!("what it is to find is there {count} times, not once")));
+                return Err(stale(EditError::MatchCount(count)));
             }
             changes.insert(edit.file.clone(), text.replacen(&edit.find, &edit.replace, 1));
         }
@@ -211,21 +224,24 @@ impl Patch {
     }
 
     /// Returns whether `lab logs --first-bad` found the expected event in this failure's trace.
-    pub(super) fn is_named_by(&self, detection: &Detection) -> bool {
-        let wanted = self.first_bad.as_deref().unwrap_or_default();
-        detection.first_bad.as_ref().is_none_or(|said| !said.is_empty() && said.contains(wanted))
+    pub(super) fn matches_first_bad(&self, detection: &Detection) -> bool {
+        let expected = self.first_bad.as_deref().unwrap_or_default();
+        detection
+            .first_bad
+            .as_ref()
+            .is_none_or(|reported| !reported.is_empty() && reported.contains(expected))
     }
 
     /// Returns the crate whose unit tests apply, if the mutant names no lab tests.
-    pub(super) fn unit_tested(&self) -> Option<&Path> {
+    pub(super) fn unit_test_crate(&self) -> Option<&Path> {
         let file = &self.edits.first().filter(|_| self.tests.is_empty())?.file;
-        let has_sources = |folder: &&Path| {
+        let is_source_dir = |folder: &&Path| {
             ["src", "given", "server", "tcp", "wire"].iter().any(|name| folder.ends_with(name))
         };
-        file.ancestors().find(has_sources)?.parent()
+        file.ancestors().find(is_source_dir)?.parent()
     }
 
-    /// The programs that must be built for its tests.
+    /// Returns the programs that must be built for the mutant's tests.
     pub(super) fn programs(&self) -> Vec<&'static str> {
         build::programs(self.tests.iter().flat_map(|pattern| suites::of_pattern(pattern)))
     }

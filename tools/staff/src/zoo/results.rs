@@ -11,17 +11,17 @@ use grading::Lock;
 use protocol::Kind;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::{Stop, patch::Patch};
+use super::{Error, patch::Patch};
 
 /// Where the copies, traces and results are kept.
-pub(super) const HERE: &str = "target/zoo";
+pub(super) const WORK_DIR: &str = "target/zoo";
 /// The published results of earlier invocations on any machine, one per line.
-const PUBLISHED: &str = "tests/mutants/results.jsonl";
+const PUBLISHED_RESULTS: &str = "tests/mutants/results.jsonl";
 
 /// The result of testing one mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Outcome {
-    /// Its name.
+    /// The mutant's name.
     #[serde(rename = "bug")]
     pub(super) mutant: String,
     /// The patch's digest. The result is invalid once the patch has changed.
@@ -44,7 +44,7 @@ pub(super) struct Verdicts {
     pub(super) official: Verdict,
 }
 
-/// Whether a test has detected it.
+/// Whether a test detected the mutant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Verdict {
     #[serde(rename = "caught")]
@@ -66,9 +66,9 @@ pub(super) struct Detection {
     /// Whether it is an extra test that runs by default after its part passes.
     pub(super) early: bool,
     pub(super) seed: u64,
-    /// How many seeds it took.
+    /// The number of seeds that were tried, including the one that failed.
     pub(super) seeds: u64,
-    /// The first line of its message.
+    /// The first line of the failure message.
     #[serde(rename = "headline")]
     pub(super) message: String,
     /// What `lab logs --first-bad` reports for the trace. `None` for a run on the real clock, which
@@ -86,25 +86,25 @@ pub(super) struct Results {
 impl Results {
     /// Loads the published and local results of the workspace at `root`, and locks out other
     /// invocations. Two at once would put their mutants into the same copy and detect each other's.
-    pub(super) fn open(root: &Path) -> Result<Self, Stop> {
-        let folder = root.join(HERE);
+    pub(super) fn open(root: &Path) -> Result<Self, Error> {
+        let folder = root.join(WORK_DIR);
         fs::create_dir_all(&folder)?;
         let path = folder.join("results.jsonl");
         OpenOptions::new().create(true).append(true).open(&path)?;
         let Some(lock) = Lock::take(&path)? else {
-            return Err(Stop::Refused(format!(
-                "another `lab zoo` is at work in {}: wait until it has ended",
-                folder.display()
-            )));
+            return Err(Error::Locked(folder));
         };
-        let all = [read(&root.join(PUBLISHED)), read(&path)].concat();
+        let all = [read(&root.join(PUBLISHED_RESULTS)), read(&path)].concat();
         Ok(Results { path, all, _lock: lock })
     }
 
     /// Returns the result of this exact version of the patch, if there is one.
-    pub(super) fn known(&self, patch: &Patch) -> Option<Outcome> {
+    pub(super) fn get(&self, patch: &Patch) -> Option<Outcome> {
         let digest = patch.digest();
-        self.all.iter().rfind(|known| known.mutant == patch.name && known.patch == digest).cloned()
+        self.all
+            .iter()
+            .rfind(|outcome| outcome.mutant == patch.name && outcome.patch == digest)
+            .cloned()
     }
 
     /// Records a result.
@@ -123,8 +123,10 @@ pub(super) fn read<T: DeserializeOwned>(file: &Path) -> Vec<T> {
 
 /// Appends a result on its own line, even if the previous line was cut short.
 pub(super) fn append(file: &Path, result: &impl Serialize) -> io::Result<()> {
-    let is_cut = fs::read(file).is_ok_and(|bytes| bytes.last().is_some_and(|last| *last != b'\n'));
-    let line = format!("{}{}\n", if is_cut { "\n" } else { "" }, serde_json::to_string(result)?);
+    let ends_mid_line =
+        fs::read(file).is_ok_and(|bytes| bytes.last().is_some_and(|last| *last != b'\n'));
+    let line =
+        format!("{}{}\n", if ends_mid_line { "\n" } else { "" }, serde_json::to_string(result)?);
     OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())
 }
 
@@ -138,5 +140,5 @@ pub(super) fn publish<'a>(
         text += &serde_json::to_string(outcome)?;
         text.push('\n');
     }
-    fs::write(root.join(PUBLISHED), text)
+    fs::write(root.join(PUBLISHED_RESULTS), text)
 }

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    Stop, attempt,
+    Error,
     patch::{Group, Patch},
-    results::{self, Detection, HERE, Results, Verdict, Verdicts},
-    trial,
-    workspace::Scratch,
+    results::{self, Detection, Results, Verdict, Verdicts, WORK_DIR},
+    test_mutant, trial,
+    workspace::MutantWorkspace,
 };
 use crate::cli;
 
@@ -29,9 +29,9 @@ struct Outcome {
     #[serde(rename = "bug")]
     mutant: String,
     patch: String,
-    explored: Said,
+    explored: SearchReport,
     /// `None` if no failing test is known.
-    shrunk: Option<Said>,
+    shrunk: Option<SearchReport>,
     /// Whether the shrunk run failed with the same message as the original.
     same: bool,
     /// Whether the official tests missed the mutant with every seed.
@@ -40,70 +40,66 @@ struct Outcome {
 
 /// The result that `lab explore` or `lab shrink` reported.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Said {
+struct SearchReport {
     /// The first line of the failure, or `None` if there was no failure.
     #[serde(rename = "headline")]
     message: Option<String>,
     decisions: usize,
-    /// Lines of the event summary.
+    /// The number of lines in the event summary.
     events: usize,
     runs: u64,
     seconds: f64,
 }
 
-impl Said {
-    fn read(answer: &Value) -> Option<Said> {
-        let found = &answer["found"];
+impl SearchReport {
+    fn read(json: &Value) -> Option<SearchReport> {
+        let found = &json["found"];
         let length = |field: &str| found[field].as_array().map_or(0, Vec::len);
-        Some(Said {
+        Some(SearchReport {
             message: found["headline"].as_str().map(str::to_owned),
             decisions: length("decisions"),
             events: length("story"),
-            runs: answer["runs"].as_u64()?,
-            seconds: answer["seconds"].as_f64()?,
+            runs: json["runs"].as_u64()?,
+            seconds: json["seconds"].as_f64()?,
         })
     }
 }
 
-/// Builds one mutant after the other, searches, and prints the results.
-pub(super) async fn conduct(
-    options: &cli::Zoo,
-    root: &Path,
-    patches: &[&Patch],
-) -> Result<(), Stop> {
+/// Builds each mutant in turn, runs both searches on it, and prints the results.
+pub(super) async fn run(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> Result<(), Error> {
     let mut tested = Results::open(root)?;
-    let file = root.join(HERE).join("searched.jsonl");
+    let file = root.join(WORK_DIR).join("searched.jsonl");
     let earlier: Vec<Outcome> = results::read(&file);
     let mut all = Vec::new();
     let searched = patches.iter().filter(|patch| patch.group == Group::Lab);
     let searched = searched.filter_map(|patch| Some((*patch, parts(patch)?)));
     for (patch, parts) in searched.step_by(options.every.get()) {
-        let known = earlier
+        let stored = earlier
             .iter()
-            .rfind(|known| known.mutant == patch.name && known.patch == patch.digest());
-        if let Some(known) = known.filter(|_| options.resume) {
-            all.push(known.clone());
+            .rfind(|stored| stored.mutant == patch.name && stored.patch == patch.digest());
+        if let Some(stored) = stored.filter(|_| options.resume) {
+            all.push(stored.clone());
             continue;
         }
-        let verdicts = match tested.known(patch) {
+        let verdicts = match tested.get(patch) {
             Some(outcome) => outcome.verdicts,
-            None => match attempt(options, root, patch).await {
+            None => match test_mutant(options, root, patch).await {
                 Ok(outcome) => tested.add(outcome)?.verdicts,
-                Err(Stop::NoBuild(name)) => {
+                Err(Error::BuildFailed(name)) => {
                     line(&format!("{name}: does not build"))?;
                     continue;
                 }
-                Err(stop) => return Err(stop),
+                Err(error) => return Err(error),
             },
         };
-        let scratch = Scratch::new(root, patch);
+        let workspace = MutantWorkspace::new(root, patch);
         let outcome =
-            search(patch, &scratch.build().await?, &scratch.copy, &parts, &verdicts).await?;
+            search(patch, &workspace.build().await?, &workspace.copy, &parts, &verdicts).await?;
         results::append(&file, &outcome)?;
-        line(&lines(&outcome))?;
+        line(&format_outcome(&outcome))?;
         all.push(outcome);
     }
-    line(&summary(&all)).map_err(Stop::Io)
+    line(&summary(&all)).map_err(Error::Io)
 }
 
 /// Returns the parts whose bounded scenarios may reveal the mutant. Returns `None` for Lab 1, whose
@@ -127,21 +123,22 @@ async fn search(
     let missed = matches!(verdicts.official, Verdict::Undetected { .. });
     let explore = vec!["explore", "--faults", FAULTS, "--seconds", SECONDS, "--json", "--"];
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
-    let explored = ask(suites, folder, &[explore, parts].concat()).await?;
-    let explored = explored
-        .ok_or_else(|| io::Error::other(format!("{}: `lab explore` gave no answer", patch.name)))?;
+    let explored = run_lab_search(suites, folder, &[explore, parts].concat()).await?;
+    let explored = explored.ok_or_else(|| {
+        io::Error::other(format!("{}: `lab explore` printed no result", patch.name))
+    })?;
     let shrunk = match detection {
         Some(Detection { part, test, seed, .. }) => {
             let (test, seed) = (format!("{part}/{test}"), seed.to_string());
             let shrink =
                 ["shrink", "--seconds", SHRINK_SECONDS, "--json", "--seed", &seed, "--", &test];
-            ask(suites, folder, &shrink).await?
+            run_lab_search(suites, folder, &shrink).await?
         }
         None => None,
     };
     let same = match (&shrunk, detection) {
-        (Some(Said { message: Some(shrunk), .. }), Some(detection)) => {
-            invariant(shrunk) == invariant(&detection.message)
+        (Some(SearchReport { message: Some(shrunk), .. }), Some(detection)) => {
+            failure_kind(shrunk) == failure_kind(&detection.message)
         }
         _ => false,
     };
@@ -156,7 +153,7 @@ async fn search(
 }
 
 /// Returns the name of the broken invariant, or else the message, without any digits.
-fn invariant(message: &str) -> String {
+fn failure_kind(message: &str) -> String {
     let name = message
         .split_once("): ")
         .filter(|(name, _)| name.contains('§'))
@@ -164,57 +161,66 @@ fn invariant(message: &str) -> String {
     name.split(|c: char| c.is_ascii_digit()).collect()
 }
 
-async fn ask(suites: &Path, folder: &Path, arguments: &[&str]) -> io::Result<Option<Said>> {
+async fn run_lab_search(
+    suites: &Path,
+    folder: &Path,
+    arguments: &[&str],
+) -> io::Result<Option<SearchReport>> {
     let output = trial::lab(suites, folder)?.args(arguments).kill_on_drop(true).output().await?;
     let last = output.stdout.split(|byte| *byte == b'\n').rfind(|line| !line.is_empty());
-    Ok(last.and_then(|line| Said::read(&serde_json::from_slice(line).ok()?)))
+    Ok(last.and_then(|line| SearchReport::read(&serde_json::from_slice(line).ok()?)))
 }
 
-fn lines(outcome: &Outcome) -> String {
-    let shortly = |said: &Said| match &said.message {
+fn format_outcome(outcome: &Outcome) -> String {
+    let describe = |report: &SearchReport| match &report.message {
         Some(message) => {
             format!(
                 "{} decisions, {} runs, {:.1} s: {message}",
-                said.decisions, said.runs, said.seconds
+                report.decisions, report.runs, report.seconds
             )
         }
-        None => format!("nothing in {} runs, {:.1} s", said.runs, said.seconds),
+        None => format!("no failure in {} runs, {:.1} s", report.runs, report.seconds),
     };
-    let mut text = format!("{}: explored: {}", outcome.mutant, shortly(&outcome.explored));
+    let mut text = format!("{}: explored: {}", outcome.mutant, describe(&outcome.explored));
     if let Some(shrunk) = &outcome.shrunk {
-        let same = if outcome.same { "" } else { " (another failure message)" };
-        text += &format!("\n    shrunk: {}{same}", shortly(shrunk));
+        let same = if outcome.same { "" } else { " (with a different failure message)" };
+        text += &format!("\n    shrunk: {}{same}", describe(shrunk));
     }
     text
 }
 
 fn summary(all: &[Outcome]) -> String {
     let is_found = |outcome: &&Outcome| outcome.explored.message.is_some();
-    let found: Vec<&Said> = all.iter().filter(is_found).map(|outcome| &outcome.explored).collect();
+    let found: Vec<&SearchReport> =
+        all.iter().filter(is_found).map(|outcome| &outcome.explored).collect();
     let missed: Vec<&Outcome> = all.iter().filter(|outcome| outcome.missed).collect();
     let not_found: Vec<&str> = all
         .iter()
         .filter(|outcome| !is_found(outcome))
         .map(|outcome| outcome.mutant.as_str())
         .collect();
-    let exploring = format!(
-        "{} of {} mutants found by exploration alone, by {} decisions in the median; \
-         of {} that the official tests miss, {}\nnot found by exploration: {}",
+    let exploration = format!(
+        "{} of {} mutants found by exploration alone, with a median of {} decisions; \
+         of the {} that the official tests miss, it found {}\nnot found by exploration: {}",
         found.len(),
         all.len(),
-        median(found.iter().map(|said| said.decisions as f64).collect()),
+        median(found.iter().map(|report| report.decisions as f64).collect()),
         missed.len(),
         missed.iter().filter(|outcome| is_found(outcome)).count(),
         not_found.join(", ")
     );
-    let shrunk: Vec<&Said> = all.iter().filter_map(|outcome| outcome.shrunk.as_ref()).collect();
-    let middle = |of: fn(&Said) -> f64| median(shrunk.iter().map(|said| of(said)).collect());
+    let shrunk: Vec<&SearchReport> =
+        all.iter().filter_map(|outcome| outcome.shrunk.as_ref()).collect();
+    let median_of = |field: fn(&SearchReport) -> f64| {
+        median(shrunk.iter().map(|report| field(report)).collect())
+    };
     format!(
-        "{exploring}\n{} failures of tests shrunk to {} decisions and {} lines in the median, in {:.1} s; {} of them with the same failure message",
+        "{exploration}\n{} test failures shrunk to a median of {} decisions and {} lines \
+         in {:.1} s; {} of them kept their failure message",
         shrunk.len(),
-        middle(|said| said.decisions as f64),
-        middle(|said| said.events as f64),
-        middle(|said| said.seconds),
+        median_of(|report| report.decisions as f64),
+        median_of(|report| report.events as f64),
+        median_of(|report| report.seconds),
         all.iter().filter(|outcome| outcome.same).count(),
     )
 }

@@ -1,5 +1,5 @@
 //! Keeps the mutants up to date: every patch must apply to the current reference and name tests
-//! that exist. Whether the mutants are detected is checked by `make zoo`, which takes half an hour.
+//! that exist. Whether the mutants are detected is checked by `make zoo`, which takes hours.
 
 use std::{
     fs,
@@ -10,7 +10,7 @@ use protocol::Kind;
 use runner::select::select;
 
 use super::{
-    FOLDER, Stop,
+    Error, MUTANTS_DIR,
     page::EXERCISES,
     patch::{self, Group, Patch},
     results::{self, Detection, Outcome, Results, Verdict, Verdicts},
@@ -21,21 +21,23 @@ fn root() -> PathBuf {
 }
 
 fn mutants() -> Vec<Patch> {
-    patch::read_all(&root().join(FOLDER)).expect("every mutant can be read")
+    patch::read_all(&root().join(MUTANTS_DIR)).expect("every mutant can be read")
 }
 
 #[test]
-fn every_patch_fits_the_reference() {
-    let stale: Vec<String> =
-        mutants().iter().filter_map(|patch| patch.changes(&root()).err()).collect();
+fn every_patch_applies_to_the_reference() {
+    let stale: Vec<String> = mutants()
+        .iter()
+        .filter_map(|patch| Some(patch.changes(&root()).err()?.to_string()))
+        .collect();
     assert!(stale.is_empty(), "{}", stale.join("\n"));
 }
 
 #[test]
 fn every_exercise_is_a_mutant() {
     let mutants = mutants();
-    let is_there = |name: &&str| mutants.iter().any(|patch| patch.name == *name);
-    let missing: Vec<_> = EXERCISES.iter().filter(|name| !is_there(name)).collect();
+    let exists = |name: &&str| mutants.iter().any(|patch| patch.name == *name);
+    let missing: Vec<_> = EXERCISES.iter().filter(|name| !exists(name)).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
 
@@ -43,21 +45,20 @@ fn every_exercise_is_a_mutant() {
 fn every_test_that_is_named_exists() {
     let all = test_support::cases();
     for patch in mutants() {
-        if let Some(krate) = patch.unit_tested() {
-            patch
-                .expect
-                .iter()
-                .for_each(|test| assert!(has_unit_test(krate, test), "{}: no {test}", patch.name));
-            let needs_none = patch.uncaught.is_some() || patch.script.is_some();
-            assert_eq!(patch.expect.is_empty(), needs_none, "{}", patch.name);
+        if let Some(krate) = patch.unit_test_crate() {
+            for test in &patch.expect {
+                assert!(has_unit_test(krate, test), "{}: there is no unit test {test}", patch.name);
+            }
+            let must_be_empty = patch.uncaught.is_some() || patch.script.is_some();
+            assert_eq!(patch.expect.is_empty(), must_be_empty, "{}", patch.name);
             continue;
         }
         let relevant =
             select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));
         assert!(!patch.programs().is_empty(), "{}: its tests belong to no part", patch.name);
         for name in &patch.expect {
-            let is_there = relevant.iter().any(|case| case.name == name);
-            assert!(is_there, "{}: {name} is not among its relevant tests", patch.name);
+            let exists = relevant.iter().any(|case| case.name == name);
+            assert!(exists, "{}: {name} is not among its relevant tests", patch.name);
         }
         // An undetected mutant must explain why in `uncaught`.
         let must_be_empty = patch.group == Group::Harmless || patch.uncaught.is_some();
@@ -67,42 +68,49 @@ fn every_test_that_is_named_exists() {
 
 /// Returns whether the crate's sources define a function with this test's name.
 fn has_unit_test(krate: &Path, test: &str) -> bool {
-    fn is_in(path: &Path, function: &str) -> bool {
+    fn contains_function(path: &Path, function: &str) -> bool {
         match fs::read_dir(path) {
-            Ok(entries) => entries.flatten().any(|entry| is_in(&entry.path(), function)),
+            Ok(entries) => {
+                entries.flatten().any(|entry| contains_function(&entry.path(), function))
+            }
             Err(_) => fs::read_to_string(path).is_ok_and(|text| text.contains(function)),
         }
     }
     let name = test.rsplit("::").next().unwrap_or_default();
-    is_in(&root().join(krate), &format!("fn {name}("))
+    contains_function(&root().join(krate), &format!("fn {name}("))
 }
 
 #[test]
-fn names_are_found_and_others_refused() {
+fn mutants_are_selected_by_name_or_folder() {
     let mutants = mutants();
-    let chosen =
-        |name: &str| patch::choose(&mutants, &[name.to_owned()]).map(|patches| patches.len());
-    assert_eq!(chosen("raft/figure8-rule-missing"), Ok(1));
-    assert_eq!(chosen("figure8-rule-missing"), Ok(1));
-    assert!(chosen("raft").is_ok_and(|count| count > 1));
-    assert!(chosen("labs-1-3/").is_ok_and(|count| count > 1));
-    assert_eq!(chosen("labs-1-3/clients-share-an-identity"), Ok(1));
-    let refusal = chosen("figure8-rule-mising").expect_err("no such mutant");
-    assert!(refusal.contains("did you mean raft/figure8-rule-missing?"), "{refusal}");
+    let count_selected = |name: &str| {
+        patch::select_mutants(&mutants, &[name.to_owned()]).map(|patches| patches.len())
+    };
+    assert_eq!(count_selected("raft/figure8-rule-missing").ok(), Some(1));
+    assert_eq!(count_selected("figure8-rule-missing").ok(), Some(1));
+    assert!(count_selected("raft").is_ok_and(|count| count > 1));
+    assert!(count_selected("labs-1-3/").is_ok_and(|count| count > 1));
+    assert_eq!(count_selected("labs-1-3/clients-share-an-identity").ok(), Some(1));
+    let message =
+        count_selected("figure8-rule-mising").expect_err("the name is misspelled").to_string();
+    assert!(message.contains("did you mean raft/figure8-rule-missing?"), "{message}");
 }
 
 #[test]
-fn a_trace_in_which_nothing_is_found_is_reported() {
+fn first_bad_must_report_the_expected_event() {
     let mutants = mutants();
     let known = mutants
         .iter()
         .find(|patch| patch.first_bad.is_some())
-        .expect("some first wrong events are known");
-    let unknown = mutants.iter().find(|patch| patch.first_bad.is_none()).expect("and some are not");
-    let says = |patch: &Patch, said: Option<&str>| {
+        .expect("some mutants declare `first_bad`");
+    let unknown = mutants
+        .iter()
+        .find(|patch| patch.first_bad.is_none())
+        .expect("some mutants omit `first_bad`");
+    let accepts = |patch: &Patch, reported: Option<&str>| {
         let (test, part, message) = (String::new(), String::new(), String::new());
-        let first_bad = said.map(str::to_owned);
-        patch.is_named_by(&Detection {
+        let first_bad = reported.map(str::to_owned);
+        patch.matches_first_bad(&Detection {
             test,
             part,
             kind: Kind::Official,
@@ -114,41 +122,42 @@ fn a_trace_in_which_nothing_is_found_is_reported() {
         })
     };
     assert!(
-        says(known, known.first_bad.as_deref())
-            && says(unknown, Some("here the test noticed: no leader"))
+        accepts(known, known.first_bad.as_deref())
+            && accepts(unknown, Some("here the test noticed: no leader"))
     );
-    assert!(!says(known, Some("here the test noticed: no leader")), "another event is named");
-    assert!(!says(known, Some("")) && !says(unknown, Some("")), "nothing is found");
-    assert!(says(unknown, None), "a run on the real clock has no trace");
+    assert!(
+        !accepts(known, Some("here the test noticed: no leader")),
+        "the wrong event is reported"
+    );
+    assert!(!accepts(known, Some("")) && !accepts(unknown, Some("")), "no event is reported");
+    assert!(accepts(unknown, None), "a run on the real clock has no trace");
 }
 
 /// Goal: results are reused, and two invocations do not interfere. Method: publish a result and
 /// look it up, then try to open the results while they are locked.
 #[test]
-fn results_are_known_to_the_next_call_and_only_one_is_at_work() {
-    let (root, mutants) = (tempfile::tempdir().expect("a folder"), mutants());
-    fs::create_dir_all(root.path().join(FOLDER)).expect("a folder");
+fn results_are_reused_and_locked() {
+    let (root, mutants) = (tempfile::tempdir().expect("a folder can be created"), mutants());
+    fs::create_dir_all(root.path().join(MUTANTS_DIR)).expect("a folder can be created");
     let undetected = Verdict::Undetected { seeds: 7 };
     let verdicts =
         Verdicts { all: undetected.clone(), plain: undetected.clone(), official: undetected };
     let (mutant, patch) = (mutants[0].name.clone(), mutants[0].digest());
     let outcome = Outcome { mutant, patch, verdicts, build_seconds: 0.0, seconds: 0.0 };
-    results::publish(root.path(), [&outcome].into_iter()).expect("written");
-    let Ok(results) = Results::open(root.path()) else { panic!("nobody is at work") };
-    assert!(results.known(&mutants[0]).is_some() && results.known(&mutants[1]).is_none());
-    let Err(Stop::Refused(reason)) = Results::open(root.path()) else {
-        panic!("somebody is at work")
-    };
-    assert!(reason.contains("another `lab zoo`"), "{reason}");
+    results::publish(root.path(), [&outcome].into_iter()).expect("the results can be written");
+    let results = Results::open(root.path()).expect("the results are not locked");
+    assert!(results.get(&mutants[0]).is_some() && results.get(&mutants[1]).is_none());
+    assert!(matches!(Results::open(root.path()), Err(Error::Locked(_))));
     drop(results);
-    assert!(Results::open(root.path()).is_ok(), "nobody is at work any more");
+    assert!(Results::open(root.path()).is_ok(), "the lock was released");
 }
 
 /// Goal: published results stay readable even if types are renamed. Method: read each line, and
 /// check that it is written back with the same keys.
 #[test]
 fn published_results_keep_their_keys() {
-    let text = fs::read_to_string(root().join(FOLDER).join("results.jsonl")).expect("it is there");
+    let text = fs::read_to_string(root().join(MUTANTS_DIR).join("results.jsonl"))
+        .expect("the results file exists");
     for line in text.lines() {
         let outcome: Outcome = serde_json::from_str(line).expect(line);
         let published: serde_json::Value = serde_json::from_str(line).expect(line);

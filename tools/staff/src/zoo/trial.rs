@@ -36,7 +36,7 @@ enum Selection {
     /// All relevant tests, extra ones too.
     All,
     /// The tests that `make test-…` runs by default: the official ones, then the quick extra ones.
-    Plainly,
+    Default,
     /// The course's tests alone.
     Official,
     /// The threaded tests. They run separately, and only if no other test fails.
@@ -45,10 +45,10 @@ enum Selection {
 
 impl Selection {
     /// Returns whether the selection includes a test of this kind.
-    fn means(self, kind: Kind, early: bool) -> bool {
+    fn includes(self, kind: Kind, early: bool) -> bool {
         match self {
             Selection::All => kind != Kind::Threaded,
-            Selection::Plainly => kind == Kind::Official || early,
+            Selection::Default => kind == Kind::Official || early,
             Selection::Official => kind == Kind::Official,
             Selection::Threaded => kind == Kind::Threaded,
         }
@@ -58,7 +58,7 @@ impl Selection {
 /// A patched build, and the tests and seeds to run on it.
 #[derive(Clone)]
 pub(super) struct Trial {
-    /// Where its suites are.
+    /// The folder that contains the compiled suites.
     pub(super) suites: PathBuf,
     pub(super) folder: PathBuf,
     pub(super) patterns: Vec<String>,
@@ -71,12 +71,14 @@ pub(super) struct Trial {
 
 impl Trial {
     /// Returns the verdicts of all tests, of the default tests, and of the official tests alone.
-    /// The last two use at most `plain_seeds` seeds.
-    pub(super) async fn verdicts(&self, plain_seeds: u64) -> io::Result<Verdicts> {
-        let listed = self.listed().await?;
+    /// The last two use at most `subset_seeds` seeds.
+    pub(super) async fn verdicts(&self, subset_seeds: u64) -> io::Result<Verdicts> {
+        let listed = self.list_tests().await?;
         let mut all = self.until_first_failure(listed.clone(), Selection::All).await?;
-        let mut plain = self.among(&all, &listed, Selection::Plainly, plain_seeds).await?;
-        let official = self.among(&plain, &listed, Selection::Official, plain_seeds).await?;
+        let mut plain =
+            self.subset_verdict(&all, &listed, Selection::Default, subset_seeds).await?;
+        let official =
+            self.subset_verdict(&plain, &listed, Selection::Official, subset_seeds).await?;
         if let Verdict::Undetected { .. } = plain
             && let Some(detection) = self.threaded(&listed).await?
         {
@@ -91,15 +93,16 @@ impl Trial {
     /// Runs only the official tests, because extra tests may require more than an alternative
     /// implementation provides.
     pub(super) async fn official(&self) -> io::Result<Verdicts> {
-        let official = self.until_first_failure(self.listed().await?, Selection::Official).await?;
+        let official =
+            self.until_first_failure(self.list_tests().await?, Selection::Official).await?;
         Ok(Verdicts { all: official.clone(), plain: official.clone(), official })
     }
 
     /// Finds the first failure in a subset of tests, skipping the seeds that the larger set passed.
-    async fn among(
+    async fn subset_verdict(
         &self,
         larger: &Verdict,
-        listed: &[Listed],
+        listed: &[ListedTest],
         selection: Selection,
         seeds_max: u64,
     ) -> io::Result<Verdict> {
@@ -107,20 +110,20 @@ impl Trial {
         let (first, passed) = match larger {
             // The larger set's first failure is in the subset, so it is the subset's first failure
             // too.
-            Verdict::Detected(detection) if selection.means(detection.kind, detection.early) => {
+            Verdict::Detected(detection) if selection.includes(detection.kind, detection.early) => {
                 return Ok(larger.clone());
             }
             Verdict::Detected(detection) => (detection.seed, detection.seeds - 1),
             Verdict::Undetected { seeds } => (self.seed, *seeds),
         };
-        let left = seeds.saturating_sub(passed);
-        if !listed.iter().any(|test| selection.means(test.kind, test.early)) {
+        let remaining = seeds.saturating_sub(passed);
+        if !listed.iter().any(|test| selection.includes(test.kind, test.early)) {
             return Ok(Verdict::Undetected { seeds: 0 });
         }
-        if left == 0 {
+        if remaining == 0 {
             return Ok(Verdict::Undetected { seeds: passed });
         }
-        let rest = Trial { seed: first, seeds: left, ..self.clone() };
+        let rest = Trial { seed: first, seeds: remaining, ..self.clone() };
         Ok(match rest.until_first_failure(listed.to_vec(), selection).await? {
             Verdict::Detected(detection) => {
                 Verdict::Detected(Detection { seeds: passed + detection.seeds, ..detection })
@@ -130,8 +133,8 @@ impl Trial {
     }
 
     /// Runs the threaded tests one run at a time. Seeds are not reproducible on the real clock.
-    async fn threaded(&self, listed: &[Listed]) -> io::Result<Option<Detection>> {
-        if !listed.iter().any(|test| Selection::Threaded.means(test.kind, test.early)) {
+    async fn threaded(&self, listed: &[ListedTest]) -> io::Result<Option<Detection>> {
+        if !listed.iter().any(|test| Selection::Threaded.includes(test.kind, test.early)) {
             return Ok(None);
         }
         for passed in 0..THREADED_SEEDS {
@@ -149,33 +152,33 @@ impl Trial {
     /// many runs are concurrent.
     async fn until_first_failure(
         &self,
-        mut tests: Vec<Listed>,
+        mut tests: Vec<ListedTest>,
         selection: Selection,
     ) -> io::Result<Verdict> {
-        tests.retain(|test| selection.means(test.kind, test.early));
+        tests.retain(|test| selection.includes(test.kind, test.early));
         if tests.is_empty() {
             // Given no test names, `lab test` would run every test.
             return Ok(Verdict::Undetected { seeds: 0 });
         }
-        let (mut running, mut lines) = Running::start(&mut self.command(&tests)?)?;
-        let mut earliest = Earliest::new(self.seed, tests);
+        let (mut process, mut lines) = TestProcess::start(&mut self.command(&tests)?)?;
+        let mut earliest = EarliestFailure::new(self.seed, tests);
         while let Some(line) = lines.next_line().await? {
             if let Ok(result) = serde_json::from_str::<Value>(&line) {
-                earliest.take(&result);
+                earliest.record(&result);
             }
-            if let Some(detection) = earliest.is_certain() {
-                running.ask_to_end();
-                running.0.wait().await?;
+            if let Some(detection) = earliest.confirmed() {
+                process.terminate();
+                process.0.wait().await?;
                 return Ok(Verdict::Detected(detection));
             }
         }
-        let status = running.0.wait().await?;
+        let status = process.0.wait().await?;
         // No results are outstanding any more, so the earliest failure found is final.
         match earliest.found {
             Some((_, detection)) => Ok(Verdict::Detected(detection)),
             None if status.success() => Ok(Verdict::Undetected { seeds: self.seeds }),
             None => Err(io::Error::other(format!(
-                "`lab test {}` ended with {status}",
+                "`lab test {}` failed with {status}",
                 self.patterns.join(" ")
             ))),
         }
@@ -203,14 +206,14 @@ impl Trial {
         test.stdout(Stdio::null()).stderr(Stdio::null()).status().await?;
         let mut logs = lab(&self.suites, &self.folder)?;
         logs.args(["logs", "--first-bad", "--list"]).arg(trace).env("NO_COLOR", "1");
-        let said = logs.kill_on_drop(true).output().await?.stdout;
-        let said = String::from_utf8_lossy(&said);
-        let marked = said.lines().find_map(|line| line.strip_prefix(">>> ")).unwrap_or_default();
+        let output = logs.kill_on_drop(true).output().await?.stdout;
+        let output = String::from_utf8_lossy(&output);
+        let marked = output.lines().find_map(|line| line.strip_prefix(">>> ")).unwrap_or_default();
         Ok(marked.rsplit_once(" (line ").map_or(marked, |(finding, _)| finding).to_owned())
     }
 
-    /// The relevant tests, in the order in which they run.
-    async fn listed(&self) -> io::Result<Vec<Listed>> {
+    /// Returns the relevant tests, in the order in which they run.
+    async fn list_tests(&self) -> io::Result<Vec<ListedTest>> {
         let mut command = lab(&self.suites, &self.folder)?;
         command.args(["list", "--extra", "--format", "jsonl", "--"]).args(&self.patterns);
         let output = command.kill_on_drop(true).output().await?;
@@ -221,7 +224,7 @@ impl Trial {
         Ok(lines.filter_map(|line| serde_json::from_slice(line).ok()).collect())
     }
 
-    fn command(&self, tests: &[Listed]) -> io::Result<Command> {
+    fn command(&self, tests: &[ListedTest]) -> io::Result<Command> {
         let mut command = lab(&self.suites, &self.folder)?;
         command.args(["test", "--strict", "--format", "jsonl", "--clock", "virtual"]);
         command.args(["--runs", &self.seeds.to_string(), "--seed", &self.seed.to_string()]);
@@ -243,7 +246,7 @@ pub(super) fn lab(suites: &Path, folder: &Path) -> io::Result<Command> {
     let program = std::env::current_exe()?.with_file_name("lab");
     if !program.is_file() {
         let missing =
-            format!("{} is missing: cargo build --workspace --bin lab", program.display());
+            format!("{} is missing; run `cargo build --workspace --bin lab`", program.display());
         return Err(io::Error::other(missing));
     }
     let mut command = Command::new(program);
@@ -253,7 +256,7 @@ pub(super) fn lab(suites: &Path, folder: &Path) -> io::Result<Command> {
 
 /// One test, as `lab list` prints it.
 #[derive(Clone, Debug, Deserialize)]
-struct Listed {
+struct ListedTest {
     part: String,
     name: String,
     kind: Kind,
@@ -267,62 +270,63 @@ fn full_name(part: &str, test: &str) -> String {
 
 /// A running test process. Dropping it sends SIGTERM, which lets the process stop its own children.
 /// SIGKILL would not.
-pub(super) struct Running(pub(super) Child);
+pub(super) struct TestProcess(pub(super) Child);
 
-impl Running {
+impl TestProcess {
     /// Starts the process, and returns it together with the lines of its standard output.
     pub(super) fn start(
         command: &mut Command,
     ) -> io::Result<(Self, Lines<BufReader<ChildStdout>>)> {
         let mut child =
             command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
-        let stdout = child.stdout.take().ok_or_else(|| io::Error::other("a pipe is missing"))?;
-        Ok((Running(child), BufReader::new(stdout).lines()))
+        let stdout = child.stdout.take().ok_or_else(|| io::Error::other("stdout is not piped"))?;
+        Ok((TestProcess(child), BufReader::new(stdout).lines()))
     }
 
-    fn ask_to_end(&self) {
+    fn terminate(&self) {
         if let Some(pid) = self.0.id().and_then(|id| i32::try_from(id).ok()) {
-            // It may just have ended by itself.
+            // Ignore the error, because the process may have exited already.
             kill(Pid::from_raw(pid), Signal::SIGTERM).ok();
         }
     }
 }
 
-impl Drop for Running {
+impl Drop for TestProcess {
     fn drop(&mut self) {
-        self.ask_to_end();
+        self.terminate();
     }
 }
 
 /// Tracks which failure comes first in the plan, while results arrive in any order.
-struct Earliest {
+struct EarliestFailure {
     seed: u64,
-    tests: Vec<Listed>,
+    tests: Vec<ListedTest>,
     /// The positions in the plan whose results have arrived.
     seen: Vec<u64>,
     found: Option<(u64, Detection)>,
 }
 
-impl Earliest {
-    fn new(seed: u64, tests: Vec<Listed>) -> Self {
-        Earliest { seed, tests, seen: Vec::new(), found: None }
+impl EarliestFailure {
+    fn new(seed: u64, tests: Vec<ListedTest>) -> Self {
+        EarliestFailure { seed, tests, seen: Vec::new(), found: None }
     }
 
-    fn take(&mut self, result: &Value) {
-        let Some((place, detection)) = self.read(result) else { return };
-        self.seen.push(place);
+    fn record(&mut self, result: &Value) {
+        let Some((position, detection)) = self.read(result) else { return };
+        self.seen.push(position);
         let failed = result["status"] == "failed";
-        if failed && self.found.as_ref().is_none_or(|(first, _)| place < *first) {
-            self.found = Some((place, detection));
+        if failed && self.found.as_ref().is_none_or(|(first, _)| position < *first) {
+            self.found = Some((position, detection));
         }
     }
 
     fn read(&self, result: &Value) -> Option<(u64, Detection)> {
         let (part, test) = (result["part"].as_str()?, result["test"].as_str()?);
         let seed = result["seed"].as_u64()?;
-        let rank = self.tests.iter().position(|known| known.part == part && known.name == test)?;
+        let rank =
+            self.tests.iter().position(|listed| listed.part == part && listed.name == test)?;
         let seeds = seed.wrapping_sub(self.seed);
-        let place = seeds * self.tests.len() as u64 + rank as u64;
+        let position = seeds * self.tests.len() as u64 + rank as u64;
         let message = result["failure"]["message"].as_str().unwrap_or_default();
         let detection = Detection {
             test: test.to_owned(),
@@ -334,14 +338,14 @@ impl Earliest {
             message: message.lines().next().unwrap_or_default().to_owned(),
             first_bad: None,
         };
-        Some((place, detection))
+        Some((position, detection))
     }
 
-    /// The first failure, if no result before it is missing.
-    fn is_certain(&self) -> Option<Detection> {
-        let (place, detection) = self.found.as_ref()?;
-        let before = self.seen.iter().filter(|seen| *seen < place).count() as u64;
-        (before == *place).then(|| detection.clone())
+    /// Returns the first failure, once all the results that precede it have arrived.
+    fn confirmed(&self) -> Option<Detection> {
+        let (position, detection) = self.found.as_ref()?;
+        let before = self.seen.iter().filter(|seen| *seen < position).count() as u64;
+        (before == *position).then(|| detection.clone())
     }
 }
 
@@ -356,21 +360,21 @@ mod tests {
                "failure": {"message": "two leaders\nand more"}})
     }
 
-    fn listed(name: &str, kind: Kind, early: bool) -> Listed {
-        Listed { part: "2A".into(), name: name.into(), kind, early }
+    fn listed(name: &str, kind: Kind, early: bool) -> ListedTest {
+        ListedTest { part: "2A".into(), name: name.into(), kind, early }
     }
 
     #[test]
-    fn the_first_in_the_plan_counts_and_not_the_first_to_end() {
-        let mut earliest = Earliest::new(
+    fn failures_are_ordered_by_the_plan_and_not_by_arrival() {
+        let mut earliest = EarliestFailure::new(
             7,
             vec![listed("A", Kind::Official, false), listed("B", Kind::Extra, true)],
         );
-        earliest.take(&result("B", 7, "failed"));
-        assert!(earliest.is_certain().is_none(), "A of the same seed may fail too");
-        earliest.take(&result("A", 8, "failed"));
-        earliest.take(&result("A", 7, "passed"));
-        let detection = earliest.is_certain().expect("nothing before it is missing");
+        earliest.record(&result("B", 7, "failed"));
+        assert!(earliest.confirmed().is_none(), "test A may still fail with the same seed");
+        earliest.record(&result("A", 8, "failed"));
+        earliest.record(&result("A", 7, "passed"));
+        let detection = earliest.confirmed().expect("all earlier results have arrived");
         assert_eq!((detection.test.as_str(), detection.seed, detection.seeds), ("B", 7, 1));
         assert_eq!(detection.message, "two leaders");
         assert!(detection.kind == Kind::Extra && detection.early);

@@ -9,15 +9,15 @@ use tokio::process::Command;
 use super::{
     patch::Patch,
     results::{Detection, Verdict, Verdicts},
-    trial::Running,
+    trial::TestProcess,
 };
 
 /// The end of the message that the test harness prints after a test has run for a minute. All of a
 /// crate's tests together normally take a few seconds.
-const HANGS: &str = " has been running for over 60 seconds";
+const SLOW_TEST_SUFFIX: &str = " has been running for over 60 seconds";
 
 /// The length limit of a message, because some messages print entire values.
-const MESSAGE_CHARACTERS: usize = 200;
+const MAX_MESSAGE_CHARS: usize = 200;
 
 /// Runs the unit tests of `krate`, or the script of a mutant.
 pub(super) async fn verdicts(
@@ -25,23 +25,26 @@ pub(super) async fn verdicts(
     krate: &Path,
     patch: &Patch,
 ) -> io::Result<Verdicts> {
-    let (mut running, mut lines) = Running::start(&mut tests)?;
-    let mut said = String::new();
+    let (mut process, mut lines) = TestProcess::start(&mut tests)?;
+    let mut output = String::new();
     let mut failure = None;
     while let Some(line) = lines.next_line().await? {
-        if let Some(test) = line.strip_suffix(HANGS) {
-            failure = Some((test.trim_start_matches("test ").to_owned(), HANGS.trim().to_owned()));
-            running.0.kill().await?;
+        if let Some(test) = line.strip_suffix(SLOW_TEST_SUFFIX) {
+            failure = Some((
+                test.trim_start_matches("test ").to_owned(),
+                SLOW_TEST_SUFFIX.trim().to_owned(),
+            ));
+            process.0.kill().await?;
             break;
         }
-        said += &line;
-        said.push('\n');
+        output += &line;
+        output.push('\n');
     }
-    let passed = running.0.wait().await?.success();
+    let passed = process.0.wait().await?.success();
     let script = patch.script.as_ref().filter(|_| !passed);
-    let of_script =
-        script.map(|script| (script.run.clone(), said.lines().last().unwrap_or_default().into()));
-    let all = match failure.or_else(|| failed(&said, &patch.expect)).or(of_script) {
+    let script_failure =
+        script.map(|script| (script.run.clone(), output.lines().last().unwrap_or_default().into()));
+    let all = match failure.or_else(|| failed(&output, &patch.expect)).or(script_failure) {
         Some((test, message)) => Verdict::Detected(Detection {
             test,
             part: krate.display().to_string(),
@@ -54,10 +57,7 @@ pub(super) async fn verdicts(
         }),
         None if passed => Verdict::Undetected { seeds: 1 },
         None => {
-            return Err(io::Error::other(format!(
-                "the unit tests of {} have crashed",
-                krate.display()
-            )));
+            return Err(io::Error::other(format!("the unit tests of {} crashed", krate.display())));
         }
     };
     // The labs' tests are not run for this mutant.
@@ -67,15 +67,15 @@ pub(super) async fn verdicts(
 
 /// Returns the failed test and the first line of its message. If several failed, an `expected` test
 /// is preferred, and then the first by name.
-fn failed(said: &str, expected: &[String]) -> Option<(String, String)> {
-    let failed = said.lines().filter_map(|line| {
+fn failed(output: &str, expected: &[String]) -> Option<(String, String)> {
+    let failed = output.lines().filter_map(|line| {
         line.strip_prefix("test ")?.strip_suffix(" ... FAILED")?.split(' ').next()
     });
-    let test = failed.min_by_key(|test| (!expected.iter().any(|one| one == test), *test))?;
+    let test = failed.min_by_key(|test| (!expected.iter().any(|name| name == test), *test))?;
     // Messages are printed at the end, so they are missing if a later test aborts the program.
-    let text = said.split(&format!("\n---- {test} stdout ----")).nth(1).unwrap_or_default();
+    let text = output.split(&format!("\n---- {test} stdout ----")).nth(1).unwrap_or_default();
     let message = text.lines().skip_while(|line| !line.contains(" panicked at ")).nth(1);
-    let message = message.unwrap_or("no message").chars().take(MESSAGE_CHARACTERS);
+    let message = message.unwrap_or("no message").chars().take(MAX_MESSAGE_CHARS);
     Some((test.to_owned(), message.collect()))
 }
 
@@ -84,14 +84,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_expected_failure_counts_before_others() {
-        const SAID: &str = "test a ... FAILED\ntest b::c - should panic ... FAILED\n\nfailures:\n\n\
+    fn an_expected_failure_is_preferred() {
+        const OUTPUT: &str = "test a ... FAILED\ntest b::c - should panic ... FAILED\n\nfailures:\n\n\
             ---- a stdout ----\n\nthread 'a' (7) panicked at src/a.rs:1:2:\nno leader\n  left: 1\n\n\
             ---- b::c stdout ----\nseed 3\nthread 'b::c' (8) panicked at src/b.rs:1:2:\ntwo leaders\n\n\
             failures:\n    a\n    b::c\n";
         assert_eq!(failed("test a ... FAILED\n", &[]), Some(("a".into(), "no message".into())));
         let failed =
-            |expected: &str| failed(SAID, &[expected.to_owned()]).expect("two have failed");
+            |expected: &str| failed(OUTPUT, &[expected.to_owned()]).expect("two tests failed");
         assert_eq!(failed("b::c"), ("b::c".into(), "two leaders".into()));
         assert_eq!(failed("d"), ("a".into(), "no leader".into()));
     }

@@ -13,9 +13,9 @@ use xtask::{
 };
 
 use super::{
-    Stop,
+    Error,
     patch::{Changes, Group, Patch, Script},
-    results::HERE,
+    results::WORK_DIR,
 };
 
 /// The crates that students write.
@@ -30,70 +30,80 @@ const ALTERNATIVES: [(&str, &str); 4] = [
 ];
 
 /// The reference, and its copy with one mutant.
-pub(super) struct Scratch<'a> {
+pub(super) struct MutantWorkspace<'a> {
     reference: &'a Path,
     patch: &'a Patch,
     pub(super) copy: PathBuf,
-    /// Where the programs of the copy go.
-    own: PathBuf,
+    /// The folder for the programs that are built from the copy.
+    target_dir: PathBuf,
 }
 
-impl<'a> Scratch<'a> {
+impl<'a> MutantWorkspace<'a> {
     pub(super) fn new(reference: &'a Path, patch: &'a Patch) -> Self {
         // Keep a copy for each solution, because switching one copy would rebuild nearly
         // everything.
         let name = if patch.group == Group::Alternative { "workspace-second" } else { "workspace" };
-        let here = reference.join(HERE);
-        Self { reference, patch, copy: here.join(name), own: here.join("target") }
+        let work_dir = reference.join(WORK_DIR);
+        Self { reference, patch, copy: work_dir.join(name), target_dir: work_dir.join("target") }
     }
 
-    /// Builds the programs of the relevant tests; returns the folder where they are.
-    pub(super) async fn build(&self) -> Result<PathBuf, Stop> {
-        self.put()?;
-        self.built(
-            build::of_copy(&self.copy, &self.patch.programs(), &self.shared()?, &self.own).await?,
+    /// Builds the programs of the relevant tests, and returns the folder that contains them.
+    pub(super) async fn build(&self) -> Result<PathBuf, Error> {
+        self.apply_patch()?;
+        self.require_built(
+            build::of_copy(
+                &self.copy,
+                &self.patch.programs(),
+                &self.shared_build_dir()?,
+                &self.target_dir,
+            )
+            .await?,
         )
     }
 
     /// Builds the mutant's script, or else the unit tests of `krate`, and returns the command to
     /// run.
-    pub(super) async fn build_unit_tests(&self, krate: &Path) -> Result<Command, Stop> {
-        self.put()?;
+    pub(super) async fn build_unit_tests(&self, krate: &Path) -> Result<Command, Error> {
+        self.apply_patch()?;
         if let Some(Script { build, run }) = &self.patch.script {
             let is_built = self.shell(build)?.status().await?.success();
-            return self.built(is_built.then_some(self.shell(&format!("{run} 2>&1"))?));
+            return self.require_built(is_built.then_some(self.shell(&format!("{run} 2>&1"))?));
         }
-        let program = build::unit_tests(&self.copy, krate, &self.shared()?, &self.own).await?;
-        let mut command = Command::new(self.built(program)?);
+        let program =
+            build::unit_tests(&self.copy, krate, &self.shared_build_dir()?, &self.target_dir)
+                .await?;
+        let mut command = Command::new(self.require_built(program)?);
         command.current_dir(self.copy.join(krate));
         Ok(command)
     }
 
-    fn built<T>(&self, built: Option<T>) -> Result<T, Stop> {
-        built.ok_or_else(|| Stop::NoBuild(self.patch.name.clone()))
+    fn require_built<T>(&self, artifact: Option<T>) -> Result<T, Error> {
+        artifact.ok_or_else(|| Error::BuildFailed(self.patch.name.clone()))
     }
 
     /// Returns the reference's build directory, which already has the third-party crates.
-    fn shared(&self) -> io::Result<PathBuf> {
+    fn shared_build_dir(&self) -> io::Result<PathBuf> {
         Ok(build::directories(self.reference)?.build_dir)
     }
 
     fn shell(&self, line: &str) -> io::Result<Command> {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec {line}")]).current_dir(&self.copy);
-        command.env("CARGO_BUILD_BUILD_DIR", self.shared()?).env("CARGO_TARGET_DIR", &self.own);
+        command
+            .env("CARGO_BUILD_BUILD_DIR", self.shared_build_dir()?)
+            .env("CARGO_TARGET_DIR", &self.target_dir);
         Ok(command)
     }
 
     /// Makes the copy equal to the reference with the mutant's changes.
-    fn put(&self) -> Result<(), Stop> {
+    fn apply_patch(&self) -> Result<(), Error> {
         let changes = self.patch.changes(self.reference)?;
         let tag = format!("zoo-{}", self.copy.file_name().unwrap_or_default().display());
         Ok(self.plan()?.write(&self.copy, &tag, &|original| self.read(original, &changes))?)
     }
 
     /// Writes a submission that contains this bug into a folder.
-    pub(super) fn hand_in(&self, folder: &Path) -> Result<(), Stop> {
+    pub(super) fn write_submission(&self, folder: &Path) -> Result<(), Error> {
         let changes = self.patch.changes(self.reference)?;
         let mut submission = Mirror::new(folder);
         for (file, original) in self.plan()?.files() {

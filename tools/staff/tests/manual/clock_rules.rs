@@ -47,7 +47,7 @@ const VIRTUAL_TIME_CRATES: [&str; 14] = [
 /// Returns clippy's output for this source code.
 fn clippy(text: &str) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    fs::write(folder.path().join("lib.rs"), text).expect("it can be written");
+    fs::write(folder.path().join("lib.rs"), text).expect("the source can be written");
     let mut command = Command::new("clippy-driver");
     command.args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "lib.rs"]);
     command.current_dir(folder.path()).env("CLIPPY_CONF_DIR", workspace());
@@ -63,8 +63,8 @@ fn each_violation_gets_a_warning_and_a_suggestion() {
     let printed = clippy(&format!("{ENABLE_RULES}{VIOLATIONS}"));
     let rules = VIOLATIONS.matches("pub fn").count();
     assert_eq!(printed.matches("warning: use of a disallowed method").count(), rules, "{printed}");
-    let instead = printed.lines().filter(|line| line.contains("tokio::")).count();
-    assert_eq!(instead, rules, "each says what to use instead: {printed}");
+    let suggestions = printed.lines().filter(|line| line.contains("tokio::")).count();
+    assert_eq!(suggestions, rules, "each warning must suggest a replacement: {printed}");
 }
 
 /// Lab 1, the tools and the benchmarks run in real time, so the rules are off by default.
@@ -75,7 +75,7 @@ fn rules_are_off_by_default() {
     let manifest = read("Cargo.toml");
     assert!(
         manifest.contains("\ndisallowed_methods = \"allow\"\n"),
-        "what the line above stands for"
+        "the workspace must allow the lint by default"
     );
 }
 
@@ -84,6 +84,6 @@ fn virtual_time_crates_enable_the_rules() {
     for folder in VIRTUAL_TIME_CRATES {
         let is_enabled =
             read(format!("{folder}/src/lib.rs")).contains(&format!("\n{ENABLE_RULES}"));
-        assert!(is_enabled, "{folder}: no {ENABLE_RULES}");
+        assert!(is_enabled, "{folder}/src/lib.rs lacks {ENABLE_RULES}");
     }
 }

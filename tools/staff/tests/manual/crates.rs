@@ -35,15 +35,15 @@ fn packages() -> Vec<Value> {
 fn dependency_graph() -> DependencyGraph {
     let uses = |package: &Value| {
         let list = package["dependencies"].as_array().expect("a list");
-        let own = list.iter().filter(|one| one["kind"].is_null() && one["path"].is_string());
-        own.filter_map(|one| one["name"].as_str())
+        let own = list.iter().filter(|entry| entry["kind"].is_null() && entry["path"].is_string());
+        own.filter_map(|entry| entry["name"].as_str())
             .filter(|name| *name != TOKIO)
             .map(str::to_owned)
             .collect()
     };
     packages()
         .iter()
-        .filter_map(|one| Some((one["name"].as_str()?.to_owned(), uses(one))))
+        .filter_map(|entry| Some((entry["name"].as_str()?.to_owned(), uses(entry))))
         .collect()
 }
 
@@ -52,7 +52,7 @@ fn dependency_graph() -> DependencyGraph {
 fn tools_do_not_depend_on_labs() {
     let graph = dependency_graph();
     let labs = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv"];
-    let reached = |from: &str| {
+    let reachable_from = |from: &str| {
         let (mut seen, mut next) = (BTreeSet::new(), vec![from.to_owned()]);
         while let Some(name) = next.pop() {
             next.extend(graph[&name].iter().filter(|used| seen.insert((*used).clone())).cloned());
@@ -60,13 +60,18 @@ fn tools_do_not_depend_on_labs() {
         seen
     };
     for command in ["lab", "watch", "check", "staff"] {
-        let known = reached(command);
+        let dependencies = reachable_from(command);
         assert!(
-            !known.iter().any(|name| labs.contains(&name.as_str()) || name.ends_with("-suite")),
-            "{command}: {known:?}"
+            !dependencies
+                .iter()
+                .any(|name| labs.contains(&name.as_str()) || name.ends_with("-suite")),
+            "{command}: {dependencies:?}"
         );
     }
-    assert!(reached("linearizability").is_empty(), "the checker is for any store");
+    assert!(
+        reachable_from("linearizability").is_empty(),
+        "the checker must not depend on other workspace crates"
+    );
 }
 
 /// The dev profile optimises exactly the third-party crates that the simulated suites link, and the
@@ -88,7 +93,7 @@ fn dependencies_of_the_suites_are_optimised() {
     };
     let (ours, linked) = (names(ours), names(others));
     let manifest = read("Cargo.toml");
-    let manifest: DocumentMut = manifest.parse().expect("it is TOML");
+    let manifest: DocumentMut = manifest.parse().expect("the manifest is valid TOML");
     let packages =
         manifest["profile"]["dev"]["package"].as_table_like().expect("there are overrides");
     let optimised: BTreeSet<String> = packages
@@ -99,7 +104,7 @@ fn dependencies_of_the_suites_are_optimised() {
         .collect();
     assert_eq!(
         optimised, linked,
-        "`[profile.dev.package]` in Cargo.toml, and what the suites link"
+        "`[profile.dev.package]` in Cargo.toml (left) must list the crates that the suites link (right)"
     );
 }
 
@@ -143,30 +148,30 @@ fn ci_runs_all_checks() {
 }
 
 /// Folders with crates that can replace a reference solution.
-const OTHERS: [&str; 2] = ["tests/solutions", "tests/isolation/stand-ins"];
+const REPLACEMENT_FOLDERS: [&str; 2] = ["tests/solutions", "tests/isolation/stand-ins"];
 
 /// A replacement crate declares every feature that any crate requests from the lab. Otherwise cargo
 /// refuses to build anything.
 #[test]
-fn other_solutions_have_the_features_that_are_asked_for() {
+fn replacement_crates_declare_all_requested_features() {
     let packages = packages();
     let features = packages
         .iter()
         .filter_map(|package| package["features"].as_object())
         .flat_map(|all| all.values());
-    let asked: BTreeSet<&str> =
+    let requested: BTreeSet<&str> =
         features.filter_map(Value::as_array).flatten().filter_map(Value::as_str).collect();
-    let folders = OTHERS
+    let folders = REPLACEMENT_FOLDERS
         .iter()
-        .flat_map(|folder| fs::read_dir(workspace().join(folder)).expect("it is there"));
+        .flat_map(|folder| fs::read_dir(workspace().join(folder)).expect("the folder exists"));
     let manifests =
-        folders.map(|folder| folder.expect("it can be listed").path().join("Cargo.toml"));
+        folders.map(|folder| folder.expect("the folder can be listed").path().join("Cargo.toml"));
     for path in manifests.filter(|path| path.is_file()) {
-        let manifest: DocumentMut = read(&path).parse().expect("it is TOML");
-        let name = manifest["package"]["name"].as_str().expect("it has a name");
-        let wanted =
-            asked.iter().filter_map(|feature| feature.strip_prefix(name)?.strip_prefix('/'));
-        let missing: Vec<&str> = wanted
+        let manifest: DocumentMut = read(&path).parse().expect("the manifest is valid TOML");
+        let name = manifest["package"]["name"].as_str().expect("the package has a name");
+        let required =
+            requested.iter().filter_map(|feature| feature.strip_prefix(name)?.strip_prefix('/'));
+        let missing: Vec<&str> = required
             .filter(|feature| manifest.get("features").and_then(|all| all.get(feature)).is_none())
             .collect();
         assert!(missing.is_empty(), "{}: no feature {missing:?}", path.display());

@@ -19,7 +19,7 @@ const RUNS: [&str; 4] = [
 ];
 
 /// Fields that the page explains once for many events.
-const COMMON: [&str; 11] = [
+const COMMON_FIELDS: [&str; 11] = [
     "t",
     "topic",
     "event",
@@ -36,7 +36,7 @@ const COMMON: [&str; 11] = [
 /// The page about the trace format has a row for every event that real runs record, with all of its
 /// fields.
 #[test]
-fn events_are_those_of_traces() {
+fn documented_events_match_real_traces() {
     let text = page("docs/src/trace.md").text;
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let trace = folder.path().join("t.jsonl");
@@ -45,9 +45,13 @@ fn events_are_those_of_traces() {
         expect(0, &["test", run, "--seed=1", "--trace", &trace.to_string_lossy()]);
         for line in read(&trace).lines().skip(1) {
             let event: Value = serde_json::from_str(line).expect("a line is JSON");
-            let word = |key: &str| event[key].as_str().expect("a text").to_owned();
+            let string_field =
+                |key: &str| event[key].as_str().expect("the field is a string").to_owned();
             let fields = event.as_object().expect("an object").keys().cloned();
-            events.entry((word("topic"), word("event"))).or_default().extend(fields);
+            events
+                .entry((string_field("topic"), string_field("event")))
+                .or_default()
+                .extend(fields);
         }
     }
     assert!(events.len() > 20, "only {} kinds of events", events.len());
@@ -58,16 +62,20 @@ fn events_are_those_of_traces() {
         let row =
             text.lines().find(is_row).unwrap_or_else(|| panic!("the page has no {topic} {event}"));
         let missing = fields.iter().filter(|field| {
-            !COMMON.contains(&field.as_str()) && !row.contains(&format!("`{field}`"))
+            !COMMON_FIELDS.contains(&field.as_str()) && !row.contains(&format!("`{field}`"))
         });
-        assert_eq!(missing.collect::<Vec<_>>(), Vec::<&String>::new(), "fields of {topic} {event}");
+        assert_eq!(
+            missing.collect::<Vec<_>>(),
+            Vec::<&String>::new(),
+            "undocumented fields of {topic} {event}"
+        );
     }
 }
 
 /// The page gives the command for every scenario, and each step that it quotes happens at the
 /// quoted time.
 #[test]
-fn scenarios_play_what_their_page_says() {
+fn documented_scenarios_match_real_runs() {
     let (page, line) = (read("docs/src/questions.md"), regex(r"(?m)^ +(\d+\.\d{3} s)  (.+)$"));
     let mut played = BTreeSet::new();
     for name in expect(0, &["scenario"]).lines().filter_map(|line| line.split_whitespace().next()) {
@@ -81,7 +89,7 @@ fn scenarios_play_what_their_page_says() {
         page.lines().filter(|row| row.starts_with("| ") && row.contains(" s | ")).collect();
     assert!(shown.len() >= 5, "only {} lines are shown", shown.len());
     for row in shown {
-        assert!(played.contains(row), "no scenario plays\n{row}");
+        assert!(played.contains(row), "no scenario prints this step:\n{row}");
     }
 }
 
@@ -102,7 +110,7 @@ fn undetected_mutants_are_named() {
     for name in names.filter(|name| !name.starts_with("harmless/")) {
         assert!(
             text.contains(&format!("`{name}`")),
-            "{name} passes all tests: say so in {}",
+            "{name} passes all tests, so it must be mentioned in {}",
             page.path
         );
     }
@@ -110,12 +118,13 @@ fn undetected_mutants_are_named() {
 
 /// If only an extra test detects a mutant, a chapter about that lab mentions the test.
 #[test]
-fn chapters_name_what_official_tests_miss() {
+fn chapters_mention_the_extra_tests_that_fill_gaps() {
     let chapters = chapters("lab-");
     let (mut missed, name) = (0, regex("^Test"));
     for result in results() {
-        let catch = &result["all"]["caught"];
-        let (Some(test), Some(part)) = (catch["test"].as_str(), catch["part"].as_str()) else {
+        let detection = &result["all"]["caught"];
+        let (Some(test), Some(part)) = (detection["test"].as_str(), detection["part"].as_str())
+        else {
             continue;
         };
         if !result["official"]["caught"].is_null() || !name.is_match(test) {
@@ -123,14 +132,14 @@ fn chapters_name_what_official_tests_miss() {
         }
         missed += 1;
         let lab = format!("docs/src/lab-{}", &part[..1]);
-        let is_named = chapters.iter().any(|Page { path, text }| {
+        let is_mentioned = chapters.iter().any(|Page { path, text }| {
             path.starts_with(&lab) && text.contains(&format!("`{test}`"))
         });
         assert!(
-            is_named,
-            "{test} detects {}, which no official test does: name it in {lab}…",
+            is_mentioned,
+            "{test} detects {}, which the official tests miss, so it must be mentioned in {lab}…",
             result["bug"]
         );
     }
-    assert!(missed > 30, "only {missed}");
+    assert!(missed > 30, "only {missed} mutants pass the official tests");
 }

@@ -11,11 +11,12 @@ fn prose(page: &Page) -> Vec<(usize, String)> {
     let text = page.text.split(GENERATED).next().unwrap_or_default();
     let mut is_code = false;
     let mut lines = Vec::new();
-    for (at, line) in text.lines().enumerate() {
+    for (line_number, line) in text.lines().enumerate() {
         is_code ^= line.starts_with("```");
-        let line = if is_code { line.split_once('#').map_or("", |(_, said)| said) } else { line };
+        let line =
+            if is_code { line.split_once('#').map_or("", |(_, comment)| comment) } else { line };
         let line = quoted.replace_all(line, "_");
-        lines.push((at + 1, target.replace_all(&line, "]").into_owned()));
+        lines.push((line_number + 1, target.replace_all(&line, "]").into_owned()));
     }
     lines
 }
@@ -36,29 +37,33 @@ fn figures(page: &Page) -> Vec<String> {
 
 /// No page other than the README repeats a measured figure, so that pages cannot disagree.
 #[test]
-fn figures_are_in_one_place() {
+fn figures_appear_on_one_page_only() {
     let figures = figures(&page("docs/src/figures.md"));
     assert!(figures.len() > 30, "only {} figures", figures.len());
     let pages = pages();
     for page in
         pages.iter().filter(|page| page.path != "docs/src/figures.md" && page.path != "README.md")
     {
-        for (at, line) in prose(page) {
-            let again = figures.iter().find(|figure| {
-                let alone = format!(
+        for (line_number, line) in prose(page) {
+            let repeated = figures.iter().find(|figure| {
+                let whole_number = format!(
                     r"(?:^|[^\d.,]){}(?:$|[^\d,]|[,.](?:\D|$))",
                     figure.replace('.', r"\.")
                 );
-                line.contains(figure.as_str()) && regex(&alone).is_match(&line)
+                line.contains(figure.as_str()) && regex(&whole_number).is_match(&line)
             });
-            assert_eq!(again, None, "{}:{at}: this figure is in docs/src/figures.md", page.path);
+            assert_eq!(
+                repeated, None,
+                "{}:{line_number}: this repeats a figure from docs/src/figures.md",
+                page.path
+            );
         }
     }
 }
 
 /// Every figure in the README also appears in `figures.md`.
 #[test]
-fn readme_quotes_figures_as_they_are() {
+fn readme_figures_match_the_measurements() {
     let (readme, measured) = (page("README.md").text, page("docs/src/figures.md").text);
     let (_, section) = readme.split_once("\n## Figures\n").expect("README has headline figures");
     let section = section.split("\n## ").next().unwrap_or_default();

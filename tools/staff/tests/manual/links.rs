@@ -13,11 +13,16 @@ fn anchors(text: &str) -> Vec<String> {
         is_code ^= line.starts_with("```");
         !is_code && line.starts_with('#')
     });
-    let known = |one: &char| one.is_alphanumeric() || ['-', '_', ' '].contains(one);
+    let is_kept =
+        |character: &char| character.is_alphanumeric() || ['-', '_', ' '].contains(character);
     headings
         .map(|line| line.trim_start_matches('#').trim().to_lowercase())
         .map(|heading| {
-            heading.chars().filter(known).map(|one| if one == ' ' { '-' } else { one }).collect()
+            heading
+                .chars()
+                .filter(is_kept)
+                .map(|character| if character == ' ' { '-' } else { character })
+                .collect()
         })
         .collect()
 }
@@ -28,19 +33,19 @@ fn link_error(page: &Page, link: &str) -> Option<String> {
     let folder = Path::new(&page.path).parent().unwrap_or(Path::new(""));
     let path = if target.is_empty() { page.path.clone().into() } else { resolved(folder, target) };
     if !workspace().join(&path).exists() {
-        return Some(format!("{}: {link} leads nowhere", page.path));
+        return Some(format!("{}: the target of {link} does not exist", page.path));
     }
     let is_section = anchor.is_empty()
         || path.extension().is_none_or(|extension| extension != "md")
         || anchors(&super::pages::page(&path.to_string_lossy()).text)
             .iter()
-            .any(|known| known == anchor);
+            .any(|heading| heading == anchor);
     (!is_section).then(|| format!("{}: {link}: the page has no such section", page.path))
 }
 
 /// Every relative link leads to an existing file and section.
 #[test]
-fn links_lead_somewhere() {
+fn no_link_is_dead() {
     let (link, mut followed, mut dead) = (regex(r"\]\(([^)\s]+)\)"), 0, Vec::new());
     // Links in templates and handout pages are relative to where those pages end up, so skip them.
     let is_source = |path: &str| {

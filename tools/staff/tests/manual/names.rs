@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::pages::{Page, chapters, code, files, found, pages, regex, sources};
+use super::pages::{Page, captures, chapters, code, files, pages, regex, sources};
 
 /// A word with one of these extensions is taken to be a file name.
 const FILE_EXTENSIONS: &str = r"\.(?:rs|md|toml|sh|py|yml|yaml|schedule)$";
@@ -74,15 +74,17 @@ fn files_exist() {
 #[test]
 fn variables_are_read() {
     let (sources, variable) = (sources(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
-    let known: HashSet<&str> =
-        sources.split(|one: char| !one.is_ascii_uppercase() && one != '_').collect();
+    let known: HashSet<&str> = sources
+        .split(|character: char| !character.is_ascii_uppercase() && character != '_')
+        .collect();
     let mut unknown = Vec::new();
     for page in pages() {
         let lines = code(&page.text);
-        let named =
+        let mentioned =
             lines.iter().flat_map(|line| variable.find_iter(line)).map(|found| found.as_str());
-        let named = named.filter(|name| !known.contains(name) && !NOT_VARIABLES.contains(name));
-        unknown.extend(named.map(|name| format!("{}: {name}", page.path)));
+        let mentioned =
+            mentioned.filter(|name| !known.contains(name) && !NOT_VARIABLES.contains(name));
+        unknown.extend(mentioned.map(|name| format!("{}: {name}", page.path)));
     }
     assert!(unknown.is_empty(), "variables that nothing reads:\n{}", unknown.join("\n"));
 }
@@ -94,11 +96,11 @@ fn options_exist() {
     for page in pages() {
         for line in code(&page.text) {
             for found in option.captures_iter(&line) {
-                let (typed, field) = (format!("--{}", &found[1]), found[1].replace('-', "_") + ":");
-                let is_known = THIRD_PARTY_OPTIONS.contains(&typed.as_str())
-                    || sources.contains(&typed)
+                let (flag, field) = (format!("--{}", &found[1]), found[1].replace('-', "_") + ":");
+                let is_known = THIRD_PARTY_OPTIONS.contains(&flag.as_str())
+                    || sources.contains(&flag)
                     || sources.contains(&field);
-                assert!(is_known, "{}: no program has {typed}", page.path);
+                assert!(is_known, "{}: no program has {flag}", page.path);
             }
         }
     }
@@ -113,12 +115,12 @@ fn tests_exist() {
         .map(|case| case.name)
         .chain(["TestMine", "TestCase"])
         .collect();
-    let mut named = 0;
+    let mut mentioned = 0;
     for Page { path, text } in chapters("") {
-        for name in found("(Test[A-Z][0-9A-Za-z]+)", &text) {
+        for name in captures("(Test[A-Z][0-9A-Za-z]+)", &text) {
             assert!(known.contains(&*name), "{path}: there is no test {name}");
-            named += 1;
+            mentioned += 1;
         }
     }
-    assert!(named > 0, "no chapter names a test");
+    assert!(mentioned > 0, "no chapter names a test");
 }

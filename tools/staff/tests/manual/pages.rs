@@ -9,7 +9,7 @@ use std::{
 use regex_lite::Regex;
 
 /// Folders that contain no source files.
-const BUILT: [&str; 2] = ["target", ".git"];
+const SKIPPED_FOLDERS: [&str; 2] = ["target", ".git"];
 
 /// A page: its path from the root of the workspace, and its text.
 pub(super) struct Page {
@@ -26,7 +26,7 @@ pub(super) fn regex(pattern: &str) -> Regex {
 }
 
 /// Returns the text of the first capture group in every match.
-pub(super) fn found(pattern: &str, text: &str) -> BTreeSet<String> {
+pub(super) fn captures(pattern: &str, text: &str) -> BTreeSet<String> {
     regex(pattern).captures_iter(text).map(|found| found[1].to_owned()).collect()
 }
 
@@ -38,7 +38,7 @@ pub(super) fn files() -> Vec<String> {
         for entry in fs::read_dir(folder).expect("a folder of the workspace can be listed") {
             let path = entry.expect("an entry has a name").path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if path.is_symlink() || BUILT.contains(&name.as_str()) {
+            if path.is_symlink() || SKIPPED_FOLDERS.contains(&name.as_str()) {
                 continue;
             } else if path.is_dir() {
                 folders.push(path);
@@ -61,9 +61,12 @@ pub(super) fn page(path: &str) -> Page {
     Page { path: path.to_owned(), text: read(path) }
 }
 
-/// Returns the pages in `docs/src` whose file names begin with `start`.
-pub(super) fn chapters(start: &str) -> Vec<Page> {
-    pages().into_iter().filter(|page| page.path.starts_with(&format!("docs/src/{start}"))).collect()
+/// Returns the pages in `docs/src` whose file names begin with `prefix`.
+pub(super) fn chapters(prefix: &str) -> Vec<Page> {
+    pages()
+        .into_iter()
+        .filter(|page| page.path.starts_with(&format!("docs/src/{prefix}")))
+        .collect()
 }
 
 /// Returns the top-level pages, the pages in `docs/src`, and the README of each top-level folder.

@@ -37,9 +37,9 @@ impl Shell {
     }
 
     /// Runs a command line and returns its output.
-    fn typed(&self, line: &str, seed: Option<&str>) -> String {
+    fn run(&self, line: &str, seed: Option<&str>) -> String {
         let trace = self.trace().display().to_string();
-        let path = std::env::var("PATH").expect("there is a path");
+        let path = std::env::var("PATH").expect("PATH is set");
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec 2>&1; {}", line.replace(TRACE, &trace))]);
         command
@@ -57,19 +57,19 @@ impl Shell {
             command.env_remove(name);
         }
         command.envs(seed.map(|seed| ("LAB_SEED", seed)));
-        text(&command.output().expect("there is a shell").stdout).replace(&trace, TRACE)
+        text(&command.output().expect("sh can be started").stdout).replace(&trace, TRACE)
     }
 }
 
 fn mask_varying_output(text: &str) -> String {
-    VARYING_OUTPUT.iter().fold(text.to_owned(), |text, (pattern, with)| {
-        regex(pattern).replace_all(&text, *with).into_owned()
+    VARYING_OUTPUT.iter().fold(text.to_owned(), |text, (pattern, placeholder)| {
+        regex(pattern).replace_all(&text, *placeholder).into_owned()
     })
 }
 
 /// Converts expected output to a regular expression. A line `…` matches any lines, and `…` inside a
 /// line matches any text.
-fn shown(lines: &[&str]) -> Regex {
+fn output_pattern(lines: &[&str]) -> Regex {
     let line = |line: &&str| match *line {
         "…" => "(?:.*\n)*".to_owned(),
         line => escape(line).replace('…', ".*") + "\n",
@@ -79,13 +79,14 @@ fn shown(lines: &[&str]) -> Regex {
 
 /// Each command after a `$` prints exactly the output that the page shows below it.
 #[test]
-fn commands_print_what_is_shown() {
+fn commands_print_the_documented_output() {
     let (shell, block, seed) =
         (Shell::new(), regex(r"(?s)```\n(\$ .*?)```"), regex(r"(?m)^seed (\d+) "));
     let mut compared = 0;
     for Page { path: page, text } in pages() {
-        for block in
-            block.captures_iter(&text).map(|found| found.get(1).expect("it has a group").as_str())
+        for block in block
+            .captures_iter(&text)
+            .map(|found| found.get(1).expect("the pattern has a group").as_str())
         {
             let mut printed = String::new();
             let mut expected = Vec::new();
@@ -93,7 +94,7 @@ fn commands_print_what_is_shown() {
                 match line.strip_prefix("$ ") {
                     Some(command) => {
                         let seed = seed.captures(block).map(|found| found[1].to_owned());
-                        printed = shell.typed(command, seed.as_deref());
+                        printed = shell.run(command, seed.as_deref());
                         expected.clear();
                     }
                     None => expected.push(line),
@@ -103,8 +104,8 @@ fn commands_print_what_is_shown() {
                 (mask_varying_output(&expected.join("\n")), mask_varying_output(&printed));
             let lines: Vec<&str> = expected.lines().collect();
             assert!(
-                shown(&lines).is_match(&printed),
-                "{page} shows\n{block}\nbut there is\n{printed}"
+                output_pattern(&lines).is_match(&printed),
+                "{page} shows\n{block}\nbut the command printed\n{printed}"
             );
             compared += 1;
         }
@@ -116,15 +117,15 @@ fn commands_print_what_is_shown() {
 /// If a command prints only a number, the text must contain that number.
 #[test]
 fn see_it_sections_match_their_traces() {
-    let (shell, second, event) = (Shell::new(), regex(r"(\d+\.\d+) s\b"), regex(r#""t":(\d+)"#));
-    let mut moments = 0;
+    let (shell, timestamp, event) = (Shell::new(), regex(r"(\d+\.\d+) s\b"), regex(r#""t":(\d+)"#));
+    let mut checked_times = 0;
     for Page { path: page, text } in pages() {
         let Some((_, section)) = text.split_once("\n## See it\n") else { continue };
         let section = section.split("\n## ").next().unwrap_or_default();
-        let (_, rest) = section.split_once("```\n").expect("it shows what to type");
+        let (_, rest) = section.split_once("```\n").expect("the section has a code block");
         let (lines, prose) = rest.split_once("```\n").expect("the block ends");
         for line in lines.lines() {
-            let printed = shell.typed(line, None);
+            let printed = shell.run(line, None);
             assert!(
                 !printed.trim().is_empty() && !printed.contains("error"),
                 "{page}: {line}\n{printed}"
@@ -135,14 +136,14 @@ fn see_it_sections_match_their_traces() {
         let trace = read(shell.trace());
         let times: Vec<f64> = event
             .captures_iter(&trace)
-            .map(|t| t[1].parse::<f64>().expect("a number") / 1e6)
+            .map(|t| t[1].parse::<f64>().expect("the capture is a number") / 1e6)
             .collect();
-        for found in second.captures_iter(prose) {
+        for found in timestamp.captures_iter(prose) {
             let (digits, time) = (found[1].len() - found[1].find('.').unwrap_or(0) - 1, &found[1]);
-            let is_there = times.iter().any(|t| format!("{t:.digits$}") == time);
-            assert!(is_there, "{page}: nothing happens at {time} s");
-            moments += 1;
+            let has_event = times.iter().any(|t| format!("{t:.digits$}") == time);
+            assert!(has_event, "{page}: the trace has no event at {time} s");
+            checked_times += 1;
         }
     }
-    assert!(moments >= 10, "only {moments} moments");
+    assert!(checked_times >= 10, "only {checked_times} times were checked");
 }
