@@ -65,7 +65,8 @@ fn lab_pages_quote_the_test_interface() {
         let imports = source.rfind("\nuse ").unwrap_or(0);
         let (_, items) = source[imports..].split_once("\n\n").expect("items follow the imports");
         let interface = items.split("\nimpl ").next().unwrap_or_default().trim_end();
-        let first = if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
+        let first =
+            if lab == Lab::MAPREDUCE { "pub const COORDINATOR" } else { "pub trait Server" };
         assert!(interface.contains(first), "{}: {interface}", lab.suite());
         let page = format!("{}/README.md", lab.folder());
         assert!(

@@ -90,7 +90,7 @@ async fn gob(sim: Sim) {
     );
     sim.check(second == t2(), format!("wrong struct {second:?}"));
     for any in [Any::Nothing, Any::T3(T3 { int999: -999 }), Any::Text("999".into())] {
-        sim.check(labgob::check_round_trip(&any), format!("{any:?} changes on the way"));
+        sim.check(labgob::check_round_trip(&any), format!("{any:?} changes in a round trip"));
     }
     sim.check(labgob::warnings() == warnings, "there were warnings, but nothing was wrong");
 }
@@ -111,12 +111,12 @@ struct T4 {
 async fn capital(sim: Sim) {
     let warnings = labgob::warnings();
     let value = vec![BTreeMap::from([(Box::new(T4 { yes: 87, no: 99 }), 1_i64)])];
-    for meeting in ["first", "second"] {
+    for attempt in ["first", "second"] {
         let is_intact = labgob::check_round_trip(&value);
-        sim.check(!is_intact, format!("a lost field was not detected when met the {meeting} time"));
+        sim.check(!is_intact, format!("a lost field was not detected the {attempt} time"));
     }
-    let grown = labgob::warnings() - warnings;
-    sim.check(grown == 1, format!("{grown} warnings about one lost field, not 1"));
+    let new_warnings = labgob::warnings() - warnings;
+    sim.check(new_warnings == 1, format!("{new_warnings} warnings about one lost field, not 1"));
 }
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -138,7 +138,10 @@ async fn default(sim: Sim) {
     for reply in &mut replies {
         *reply =
             labgob::decode(&bytes).unwrap_or_else(|e| sim.fail(format!("decoding failed: {e}")));
-        sim.check(*reply == D1::default(), format!("something old is left in {reply:?}"));
+        sim.check(
+            *reply == D1::default(),
+            format!("a field of the previous reply remains in {reply:?}"),
+        );
     }
     sim.check(labgob::warnings() == warnings, "there were warnings, but nothing was wrong");
 }

@@ -19,12 +19,12 @@ pub(super) const CASES: &[Case] = cases! {
 
 const ROUNDS: i64 = 17;
 
-async fn handler1(sim: &Sim, client: &Client, text: &str, wanted: i64) {
+async fn handler1(sim: &Sim, client: &Client, text: &str, expected: i64) {
     let _step = sim.step(format!("handler1({text})"));
     let reply = client.handler1(context::current(), text.into()).await.ok();
     sim.check(
-        reply == Some(wanted),
-        format!("wrong reply {reply:?} from handler1, expected {wanted}"),
+        reply == Some(expected),
+        format!("wrong reply {reply:?} from handler1, expected {expected}"),
     );
 }
 
@@ -57,7 +57,7 @@ async fn types(sim: Sim) {
 /// Method: the client calls before and after the end is enabled.
 async fn disconnect(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
-    let client = setup.unplugged("end1-99");
+    let client = setup.disabled_client("end1-99");
     let start = Instant::now();
     let reply = client.handler2(context::current(), 111).await.ok();
     let took = start.elapsed();
@@ -94,10 +94,10 @@ async fn bytes(sim: Sim) {
         let reply = client.handler6(context::current(), text.clone()).await.ok();
         sim.check(reply == Some(284), format!("wrong reply {reply:?} from handler6, expected 284"));
     }
-    let there = setup.net.total_bytes();
+    let request_bytes = setup.net.total_bytes();
     sim.check(
-        (4828..=6000).contains(&there),
-        format!("wrong byte count {there}, expected 4828 to 6000"),
+        (4828..=6000).contains(&request_bytes),
+        format!("wrong byte count {request_bytes}, expected 4828 to 6000"),
     );
     for _ in 0..ROUNDS {
         let reply = client.handler7(context::current(), 107).await.ok();
@@ -107,10 +107,10 @@ async fn bytes(sim: Sim) {
             format!("wrong length {length:?} from handler7, expected 107"),
         );
     }
-    let back = setup.net.total_bytes() - there;
+    let reply_bytes = setup.net.total_bytes() - request_bytes;
     sim.check(
-        (1800..=2500).contains(&back),
-        format!("wrong byte count {back}, expected 1800 to 2500"),
+        (1800..=2500).contains(&reply_bytes),
+        format!("wrong byte count {reply_bytes}, expected 1800 to 2500"),
     );
     setup.net.cleanup();
 }

@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Starts a task that races with the others.
-fn race<T: Send + 'static>(
+fn spawn_racing<T: Send + 'static>(
     sim: &Sim,
     work: impl Future<Output = T> + Send + 'static,
 ) -> JoinHandle<T> {
@@ -43,10 +43,10 @@ async fn sum(tasks: Vec<JoinHandle<u64>>) -> u64 {
 async fn concurrent_many(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let tasks = (0..20).map(|i| {
-        let (sim_i, client) = (sim.clone(), setup.client(i));
-        race(&sim, async move {
+        let (task_sim, client) = (sim.clone(), setup.client(i));
+        spawn_racing(&sim, async move {
             for j in 0..10 {
-                handler2(&sim_i, &client, i * 100 + j).await;
+                handler2(&task_sim, &client, i * 100 + j).await;
             }
             10
         })
@@ -64,11 +64,11 @@ async fn unreliable(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     setup.net.reliable(false);
     let tasks = (0..300).map(|i| {
-        let (sim_i, client) = (sim.clone(), setup.client(i));
-        race(&sim, async move {
+        let (task_sim, client) = (sim.clone(), setup.client(i));
+        spawn_racing(&sim, async move {
             let reply = client.handler2(context::current(), i * 100).await.ok();
             if reply.is_some() {
-                check_reply2(&sim_i, i * 100, reply.as_deref());
+                check_reply2(&task_sim, i * 100, reply.as_deref());
             }
             u64::from(reply.is_some())
         })
@@ -80,10 +80,10 @@ async fn unreliable(sim: Sim) {
 }
 
 /// Starts 20 calls of handler 2 at once on the same end.
-fn twenty(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<String>>> {
+fn start_twenty_calls(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<String>>> {
     let call = |i: i64| {
         let client = client.clone();
-        race(sim, async move { client.handler2(context::current(), 100 + i).await.ok() })
+        spawn_racing(sim, async move { client.handler2(context::current(), 100 + i).await.ok() })
     };
     (0..20).map(call).collect()
 }
@@ -93,13 +93,13 @@ fn twenty(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<String>>> {
 async fn concurrent_one(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let client = setup.client("c");
-    let replies = join_all(twenty(&sim, &client)).await;
+    let replies = join_all(start_twenty_calls(&sim, &client)).await;
     for (number, reply) in (100..).zip(&replies) {
         check_reply2(&sim, number, reply.as_ref().ok().and_then(Option::as_deref));
     }
     let total = replies.len();
     sim.check(total == 20, format!("wrong number of RPCs completed, got {total}, expected 20"));
-    let numbers = setup.junk.numbers_len().await;
+    let numbers = setup.junk.handler2_calls().await;
     sim.check(numbers == 20, format!("wrong number of RPCs delivered, got {numbers}, expected 20"));
     let count = setup.count();
     sim.check(count == 20, format!("wrong count {count}, expected 20"));
@@ -110,9 +110,9 @@ async fn concurrent_one(sim: Sim) {
 /// Method: the test makes 20 calls on a disabled end, enables it, and times one more call.
 async fn regression1(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
-    let client = setup.unplugged("c");
+    let client = setup.disabled_client("c");
     setup.net.enable("c", false);
-    let early = twenty(&sim, &client);
+    let early = start_twenty_calls(&sim, &client);
     sleep(Duration::from_millis(100)).await;
     // The limit is 30 ms from the enabling, so start the clock before it.
     let start = Instant::now();
@@ -125,9 +125,12 @@ async fn regression1(sim: Sim) {
     );
     for reply in join_all(early).await {
         let reply = reply.ok().flatten();
-        sim.check(reply.is_none(), format!("reply {reply:?} to a call made while the end was off"));
+        sim.check(
+            reply.is_none(),
+            format!("reply {reply:?} to a call made while the end was disabled"),
+        );
     }
-    let numbers = setup.junk.numbers_len().await;
+    let numbers = setup.junk.handler2_calls().await;
     sim.check(numbers == 1, format!("wrong number of RPCs delivered, got {numbers}, expected 1"));
     let count = setup.count();
     sim.check(count == 1, format!("wrong count {count}, expected 1"));
@@ -148,13 +151,13 @@ async fn killed(sim: Sim) {
         client.handler3(context::current(), 99).await
     });
     sleep(Duration::from_millis(1000)).await;
-    let patience = Duration::from_millis(100);
-    let early = timeout(patience, &mut call).await.is_ok();
+    let time_limit = Duration::from_millis(100);
+    let early = timeout(time_limit, &mut call).await.is_ok();
     sim.check(!early, "the call ended before its server was deleted");
     setup.net.delete_server("server99");
-    match timeout(patience, call).await {
+    match timeout(time_limit, call).await {
         Ok(Ok(reply)) => {
-            sim.check(reply.is_err(), "the call succeeded although its server was deleted")
+            sim.check(reply.is_err(), "the call succeeded although its server was deleted");
         }
         Ok(Err(_)) => sim.fail("the call panicked"),
         Err(_) => sim.fail("the call did not end within 100 ms of its server's deletion"),

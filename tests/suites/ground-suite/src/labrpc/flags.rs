@@ -16,21 +16,21 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// The shortest time for which a reply is held back.
-const HELD: Duration = Duration::from_millis(200);
+const MIN_REPLY_DELAY: Duration = Duration::from_millis(200);
 
 /// Goal: the network reads the end, the server and the modes when it accepts a request. While the
 /// handler runs, it rechecks only the end and the server, every 100 ms and once more when the
 /// handler returns. After that it checks nothing.
 /// Method: the test changes these settings between the checks.
 async fn flags_read_once(sim: Sim) {
-    a_request_into_nothing_stays_lost(&sim).await;
-    a_request_on_its_way_is_not_recalled(&sim).await;
+    an_undeliverable_request_stays_lost(&sim).await;
+    a_request_in_flight_is_still_delivered(&sim).await;
     losses_follow_the_mode_at_the_start(&sim).await;
     reordering_follows_the_mode_at_the_start(&sim).await;
-    a_held_back_reply_needs_neither_end_nor_server(&sim).await;
-    a_blink_goes_unnoticed(&sim).await;
-    a_cut_is_noticed_at_the_next_look(&sim).await;
-    a_server_put_in_its_place_is_another(&sim).await;
+    a_delayed_reply_survives_a_disconnection(&sim).await;
+    a_disconnection_between_checks_is_harmless(&sim).await;
+    a_disconnection_is_noticed_at_the_next_check(&sim).await;
+    replacing_the_server_fails_the_call(&sim).await;
     a_handler_outlives_its_server(&sim).await;
     a_crashed_server_cannot_acknowledge(&sim).await;
 }
@@ -42,8 +42,8 @@ fn ms(millis: u64) -> Duration {
 /// Specification, section 3, step 4. A request that was undeliverable when the network accepted it
 /// stays lost, even if it becomes deliverable before the call fails. With the usual delays,
 /// TestRegression1 enables the end only after all calls have failed.
-async fn a_request_into_nothing_stays_lost(sim: &Sim) {
-    let _step = sim.step("a request into nothing stays lost");
+async fn an_undeliverable_request_stays_lost(sim: &Sim) {
+    let _step = sim.step("an undeliverable request stays lost");
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_delays(true);
     setup.net.enable("end", false);
@@ -54,14 +54,16 @@ async fn a_request_into_nothing_stays_lost(sim: &Sim) {
     let delivered = setup.probe.started_len();
     sim.check(
         answered == 0 && delivered == 0,
-        format!("of 200 requests into nothing, {delivered} were delivered and {answered} answered"),
+        format!(
+            "of 200 undeliverable requests, {delivered} were delivered and {answered} answered"
+        ),
     );
 }
 
 /// Step 5.3. Requests that are in their short delay reach their handlers even if the end is
 /// disabled meanwhile.
-async fn a_request_on_its_way_is_not_recalled(sim: &Sim) {
-    let _step = sim.step("a request on its way is not recalled");
+async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
+    let _step = sim.step("a request in flight is still delivered");
     // On the virtual clock, the first round catches about a hundred requests in flight. On the real
     // clock, the sleep may miss them all.
     for _ in 0..50 {
@@ -75,18 +77,19 @@ async fn a_request_on_its_way_is_not_recalled(sim: &Sim) {
         let is_late = |id: usize| setup.probe.started(id).is_some_and(|at| at > cut);
         let late: Vec<usize> = (0..200).filter(|&id| is_late(id)).collect();
         let answered = late.iter().any(|&id| ended[id].answered);
-        sim.check(!answered, "a handler that started after the cut was answered for");
+        sim.check(
+            !answered,
+            "a call was answered although its handler started after the disconnection",
+        );
         if !late.is_empty() {
             return;
         }
     }
-    sim.fail(
-        "requests that had been taken were not delivered, because their end was disabled later",
-    );
+    sim.fail("requests in flight were dropped when their end was disabled");
 }
 
 /// Starts calls and waits until each is in its handler, or lost.
-async fn in_their_handlers(setup: &Setup) -> Vec<JoinHandle<Ended>> {
+async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
     let calls: Vec<_> = (0..300).map(|id| setup.wait(id)).collect();
     setup.all_taken(&calls).await;
     calls
@@ -99,14 +102,14 @@ async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
     for reliable in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.reliable(reliable);
-        let calls = in_their_handlers(&setup).await;
+        let calls = start_blocked_calls(&setup).await;
         setup.net.reliable(!reliable);
         setup.probe.release_handlers();
         let answered = ends(calls).await.iter().filter(|end| end.answered).count();
         let lost = setup.probe.started_len() - answered;
         sim.check(
             (lost == 0) == reliable,
-            format!("{lost} replies lost to requests that were taken when reliable was {reliable}"),
+            format!("{lost} replies were lost for requests sent with reliable = {reliable}"),
         );
     }
 }
@@ -117,26 +120,27 @@ async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
     for reordering in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.long_reordering(reordering);
-        let calls = in_their_handlers(&setup).await;
+        let calls = start_blocked_calls(&setup).await;
         setup.net.long_reordering(!reordering);
-        let opened = Instant::now();
+        let released = Instant::now();
         setup.probe.release_handlers();
-        let held = ends(calls).await.iter().filter(|end| end.at - opened >= HELD).count();
+        let held =
+            ends(calls).await.iter().filter(|end| end.at - released >= MIN_REPLY_DELAY).count();
         sim.check(
             (held > 0) == reordering,
-            format!("{held} replies held back to requests that were taken when reordering was {reordering}"),
+            format!("{held} replies were delayed for requests sent with reordering = {reordering}"),
         );
     }
 }
 
 /// Step 5.7. A held reply arrives even if the end is disabled and the server is deleted.
-async fn a_held_back_reply_needs_neither_end_nor_server(sim: &Sim) {
-    let _step = sim.step("a held-back reply needs neither end nor server");
+async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
+    let _step = sim.step("a delayed reply survives a disconnection");
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_reordering(true);
     let calls: Vec<_> = (0..200).map(|id| setup.mark(id)).collect();
     // After half the shortest hold, all handlers have run and the prompt replies have arrived.
-    sleep(HELD / 2).await;
+    sleep(MIN_REPLY_DELAY / 2).await;
     setup.net.enable("end", false);
     setup.net.delete_server("server");
     let cut = Instant::now();
@@ -147,7 +151,7 @@ async fn a_held_back_reply_needs_neither_end_nor_server(sim: &Sim) {
 
 /// Starts a handler that takes `millis` milliseconds, and waits until 140 ms into it, which is
 /// between two of the network's checks.
-async fn into_the_handler(sim: &Sim, millis: u64) -> (Setup, JoinHandle<Ended>, Instant) {
+async fn start_call_and_wait_140_ms(sim: &Sim, millis: u64) -> (Setup, JoinHandle<Ended>, Instant) {
     let setup = Setup::make(sim.network(), 1);
     let call = setup.work(0, millis);
     let start = setup.start_of(0).await;
@@ -161,35 +165,35 @@ async fn outcome(call: JoinHandle<Ended>, start: Instant) -> (bool, Duration) {
     (end.answered, end.at - start)
 }
 
-/// Checks that the call failed at `wanted` after the start of its handler. The time must be exact
+/// Checks that the call failed at `expected` after the start of its handler. The time must be exact
 /// on the virtual clock, and before the network's next check on the real clock.
 #[track_caller]
-fn check_failed_at(sim: &Sim, outcome: (bool, Duration), wanted: Duration) {
+fn check_failed_at(sim: &Sim, outcome: (bool, Duration), expected: Duration) {
     let (answered, at) = outcome;
-    sim.check(!answered, "a call outlived its end, or its server");
+    sim.check(!answered, "a call succeeded although its end or its server was gone");
     let in_time = match sim.clock() {
-        Clock::Virtual => at == wanted,
-        Clock::Real => (wanted..wanted + ms(100)).contains(&at),
+        Clock::Virtual => at == expected,
+        Clock::Real => (expected..expected + ms(100)).contains(&at),
     };
-    sim.check(in_time, format!("a dead call failed after {at:?}, expected {wanted:?}"));
+    sim.check(in_time, format!("an interrupted call failed after {at:?}, expected {expected:?}"));
 }
 
 /// Step 5.4. An end that is disabled and enabled again between two checks does not affect the call.
-async fn a_blink_goes_unnoticed(sim: &Sim) {
-    let _step = sim.step("a blink goes unnoticed");
-    let (setup, call, start) = into_the_handler(sim, 250).await;
+async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
+    let _step = sim.step("a disconnection between checks is harmless");
+    let (setup, call, start) = start_call_and_wait_140_ms(sim, 250).await;
     setup.net.enable("end", false);
     sleep_until(start + ms(160)).await;
     setup.net.enable("end", true);
     let (answered, _) = outcome(call, start).await;
-    sim.check(answered, "a blink between two looks has cost a call");
+    sim.check(answered, "a disconnection between two checks made the call fail");
 }
 
 /// Step 5.4. If the end is disabled during a check, the call fails, even if the end is enabled
 /// again before the handler returns.
-async fn a_cut_is_noticed_at_the_next_look(sim: &Sim) {
-    let _step = sim.step("a cut is noticed at the next look");
-    let (setup, call, start) = into_the_handler(sim, 350).await;
+async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
+    let _step = sim.step("a disconnection is noticed at the next check");
+    let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.enable("end", false);
     sleep_until(start + ms(260)).await;
     setup.net.enable("end", true);
@@ -197,27 +201,27 @@ async fn a_cut_is_noticed_at_the_next_look(sim: &Sim) {
 }
 
 /// Step 5.4. A new server under the old name is not the server that took the request.
-async fn a_server_put_in_its_place_is_another(sim: &Sim) {
-    let _step = sim.step("a server put in its place is another");
-    let (setup, call, start) = into_the_handler(sim, 350).await;
+async fn replacing_the_server_fails_the_call(sim: &Sim) {
+    let _step = sim.step("replacing the server fails the call");
+    let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.add_server("server", ProbeServer::new(1).server());
     check_failed_at(sim, outcome(call, start).await, ms(200));
     let count = setup.net.count("server");
-    sim.check(count == 0, format!("a new server has handled {count} requests"));
+    sim.check(count == 0, format!("the new server handled {count} requests, expected 0"));
 }
 
 /// Step 5.4. A call to a deleted server fails, but its handler runs to completion.
 async fn a_handler_outlives_its_server(sim: &Sim) {
     let _step = sim.step("a handler outlives its server");
-    let (setup, call, start) = into_the_handler(sim, 350).await;
+    let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.delete_server("server");
     check_failed_at(sim, outcome(call, start).await, ms(200));
-    sim.check(setup.probe.ended(0).is_none(), "a handler of 350 ms has ended within 300");
+    sim.check(setup.probe.ended(0).is_none(), "a 350 ms handler finished within 300 ms");
     sleep_until(start + ms(450)).await;
     let ended = setup.probe.ended(0).map(|at| at - start);
     sim.check(
         ended.is_some_and(|at| at >= ms(350)),
-        "the handler of a deleted server was broken off",
+        "the handler of a deleted server was cancelled",
     );
 }
 
@@ -226,7 +230,7 @@ async fn a_handler_outlives_its_server(sim: &Sim) {
 async fn a_crashed_server_cannot_acknowledge(sim: &Sim) {
     let _step = sim.step("a crashed server cannot acknowledge");
     for cut in ["the end", "the server"] {
-        let (setup, call, start) = into_the_handler(sim, 170).await;
+        let (setup, call, start) = start_call_and_wait_140_ms(sim, 170).await;
         if cut == "the end" {
             setup.net.enable("end", false);
         } else {

@@ -49,8 +49,8 @@ struct Records {
 }
 
 impl JunkServer {
-    /// How often handler 2 has run.
-    pub(super) async fn numbers_len(&self) -> usize {
+    /// Returns how often handler 2 has run.
+    pub(super) async fn handler2_calls(&self) -> usize {
         self.records.lock().await.numbers.len()
     }
 }
@@ -114,13 +114,13 @@ impl Setup {
     }
 
     /// Returns a client whose end is connected but has never been enabled.
-    pub(super) fn unplugged(&self, end: impl Display) -> Client {
+    pub(super) fn disabled_client(&self, end: impl Display) -> Client {
         let port = self.net.make_end(&end);
         self.net.connect(&end, &self.server);
         port.client::<JunkRequest, JunkResponse>().into()
     }
 
-    /// Requests the server has handled.
+    /// Returns the number of requests that the server has handled.
     pub(super) fn count(&self) -> u64 {
         self.net.count(&self.server)
     }
@@ -136,9 +136,9 @@ pub(super) async fn handler2(sim: &Sim, client: &Client, number: i64) {
 /// Checks a reply from handler 2. As in the original, a missing reply counts as wrong, because it
 /// has no text.
 pub(super) fn check_reply2(sim: &Sim, number: i64, reply: Option<&str>) {
-    let wanted = format!("handler2-{number}");
+    let expected = format!("handler2-{number}");
     sim.check(
-        reply == Some(wanted.as_str()),
-        format!("wrong reply {reply:?} from handler2, expected {wanted}"),
+        reply == Some(expected.as_str()),
+        format!("wrong reply {reply:?} from handler2, expected {expected}"),
     );
 }

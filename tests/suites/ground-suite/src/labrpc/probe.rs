@@ -39,7 +39,7 @@ pub struct ProbeServer {
     released: Arc<Semaphore>,
 }
 
-fn blank(calls: usize) -> Arc<[OnceLock<Instant>]> {
+fn empty_timestamps(calls: usize) -> Arc<[OnceLock<Instant>]> {
     (0..calls).map(|_| OnceLock::new()).collect()
 }
 
@@ -47,23 +47,23 @@ impl ProbeServer {
     /// Creates a server that can record `calls` calls.
     pub fn new(calls: usize) -> Self {
         ProbeServer {
-            started: blank(calls),
-            ended: blank(calls),
+            started: empty_timestamps(calls),
+            ended: empty_timestamps(calls),
             released: Arc::new(Semaphore::new(0)),
         }
     }
 
-    /// When the handler of this call started, if it did.
+    /// Returns when the handler of this call started, or `None` if it has not.
     pub fn started(&self, id: usize) -> Option<Instant> {
         self.started[id].get().copied()
     }
 
-    /// When the handler of this call came to its end, if it did.
+    /// Returns when the handler of this call finished, or `None` if it has not.
     pub fn ended(&self, id: usize) -> Option<Instant> {
         self.ended[id].get().copied()
     }
 
-    /// How many handlers have started.
+    /// Returns how many handlers have started.
     pub fn started_len(&self) -> usize {
         self.started.iter().filter(|at| at.get().is_some()).count()
     }
@@ -73,17 +73,17 @@ impl ProbeServer {
         self.released.add_permits(1);
     }
 
-    fn note_start(&self, id: usize) {
+    fn record_start(&self, id: usize) {
         let first = self.started[id].set(Instant::now()).is_ok();
         assert!(first, "request {id} was delivered twice");
     }
 
-    fn note_end(&self, id: usize) {
+    fn record_end(&self, id: usize) {
         let first = self.ended[id].set(Instant::now()).is_ok();
         assert!(first, "request {id} was handled twice");
     }
 
-    /// This server object, to be put into a network.
+    /// Wraps this probe in a [`Server`], which can be added to a network.
     pub fn server(&self) -> Server {
         let served = self.clone();
         let serve = move |ctx, request| served.clone().serve().serve(ctx, request);
@@ -93,25 +93,25 @@ impl ProbeServer {
 
 impl Probe for ProbeServer {
     async fn mark(self, _: context::Context, id: usize) {
-        self.note_start(id);
-        self.note_end(id);
+        self.record_start(id);
+        self.record_end(id);
     }
 
     async fn work(self, _: context::Context, id: usize, millis: u64) {
-        self.note_start(id);
+        self.record_start(id);
         sleep(Duration::from_millis(millis)).await;
-        self.note_end(id);
+        self.record_end(id);
     }
 
     async fn wait(self, _: context::Context, id: usize) {
-        self.note_start(id);
-        // The permit goes back when it is dropped, so one is enough for all.
+        self.record_start(id);
+        // Dropping the permit returns it, so a single permit releases all handlers.
         let _permit = self.released.acquire().await;
-        self.note_end(id);
+        self.record_end(id);
     }
 }
 
-/// A network with one probe, `server`, and one end, `end`.
+/// A network with one probe server named `server`, and one end named `end`.
 pub struct Setup {
     /// The network.
     pub net: Network,
@@ -123,7 +123,7 @@ pub struct Setup {
 
 /// How a call ended, and when.
 pub struct Ended {
-    /// Whether there was an answer.
+    /// Whether the caller received a reply.
     pub answered: bool,
     /// When the call returned to its caller.
     pub at: Instant,
@@ -184,7 +184,7 @@ fn start(call: impl Future<Output = Result<(), RpcError>> + Send + 'static) -> J
     })
 }
 
-/// Waits for all calls.
+/// Waits for all calls, and returns how each one ended.
 pub async fn ends(calls: impl IntoIterator<Item = JoinHandle<Ended>>) -> Vec<Ended> {
     let ended = futures::future::join_all(calls).await;
     ended.into_iter().map(|end| end.expect("the network does not panic")).collect()

@@ -13,7 +13,7 @@
 //! | replies kept | 0.9 | 90,000 | 0.00100 | 0.00900 | 9.0 |
 //! | round trips kept | 0.81 | 100,000 | 0.00124 | 0.00810 | 6.5 |
 //! | replies held back | 2/3 | 200,000 | 0.00105 | 0.00667 | 6.3 |
-//! | wait of a request | 13 | 100,000 | 0.0246 | 0.130 | 5.3 |
+//! | request delay | 13 | 100,000 | 0.0246 | 0.130 | 5.3 |
 //! | dead delay | 49.5 | 100,000 | 0.0913 | 0.495 | 5.4 |
 //! | long dead delay | 3499.5 | 100,000 | 6.39 | 35.0 | 5.5 |
 //! | time held back | 699.75 | 133,333 | 1.21 | 7.00 | 5.8 |
@@ -62,9 +62,9 @@ pub(super) const CASES: &[Case] = cases! {
 const SAMPLES: usize = 100_000;
 /// The number of sequential calls per client. All clients run concurrently, because the long delays
 /// must fit into the 120 s of a run.
-const CALLS_EACH: usize = 5;
+const CALLS_PER_CLIENT: usize = 5;
 
-/// What became of one call.
+/// The timing and outcome of one call.
 struct Sample {
     id: usize,
     called: Instant,
@@ -76,17 +76,17 @@ struct Sample {
 
 impl Sample {
     /// Milliseconds from the call to its end.
-    fn whole(&self) -> u64 {
+    fn total_ms(&self) -> u64 {
         millis(self.ended - self.called)
     }
 
     /// Milliseconds from the call to the start of its handler.
-    fn there(&self) -> Option<u64> {
+    fn request_ms(&self) -> Option<u64> {
         self.started.map(|at| millis(at - self.called))
     }
 
     /// Milliseconds from the start of the handler, which takes no time, to the end of the call.
-    fn back(&self) -> Option<u64> {
+    fn reply_ms(&self) -> Option<u64> {
         self.started.map(|at| millis(self.ended - at))
     }
 }
@@ -114,10 +114,10 @@ fn healthy_end(setup: &Setup) -> Vec<Client> {
 /// A reliable network on the virtual clock delivers everything, and a hop takes 0 or 1 ms.
 async fn check_healthy(sim: &Sim) {
     let samples = sample(sim, "healthy", Latency::Jitter, SAMPLES, healthy_end).await;
-    sim.check(samples.iter().all(|s| s.answered), "a reliable network has lost something");
-    check_range(sim, "hop there", samples.iter().filter_map(Sample::there), 0..=1);
-    check_range(sim, "hop back", samples.iter().filter_map(Sample::back), 0..=1);
-    check_range(sim, "healthy round trip", samples.iter().map(Sample::whole), 0..=2);
+    sim.check(samples.iter().all(|s| s.answered), "a reliable network lost a message");
+    check_range(sim, "request latency", samples.iter().filter_map(Sample::request_ms), 0..=1);
+    check_range(sim, "reply latency", samples.iter().filter_map(Sample::reply_ms), 0..=1);
+    check_range(sim, "healthy round trip", samples.iter().map(Sample::total_ms), 0..=2);
 }
 
 async fn check_unreliable(sim: &Sim) {
@@ -127,47 +127,50 @@ async fn check_unreliable(sim: &Sim) {
     };
     let samples = sample(sim, "unreliable", Latency::None, SAMPLES, set_up).await;
     // A lost request fails only after its delay.
-    let waits = || samples.iter().map(|s| s.there().unwrap_or(s.whole()));
-    check_range(sim, "wait of a request", waits(), 0..=26);
-    check_mean(sim, "wait of a request", waits(), 13.0);
+    let waits = || samples.iter().map(|s| s.request_ms().unwrap_or(s.total_ms()));
+    check_range(sim, "request delay", waits(), 0..=26);
+    check_mean(sim, "request delay", waits(), 13.0);
     let arrived = samples.iter().filter(|s| s.started.is_some()).count();
     let answered = samples.iter().filter(|s| s.answered).count();
     check_rate(sim, "requests kept", arrived, SAMPLES, 0.9);
     check_rate(sim, "replies kept", answered, arrived, 0.9);
     check_rate(sim, "round trips kept", answered, SAMPLES, 0.81);
     // Nothing else takes time: a lost reply is reported at once too.
-    check_range(sim, "way back", samples.iter().filter_map(Sample::back), 0..=0);
+    check_range(sim, "reply delay", samples.iter().filter_map(Sample::reply_ms), 0..=0);
 }
 
 /// Returns three ends that reach no server: one is disabled, one is not connected, and one is
 /// connected to a server that does not exist.
-fn dead_ends(setup: &Setup) -> Vec<Client> {
+fn unreachable_ends(setup: &Setup) -> Vec<Client> {
     let net = &setup.net;
     net.enable("end", false);
     let unbound = net.make_end("unbound");
     net.enable("unbound", true);
-    let astray = plug::<ProbeRequest, ProbeResponse>(net, "astray", "nobody");
+    let misdirected = plug::<ProbeRequest, ProbeResponse>(net, "astray", "nobody");
     vec![
         setup.client.clone(),
         unbound.client::<ProbeRequest, ProbeResponse>().into(),
-        astray.into(),
+        misdirected.into(),
     ]
 }
 
-async fn check_undeliverable(sim: &Sim, what: &str, long: bool, range: RangeInclusive<u64>) {
+async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInclusive<u64>) {
     let mean = *range.end() as f64 / 2.0;
     let set_up = move |setup: &Setup| {
         setup.net.long_delays(long);
-        dead_ends(setup)
+        unreachable_ends(setup)
     };
-    let samples = sample(sim, what, Latency::None, SAMPLES, set_up).await;
+    let samples = sample(sim, label, Latency::None, SAMPLES, set_up).await;
     sim.check(
         samples.iter().all(|s| s.started.is_none()),
-        format!("{what}: a dead end leads somewhere"),
+        format!("{label}: an undeliverable request was delivered"),
     );
-    sim.check(samples.iter().all(|s| !s.answered), format!("{what}: a reply from a dead end"));
-    check_range(sim, what, samples.iter().map(Sample::whole), range);
-    check_mean(sim, what, samples.iter().map(Sample::whole), mean);
+    sim.check(
+        samples.iter().all(|s| !s.answered),
+        format!("{label}: an undeliverable request was answered"),
+    );
+    check_range(sim, label, samples.iter().map(Sample::total_ms), range);
+    check_mean(sim, label, samples.iter().map(Sample::total_ms), mean);
 }
 
 /// Long reordering holds replies back, in reliable mode too, and does nothing to requests.
@@ -178,15 +181,20 @@ async fn check_reordering(sim: &Sim) {
     };
     let samples = sample(sim, "reordering", Latency::None, 2 * SAMPLES, set_up).await;
     sim.check(samples.iter().all(|s| s.answered), "a reply that was held back never came");
-    check_range(sim, "reordering: way there", samples.iter().filter_map(Sample::there), 0..=0);
+    check_range(
+        sim,
+        "reordering: request delay",
+        samples.iter().filter_map(Sample::request_ms),
+        0..=0,
+    );
     let (held, prompt): (Vec<u64>, Vec<u64>) =
-        samples.iter().filter_map(Sample::back).partition(|&ms| ms > 0);
+        samples.iter().filter_map(Sample::reply_ms).partition(|&ms| ms > 0);
     check_range(sim, "reordering: prompt replies", prompt.iter().copied(), 0..=0);
     check_rate(sim, "replies held back", held.len(), samples.len(), 2.0 / 3.0);
-    let (least, most) = ends(held.iter().copied()).unwrap_or_default();
+    let (min, max) = min_max(held.iter().copied()).unwrap_or_default();
     sim.check(
-        least == 200 && (2160..=2199).contains(&most),
-        format!("replies are held back for {least} to {most} ms, expected 200 to 2160 … 2199"),
+        min == 200 && (2160..=2199).contains(&max),
+        format!("replies are held back for {min} to {max} ms, expected 200 to 2160 … 2199"),
     );
     // The hold is 200 + U{0..U{0..1999}}. The mean of the inner draw is 999.5, and that of the
     // outer draw is half of that.
@@ -202,55 +210,55 @@ async fn check_late_requests(sim: &Sim) {
         healthy_end(setup)
     };
     let samples = sample(sim, "late requests", Latency::None, SAMPLES, set_up).await;
-    sim.check(samples.iter().all(|s| s.started.is_some()), "a late request has never arrived");
-    check_range(sim, "late requests: whole call", samples.iter().map(Sample::whole), 0..=26);
+    sim.check(samples.iter().all(|s| s.started.is_some()), "a late request never arrived");
+    check_range(sim, "late requests: whole call", samples.iter().map(Sample::total_ms), 0..=26);
     let late: Vec<&Sample> = samples.iter().filter(|s| s.started > Some(s.ended)).collect();
     check_rate(sim, "requests not late", SAMPLES - late.len(), SAMPLES, 0.9);
     sim.check(late.iter().all(|s| !s.answered), "a request that arrived too late was answered");
     // Each bound is hit ten times on average, which is too seldom to require it. Once in 22,000
     // runs it is not hit at all.
     let delays = late.iter().filter_map(|s| Some(millis(s.started? - s.ended)));
-    let (least, most) = ends(delays).unwrap_or_default();
+    let (min, max) = min_max(delays).unwrap_or_default();
     sim.check(
-        (27..=36).contains(&least) && (990..=999).contains(&most),
-        format!("a late request takes {least} to {most} ms, expected 27 … 36 to 990 … 999"),
+        (27..=36).contains(&min) && (990..=999).contains(&max),
+        format!("a late request takes {min} to {max} ms, expected 27 … 36 to 990 … 999"),
     );
 }
 
 /// Returns the minimum and the maximum.
-fn ends(values: impl Iterator<Item = u64>) -> Option<(u64, u64)> {
-    values.fold(None, |ends, value| {
-        let (least, most) = ends.unwrap_or((value, value));
-        Some((least.min(value), most.max(value)))
+fn min_max(values: impl Iterator<Item = u64>) -> Option<(u64, u64)> {
+    values.fold(None, |bounds, value| {
+        let (min, max) = bounds.unwrap_or((value, value));
+        Some((min.min(value), max.max(value)))
     })
 }
 
 /// Checks that all values are within the range and that both bounds are hit.
 fn check_range(
     sim: &Sim,
-    what: &str,
+    label: &str,
     values: impl Iterator<Item = u64>,
     range: RangeInclusive<u64>,
 ) {
-    let ends = ends(values);
+    let bounds = min_max(values);
     sim.check(
-        ends == Some((*range.start(), *range.end())),
-        format!("{what}: {ends:?} ms, expected {range:?}"),
+        bounds == Some((*range.start(), *range.end())),
+        format!("{label}: {bounds:?} ms, expected {range:?}"),
     );
 }
 
-fn check_mean(sim: &Sim, what: &str, values: impl Iterator<Item = u64>, expected: f64) {
+fn check_mean(sim: &Sim, label: &str, values: impl Iterator<Item = u64>, expected: f64) {
     let (sum, count) = values.fold((0, 0_u64), |(sum, count), value| (sum + value, count + 1));
-    check_near(sim, what, sum as f64 / count as f64, expected);
+    check_near(sim, label, sum as f64 / count as f64, expected);
 }
 
-fn check_rate(sim: &Sim, what: &str, hits: usize, of: usize, expected: f64) {
-    check_near(sim, what, hits as f64 / of as f64, expected);
+fn check_rate(sim: &Sim, label: &str, hits: usize, total: usize, expected: f64) {
+    check_near(sim, label, hits as f64 / total as f64, expected);
 }
 
-fn check_near(sim: &Sim, what: &str, found: f64, expected: f64) {
+fn check_near(sim: &Sim, label: &str, found: f64, expected: f64) {
     let near = (found - expected).abs() <= 0.01 * expected;
-    sim.check(near, format!("{what}: {found:.5} on average, expected {expected:.5} within 1 %"));
+    sim.check(near, format!("{label}: {found:.5} on average, expected {expected:.5} within 1 %"));
 }
 
 /// Makes calls through a separate network. It always uses the virtual clock, because only there can
@@ -268,7 +276,7 @@ async fn sample(
     let work = async move {
         let setup = Setup::make(Network::new(seed, latency), calls);
         let ends = set_up(&setup);
-        all_calls(&setup.probe, &ends, calls).await
+        run_clients(&setup.probe, &ends, calls).await
     };
     match sim.clock() {
         Clock::Virtual => work.await,
@@ -284,10 +292,10 @@ async fn on_virtual_clock<T: Send + 'static>(work: impl Future<Output = T> + Sen
     tokio::task::spawn_blocking(run).await.expect("sampling does not panic")
 }
 
-async fn all_calls(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<Sample> {
-    let clients = (0..calls / CALLS_EACH).map(|i| {
-        let ids = i * CALLS_EACH..(i + 1) * CALLS_EACH;
-        tokio::spawn(calls_of_one(ends[i % ends.len()].clone(), ids))
+async fn run_clients(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<Sample> {
+    let clients = (0..calls / CALLS_PER_CLIENT).map(|i| {
+        let ids = i * CALLS_PER_CLIENT..(i + 1) * CALLS_PER_CLIENT;
+        tokio::spawn(run_client(ends[i % ends.len()].clone(), ids))
     });
     let samples =
         join_all(clients).await.into_iter().flat_map(|done| done.expect("no client panics"));
@@ -300,7 +308,7 @@ async fn all_calls(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<Sa
     samples
 }
 
-async fn calls_of_one(client: Client, ids: Range<usize>) -> Vec<Sample> {
+async fn run_client(client: Client, ids: Range<usize>) -> Vec<Sample> {
     let mut samples = Vec::with_capacity(ids.len());
     for id in ids {
         let called = Instant::now();

@@ -63,11 +63,8 @@ async fn sum_and_product(sim: Sim, end: Arc<End>, a: u64) {
         adder.apply(context::current(), a, 3),
         multiplier.apply(context::current(), a, 3)
     );
-    sim.check(sum.as_ref().ok() == Some(&(a + 3)), format!("{a} + 3 is said to be {sum:?}"));
-    sim.check(
-        product.as_ref().ok() == Some(&(a * 3)),
-        format!("{a} * 3 is said to be {product:?}"),
-    );
+    sim.check(sum.as_ref().ok() == Some(&(a + 3)), format!("{a} + 3 returned {sum:?}"));
+    sim.check(product.as_ref().ok() == Some(&(a * 3)), format!("{a} * 3 returned {product:?}"));
 }
 
 /// Goal: a server may host several services, as a key/value server also hosts Raft.
@@ -99,23 +96,29 @@ async fn counts_of_lost_calls(sim: Sim) {
     let answered = ends(calls).await.iter().filter(|end| end.answered).count();
     setup.net.reliable(true);
     for i in 0..20 {
-        sim.check(!into_nothing(setup.net.clone(), i).await, "a dead end leads somewhere");
+        sim.check(
+            !call_missing_server(setup.net.clone(), i).await,
+            "a call to a missing server was answered",
+        );
     }
-    let dying = setup.wait(300);
+    let interrupted = setup.wait(300);
     setup.start_of(300).await;
     setup.net.enable("end", false);
-    sim.check(!ends([dying]).await[0].answered, "a call outlived its end");
+    sim.check(
+        !ends([interrupted]).await[0].answered,
+        "a call succeeded although its end was disabled",
+    );
 
-    let (count, taken) = (setup.net.count("server"), setup.net.total_count());
+    let (count, total) = (setup.net.count("server"), setup.net.total_count());
     let started = setup.probe.started_len();
     sim.check(count == started as u64, format!("wrong count {count}, expected {started}"));
-    sim.check(taken == 321, format!("wrong total count {taken}, expected 321"));
+    sim.check(total == 321, format!("wrong total count {total}, expected 321"));
     let marks = (0..300).chain(repeat_n(0, 20)).map(|id| ProbeRequest::Mark { id });
     let requests: u64 =
         marks.chain([ProbeRequest::Wait { id: 300 }]).map(|request| bytes_of(&request)).sum();
-    let wanted = requests + answered as u64 * bytes_of(&ProbeResponse::Mark(()));
+    let expected = requests + answered as u64 * bytes_of(&ProbeResponse::Mark(()));
     let bytes = setup.net.total_bytes();
-    sim.check(bytes == wanted, format!("wrong byte count {bytes}, expected {wanted}"));
+    sim.check(bytes == expected, format!("wrong byte count {bytes}, expected {expected}"));
     setup.net.cleanup();
 }
 
@@ -134,24 +137,25 @@ async fn cleanup(sim: Sim) {
     setup.start_of(0).await;
     setup.net.long_reordering(true);
     let held: Vec<_> = held_ids.map(|id| setup.mark(id)).collect();
-    let dead: Vec<_> = (0..20).map(|i| tokio::spawn(into_nothing(setup.net.clone(), i))).collect();
+    let dead: Vec<_> =
+        (0..20).map(|i| tokio::spawn(call_missing_server(setup.net.clone(), i))).collect();
     // By now all requests have been accepted, and no held reply has arrived.
     sleep(Duration::from_millis(100)).await;
     let cleaned = Instant::now();
     setup.net.cleanup();
     calls_fail_at_once(&sim, &setup, late_ids).await;
     setup.probe.release_handlers();
-    sim.check(ends([waiting]).await[0].answered, "the clean-up broke off a handler");
+    sim.check(ends([waiting]).await[0].answered, "the clean-up cancelled a handler");
     let held = ends(held).await;
     sim.check(held.iter().all(|end| end.answered), "the clean-up lost a reply that was held back");
     sim.check(held.iter().any(|end| end.at > cleaned), "no reply was held back");
     let dead: Vec<bool> =
-        join_all(dead).await.into_iter().map(|end| end.expect("no panic")).collect();
-    sim.check(!dead.contains(&true), "a dead end leads somewhere");
+        join_all(dead).await.into_iter().map(|end| end.expect("the call does not panic")).collect();
+    sim.check(!dead.contains(&true), "a call to a missing server was answered");
 }
 
 /// Makes a call on a new end whose server does not exist. Returns whether it was answered.
-async fn into_nothing(net: Network, i: usize) -> bool {
+async fn call_missing_server(net: Network, i: usize) -> bool {
     let end: ClientEnd<ProbeRequest, ProbeResponse> = plug(&net, format!("dead {i}"), "nobody");
     Client::from(end).mark(context::current(), 0).await.is_ok()
 }
@@ -164,11 +168,11 @@ async fn calls_fail_at_once(sim: &Sim, setup: &Setup, ids: Range<usize>) {
     for id in ids {
         let answered = setup.client.mark(context::current(), id).await.is_ok();
         sim.check(!answered, "a call was answered after the clean-up");
-        let led = into_nothing(net.clone(), id).await;
-        sim.check(!led, "a dead end leads somewhere");
+        let answered = call_missing_server(net.clone(), id).await;
+        sim.check(!answered, "a call to a missing server was answered");
     }
     let took = start.elapsed();
-    // On the real clock, "at once" is whatever 40 calls that do nothing may take on a busy machine.
+    // On the real clock, allow for the time that 40 failing calls may take on a busy machine.
     let at_once =
         took.is_zero() || (sim.clock() == Clock::Real && took < Duration::from_millis(100));
     sim.check(at_once, format!("calls after the clean-up failed only after {took:?}"));

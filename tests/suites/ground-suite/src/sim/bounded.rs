@@ -12,13 +12,13 @@ use simulator::{AllowedFaults, Case, Sim, case, cases};
 use tarpc::{RequestName, client::stub::Stub, context};
 
 pub(super) const CASES: &[Case] = cases! {
-    "sim" World "TestWorldCounter" counter "Test (sim): a counter that counts repetitions";
-    "sim" World "TestWorldPatience" patience "Test (sim): a client that gives up at the second loss";
-    "sim" World "TestWorldRepetitions" repetitions "Test (sim): a client that says the same three times";
+    "sim" World "TestWorldCounter" counter "Test (sim): a counter without duplicate detection";
+    "sim" World "TestWorldPatience" two_lost_replies "Test (sim): a client that gives up at the second loss";
+    "sim" World "TestWorldRepetitions" repetitions "Test (sim): a client that sends the same request three times";
     "sim" World "TestWorldLoop" endless "Test (sim): a client that loops when it gets no answer";
     "sim" World "TestWorldServers" servers "Test (sim): servers that may fail";
-    "sim" World "TestWorldAbsent" absent "Test (sim): a scenario that not every solution can play";
-    "sim" Fixture "TestFixtureRepetition" repetition "Test (sim): the same counter by chance";
+    "sim" World "TestWorldAbsent" unsupported "Test (sim): a scenario that the solution does not support";
+    "sim" Fixture "TestFixtureRepetition" repetition "Test (sim): the counter under random faults";
 };
 
 /// The only request type. A client can number its requests to make them distinct.
@@ -32,12 +32,12 @@ impl RequestName for Add {
 }
 
 /// A counter on the network, and a client's end to it.
-struct Group {
+struct Counter {
     count: Arc<AtomicU64>,
     end: ClientEnd<Add, ()>,
 }
 
-fn group(sim: &Sim, reliable: bool) -> Group {
+fn start_counter(sim: &Sim, reliable: bool) -> Counter {
     let (net, count) = (sim.network(), Arc::new(AtomicU64::new(0)));
     let counted = count.clone();
     let add = move |_, _: Add| {
@@ -50,10 +50,10 @@ fn group(sim: &Sim, reliable: bool) -> Group {
     net.set_owner("end", "client");
     net.enable("end", true);
     net.reliable(reliable);
-    Group { count, end }
+    Counter { count, end }
 }
 
-impl Group {
+impl Counter {
     async fn add(&self) -> bool {
         self.add_numbered(0).await
     }
@@ -62,53 +62,59 @@ impl Group {
         self.end.call(context::current(), Add(number)).await.is_ok()
     }
 
-    fn check(&self, sim: &Sim, wanted: u64) {
+    fn check(&self, sim: &Sim, expected: u64) {
         let count = self.count.load(Ordering::Relaxed);
-        sim.check(count == wanted, format!("{wanted} times asked to add, and it counts {count}"));
+        sim.check(
+            count == expected,
+            format!("{expected} times asked to add, and it counts {count}"),
+        );
     }
 }
 
 /// Fails after one lost reply. A lost request does no harm.
 async fn counter(sim: Sim) {
     sim.begin(sim.title());
-    let group = group(&sim, true);
+    let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
     for _ in 0..2 {
-        while !group.add().await {}
+        while !counter.add().await {}
     }
     sim.allow_faults(AllowedFaults::None);
-    group.check(&sim, 2);
+    counter.check(&sim, 2);
 }
 
 /// Fails only after two specific faults.
-async fn patience(sim: Sim) {
+async fn two_lost_replies(sim: Sim) {
     sim.begin(sim.title());
-    let group = group(&sim, true);
+    let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
-    let heard =
-        [group.add_numbered(1).await, group.add_numbered(2).await, group.add_numbered(3).await];
-    sim.check(heard != [true, false, false], "both answers are missing after the first");
+    let answered = [
+        counter.add_numbered(1).await,
+        counter.add_numbered(2).await,
+        counter.add_numbered(3).await,
+    ];
+    sim.check(answered != [true, false, false], "both answers are missing after the first");
 }
 
 /// Never fails. A search should treat the second and third calls as repeats of the first, and the
 /// fourth is explicitly marked as nothing new.
 async fn repetitions(sim: Sim) {
     sim.begin(sim.title());
-    let group = group(&sim, true);
+    let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
     for _ in 0..3 {
-        group.add().await;
+        counter.add().await;
     }
     sim.nothing_new();
-    group.add_numbered(1).await;
+    counter.add_numbered(1).await;
 }
 
 /// Loops forever after a failed call, which must not block a search.
 async fn endless(sim: Sim) {
     sim.begin(sim.title());
-    let group = group(&sim, true);
+    let counter = start_counter(&sim, true);
     sim.allow_faults(AllowedFaults::Network);
-    if !group.add().await {
+    if !counter.add().await {
         loop {
             std::hint::spin_loop();
         }
@@ -128,31 +134,31 @@ async fn servers(sim: Sim) {
 }
 
 /// Fails with five servers and a lost reply.
-async fn size(sim: Sim) {
+async fn five_servers(sim: Sim) {
     sim.begin(sim.title());
-    let heard = group(&sim, true).add().await;
-    sim.check(heard || sim.servers() != Some(5), "one of five servers has no answer");
+    let answered = start_counter(&sim, true).add().await;
+    sim.check(answered || sim.servers() != Some(5), "one of five servers has no answer");
 }
 
 /// Returns a test with its own schedule, as `lab play` saves it.
 pub(super) fn saved() -> Case {
     const SCHEDULE: &str = "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
-    case!("sim", Fixture, "", size, "Test (sim): a group of a certain size")
+    case!("sim", Fixture, "", five_servers, "Test (sim): a group of a certain size")
         .played("TestFixtureSaved", SCHEDULE)
 }
 
 /// Makes a hundred calls under random faults, most of which are irrelevant to the failure.
 async fn repetition(sim: Sim) {
     sim.begin(sim.title());
-    let group = group(&sim, false);
-    for wanted in 1..=100 {
-        while !group.add().await {}
-        group.check(&sim, wanted);
+    let counter = start_counter(&sim, false);
+    for expected in 1..=100 {
+        while !counter.add().await {}
+        counter.check(&sim, expected);
     }
 }
 
 /// Goal: a search does not count runs that it could not try.
 /// Method: the scenario acts as if the solution lacked a required feature.
-async fn absent(sim: Sim) {
+async fn unsupported(sim: Sim) {
     sim.skip("the solution lacks it");
 }

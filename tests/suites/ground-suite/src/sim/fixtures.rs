@@ -1,4 +1,4 @@
-//! One fixture for every way in which a run can fail. Each is run by its exact name only, by the tests of `lab`.
+//! One fixture for each way in which a run can fail. The tests of `lab` run them by exact name.
 
 use std::{
     sync::{
@@ -26,14 +26,14 @@ pub(super) const CASES: &[Case] = cases! {
     "sim" Fixture "TestFixtureSpin" spin "Test (sim): an endless loop";
     "sim" Fixture "TestFixtureGrind" grind "Test (sim): an endless loop that allocates";
     "sim" Fixture "TestFixtureYield" spin_politely "Test (sim): an endless loop that yields";
-    "sim" Fixture "TestFixtureSpawn" spawn "Test (sim): tasks without end";
+    "sim" Fixture "TestFixtureSpawn" spawn "Test (sim): an endless loop that spawns tasks";
     "sim" Fixture "TestFixtureStorm" storm "Test (sim): a storm of messages";
-    "sim" Fixture "TestFixtureWork" work "Test (sim): much work";
-    "sim" Fixture "TestFixtureHoard" hoard "Test (sim): much memory";
+    "sim" Fixture "TestFixtureWork" work "Test (sim): high CPU usage";
+    "sim" Fixture "TestFixtureHoard" hoard "Test (sim): high memory usage";
     "sim" Fixture "TestFixtureExit0" exit_0 "Test (sim): exit(0)";
     "sim" Fixture "TestFixtureAbort" abort "Test (sim): abort";
     "sim" Fixture "TestFixtureForge" forge "Test (sim): a forged result";
-    "sim" Fixture "TestFixtureRace" unseeded "Test (sim): randomness that no seed reaches";
+    "sim" Fixture "TestFixtureRace" unseeded "Test (sim): randomness that does not come from the seed";
 };
 
 /// A check that fails.
@@ -44,7 +44,7 @@ async fn check(sim: Sim) {
     sim.check(1 == 2, "one is not two");
 }
 
-/// A broken invariant of Raft, as `trace::invariants` sees it. The test itself would pass.
+/// Violates a Raft invariant that `trace::invariants` checks. The test itself would pass.
 async fn two_leaders(sim: Sim) {
     sim.begin(sim.title());
     for server in ["0", "1"] {
@@ -87,7 +87,7 @@ async fn deadlock(sim: Sim) {
     drop(lock.lock());
 }
 
-/// A wait that belongs to another kind of program: it stops the thread on which all tasks run.
+/// Calls `std::thread::sleep`, which blocks the thread on which all tasks run.
 async fn sleep(sim: Sim) {
     sim.begin(sim.title());
     loop {
@@ -96,7 +96,7 @@ async fn sleep(sim: Sim) {
     }
 }
 
-/// An await that nothing ever ends.
+/// Awaits a future that never completes.
 async fn hang(sim: Sim) {
     sim.begin(sim.title());
     let _step = sim.step("waiting for an event that never comes");
@@ -122,7 +122,7 @@ async fn tasks_that_wait(sim: Sim) {
     set.join_next().await;
 }
 
-/// A test that goes on for more than 120 seconds on its own clock.
+/// Runs for more than 120 seconds on the test's clock.
 async fn slow(sim: Sim) {
     sim.begin(sim.title());
     let _step = sim.step("sleeping for ever, a second at a time");
@@ -131,7 +131,7 @@ async fn slow(sim: Sim) {
     }
 }
 
-/// A loop without an end and without an await.
+/// Loops forever without an `await`.
 async fn spin(sim: Sim) {
     sim.begin(sim.title());
     let _step = sim.step("counting to infinity");
@@ -141,7 +141,7 @@ async fn spin(sim: Sim) {
     }
 }
 
-/// The same, mostly inside the allocator.
+/// Loops forever, and spends most of its time in the allocator.
 async fn grind(sim: Sim) {
     sim.begin(sim.title());
     loop {
@@ -149,7 +149,7 @@ async fn grind(sim: Sim) {
     }
 }
 
-/// A loop without an end that lets others run, but never lets time pass.
+/// Yields in an endless loop, so other tasks run but virtual time never advances.
 async fn spin_politely(sim: Sim) {
     sim.begin(sim.title());
     let _step = sim.step("yielding for ever");
@@ -158,7 +158,7 @@ async fn spin_politely(sim: Sim) {
     }
 }
 
-/// A loop without an end that gives others work, but never lets them do it.
+/// Spawns tasks in an endless loop, and never yields to them.
 async fn spawn(sim: Sim) {
     sim.begin(sim.title());
     let _step = sim.step("spawning for ever");
@@ -189,7 +189,7 @@ async fn storm(sim: Sim) {
     }
 }
 
-/// A test that gets on, but works hard for it.
+/// Makes progress, but uses 40 ms of CPU time for each operation.
 async fn work(sim: Sim) {
     sim.begin(sim.title());
     let done = Arc::new(AtomicU64::new(0));
@@ -206,20 +206,20 @@ async fn work(sim: Sim) {
     }
 }
 
-/// Takes 300 MB of memory, and uses them.
+/// Allocates 300 MB of memory and writes to all of it.
 async fn hoard(sim: Sim) {
     sim.begin(sim.title());
     let hoard: Vec<Vec<u8>> = (0..300).map(|_| vec![1; 1 << 20]).collect();
     std::hint::black_box(&hoard);
 }
 
-/// Ends the process as if all were well.
+/// Exits with status 0 before the test has finished.
 async fn exit_0(sim: Sim) {
     sim.begin(sim.title());
     std::process::exit(0);
 }
 
-/// Ends the process by a signal.
+/// Kills the process with a signal.
 async fn abort(sim: Sim) {
     sim.begin(sim.title());
     std::process::abort();
@@ -233,7 +233,7 @@ async fn forge(sim: Sim) {
     std::future::pending::<()>().await;
 }
 
-/// Differs from run to run with the same seed: what the determinism check is there to find.
+/// Records a different trace on every run with the same seed, which the determinism check detects.
 async fn unseeded(_: Sim) {
     let process = std::process::id();
     tracing::trace!(target: "tests", topic = "TEST", process, "unseeded");
