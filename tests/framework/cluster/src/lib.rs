@@ -115,6 +115,19 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         cluster
     }
 
+    /// Crashes all servers for good, and returns a new group with the same names and empty storage.
+    #[must_use]
+    pub fn replace(&self) -> Self {
+        for i in 0..self.len() {
+            self.crash(i);
+            tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "removed");
+        }
+        let new = Self::named(&self.sim, self.net.clone(), &self.prefix, self.len());
+        // Continue the random stream, because the names of the old ends are still taken.
+        new.places.lock().rng = self.places.lock().rng.clone();
+        new
+    }
+
     /// Returns the name of server `i` in the network.
     pub fn name(&self, i: usize) -> String {
         format!("{}{i}", self.prefix)

@@ -37,9 +37,9 @@
 //!
 //! # Models
 //!
-//! There are models for keys with string values ([`kv`]), for registers and sets ([`register`]) and
-//! for accounts ([`bank`]). For another store, write a [`Model`], as `examples/queue.rs` does in
-//! fifty lines.
+//! There are models for keys with string values ([`kv`]), for keys with versioned puts
+//! ([`versioned`]), for registers and sets ([`register`]) and for accounts ([`bank`]). For another
+//! store, write a [`Model`], as `examples/queue.rs` does in fifty lines.
 //!
 //! This crate must stay independent of the system under test. It depends on no other crate of this
 //! workspace, and any store can use it. Start reading at [`mod@check`], then [`search`].
@@ -66,6 +66,7 @@ mod spelling;
 #[cfg(test)]
 mod tests;
 pub mod value;
+pub mod versioned;
 
 /// The released name of [`inference`].
 #[doc(hidden)]

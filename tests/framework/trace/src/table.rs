@@ -122,6 +122,8 @@ events! {
             sentence: "{server} starts again from its storage", plural: "start again from their storage";
         /// Everything that a server had saved is gone.
         NewDisk = "new disk", sentence: "{server} gets a new disk";
+        /// A server is gone for good, with its group. A new group may reuse their names.
+        Removed = "removed", sentence: "{server} is removed";
     }
     "CLIENT", lane: Clients, effect: Step, label: "{op} [{key}]" => {
         /// An operation begins.

@@ -12,6 +12,7 @@ mod pruning;
 mod random;
 mod ties;
 mod vectors;
+mod versioned;
 
 use super::kv::{Input, Op};
 use super::{Operation, Verdict};

@@ -20,6 +20,9 @@ pub(super) struct Who {
 pub(super) struct Names {
     servers: Table<String, Who>,
     groups: Table<String, usize>,
+    /// How many servers and groups have been seen, including those that were forgotten.
+    server_count: usize,
+    group_count: usize,
 }
 
 impl Names {
@@ -29,11 +32,18 @@ impl Names {
         }
         let group = server.trim_end_matches(|c: char| c.is_ascii_digit());
         let place = server[group.len()..].parse().unwrap_or(0);
-        let next = self.groups.len();
-        let group = *self.groups.entry(group.to_owned()).or_insert(next);
-        let who = Who { server: self.servers.len(), group, place };
+        let group = *self.groups.entry(group.to_owned()).or_insert(self.group_count);
+        let who = Who { server: self.server_count, group, place };
+        self.server_count += 1;
+        self.group_count = self.group_count.max(group + 1);
         self.servers.insert(server.to_owned(), who);
         who
+    }
+
+    /// Forgets a server and its group, so that their names denote new ones from now on.
+    pub(super) fn forget(&mut self, server: &str) {
+        self.servers.remove(server);
+        self.groups.remove(server.trim_end_matches(|c: char| c.is_ascii_digit()));
     }
 }
 

@@ -140,6 +140,9 @@ impl Invariants {
             }
             "SHARD" => return self.one_owner.observe(&What::of(event)),
             "CRASH" if What::of(event) == What::NewDisk => self.emptied(event.text(Name::Server)?),
+            "CRASH" if What::of(event) == What::Removed => {
+                self.names.forget(event.text(Name::Server)?);
+            }
             "CRASH" => return self.crashed(event),
             _ => {}
         }

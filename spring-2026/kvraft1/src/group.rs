@@ -1,0 +1,81 @@
+//! The RPC between a clerk and a group of servers that replicate a state machine.
+//!
+//! The request is a command, and the reply is its output, or `None` for `ErrWrongLeader`.
+
+use std::time::Duration;
+
+use labrpc::{ClientEnd, End, Server, Service};
+use tarpc::{RequestName, context};
+use tokio::time::timeout;
+
+use crate::rsm::{Rsm, StateMachine};
+
+/// How long to wait for a reply before trying another server. A leader that is cut off from its
+/// followers does not reply until the partition heals.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// How long a caller should pause after no server has executed its request, for example during an
+/// election.
+pub const RETRY_PAUSE: Duration = Duration::from_millis(20);
+
+/// Returns the RPC services of one server: Raft's, and one that submits the commands of clerks. The
+/// [`RequestName`] of every command must start with `KVServer.`, which is the name of that service.
+pub fn services<S: StateMachine<Command: RequestName>>(rsm: &Rsm<S>) -> Server {
+    let (raft, rsm) = (rsm.raft().service(), rsm.clone());
+    Server::new().with(raft).with(Service::new("KVServer", move |_, command| {
+        let rsm = rsm.clone();
+        async move { Ok(rsm.submit(command).await.ok()) }
+    }))
+}
+
+/// A command, and what is known about the attempts to execute it.
+pub struct Request<C> {
+    command: C,
+    has_unanswered_attempt: bool,
+}
+
+impl<C> Request<C> {
+    /// Creates a request that has not been sent yet.
+    pub fn new(command: C) -> Self {
+        Request { command, has_unanswered_attempt: false }
+    }
+
+    /// Returns whether an attempt has ended without an output. Such an attempt may have been
+    /// executed even if the server replied that it is not the leader, because it may have lost its
+    /// leadership after it added the command to the log.
+    pub fn has_unanswered_attempt(&self) -> bool {
+        self.has_unanswered_attempt
+    }
+}
+
+/// A client of one group of servers.
+pub struct GroupClerk<S: StateMachine> {
+    servers: Vec<ClientEnd<S::Command, Option<S::Output>>>,
+    leader: usize,
+}
+
+impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
+    /// Creates a client from one endpoint per server.
+    pub fn new(servers: &[End]) -> Self {
+        GroupClerk { servers: servers.iter().map(|end| end.client().attended()).collect(), leader: 0 }
+    }
+
+    /// Returns the index of the server that last executed a request.
+    pub fn leader(&self) -> usize {
+        self.leader
+    }
+
+    /// Tries each server once, starting with the last known leader. Returns the first output, or
+    /// `None` if no server returns one.
+    pub async fn try_submit(&mut self, request: &mut Request<S::Command>) -> Option<S::Output> {
+        for index in (self.leader..self.servers.len()).chain(0..self.leader) {
+            let attempt = self.servers[index].ask(context::current(), &request.command);
+            if let Ok(Ok(Some(output))) = timeout(REPLY_TIMEOUT, attempt).await {
+                self.leader = index;
+                return Some(output);
+            }
+            request.has_unanswered_attempt = true;
+        }
+        None
+    }
+}

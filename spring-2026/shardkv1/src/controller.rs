@@ -1,0 +1,141 @@
+//! The controller, which changes the configuration and moves shards accordingly.
+
+use kvraft1::group::{RETRY_PAUSE, Request};
+use kvsrv1::{KvClerk, Version};
+use serde::{Deserialize, Serialize};
+use tokio::time::sleep;
+
+use crate::{
+    groups::{Groups, MakeEnd},
+    server::{Command, Output},
+    shardcfg::{CONFIG_SERVER, SHARDS, ShardConfig},
+};
+
+/// The key under which the [`Record`] is stored.
+const RECORD_KEY: &str = "configuration";
+
+/// The state that all controllers share. It is a single value, so one versioned Put can both check
+/// that nothing has changed and update it.
+#[derive(Default, Serialize, Deserialize)]
+struct Record {
+    /// The configuration that clerks use. All its shards have arrived at their groups.
+    current: ShardConfig,
+    /// The configuration to which shards are being moved, if a change is in progress.
+    next: Option<ShardConfig>,
+}
+
+/// Another controller has completed the change that this one was working on.
+struct Superseded;
+
+/// A controller. It is a client with no state of its own, so any controller can replace any other.
+pub struct ShardCtrler {
+    storage: kvsrv1::Clerk,
+    groups: Groups,
+}
+
+impl ShardCtrler {
+    /// Creates a controller that reaches [`CONFIG_SERVER`] and the groups through `make_end`.
+    pub fn new(make_end: MakeEnd) -> ShardCtrler {
+        let storage = kvsrv1::Clerk::new(make_end(CONFIG_SERVER));
+        ShardCtrler { storage, groups: Groups::new(make_end) }
+    }
+
+    /// Stores the first configuration.
+    pub async fn init_config(&mut self, config: ShardConfig) {
+        self.try_write(&Record { current: config, next: None }, 0).await;
+    }
+
+    /// Returns the latest configuration whose shards have all been moved.
+    pub async fn query(&mut self) -> ShardConfig {
+        self.read().await.0.current
+    }
+
+    /// Completes the change that is in progress, if there is one. Its controller may have crashed.
+    pub async fn init_controller(&mut self) {
+        if let (Record { current, next: Some(next) }, version) = self.read().await {
+            self.complete(&current, next, version).await;
+        }
+    }
+
+    /// Proposes `new` as the successor of the current configuration, and returns when a successor
+    /// has become current. That may be the proposal of another controller, so callers use
+    /// [`query`](Self::query) to find out.
+    pub async fn change_config_to(&mut self, new: ShardConfig) {
+        let (record, version) = self.read().await;
+        if record.next.is_none() && record.current.num + 1 == new.num {
+            self.try_write(&Record { next: Some(new), ..record }, version).await;
+        }
+        // The result of that Put may be `Maybe`, but we need not know who has won. We complete the
+        // change that is in the record now, whoever has proposed it.
+        self.init_controller().await;
+    }
+
+    /// Moves the shards and makes `next` the current configuration. `version` is the version of the
+    /// record that announced this change.
+    async fn complete(&mut self, current: &ShardConfig, next: ShardConfig, version: Version) {
+        for shard in (0..SHARDS).filter(|&shard| current.shards[shard] != next.shards[shard]) {
+            if let Err(Superseded) = self.move_shard(shard, current, &next, version).await {
+                return;
+            }
+        }
+        // If the version has changed, another controller has already done this.
+        self.try_write(&Record { current: next, next: None }, version).await;
+    }
+
+    /// Moves one shard. The old group deletes it only after the new group has installed it, so the
+    /// move can be repeated from the start after a crash at any point.
+    async fn move_shard(
+        &mut self,
+        shard: usize,
+        from: &ShardConfig,
+        to: &ShardConfig,
+        version: Version,
+    ) -> Result<(), Superseded> {
+        let num = to.num;
+        let frozen = self.send(from, shard, Command::Freeze { shard, num }, version).await?;
+        if let Output::Frozen(store) = frozen {
+            self.send(to, shard, Command::Install { shard, num, store }, version).await?;
+            self.send(from, shard, Command::Delete { shard, num }, version).await?;
+        }
+        Ok(())
+    }
+
+    /// Retries a command until the shard's group in `config` has executed it.
+    ///
+    /// A silent group may be down for a while, or it may have left for good because another
+    /// controller has completed the change. In the second case, the record has a new version.
+    async fn send(
+        &mut self,
+        config: &ShardConfig,
+        shard: usize,
+        command: Command,
+        version: Version,
+    ) -> Result<Output, Superseded> {
+        let mut request = Request::new(command);
+        loop {
+            let group = self.groups.owner(config, shard).expect("every shard has a group");
+            if let Some(output) = group.try_submit(&mut request).await {
+                return Ok(output);
+            }
+            if self.read().await.1 != version {
+                return Err(Superseded);
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Returns the record and its version. Before `init_config`, the record is empty.
+    async fn read(&mut self) -> (Record, Version) {
+        let Ok((text, version)) = self.storage.get(RECORD_KEY).await else {
+            return (Record::default(), 0);
+        };
+        (serde_json::from_str(&text).expect("only controllers write this key"), version)
+    }
+
+    /// Replaces the record unless another controller has changed it since it had this version.
+    /// Either way, the record has a higher version afterwards.
+    async fn try_write(&mut self, record: &Record, version: Version) {
+        let text = serde_json::to_string(record).expect("numbers and strings can be encoded");
+        self.storage.put(RECORD_KEY, &text, version).await.ok();
+    }
+}

@@ -1,0 +1,42 @@
+//! The connections of a clerk or controller to the groups.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use kvraft1::group::GroupClerk;
+use labrpc::End;
+
+use crate::{
+    server::Shards,
+    shardcfg::{Gid, ShardConfig},
+};
+
+/// Returns the endpoint that leads to the server with the given name.
+pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
+
+/// One client per group. The clients are kept because each remembers its group's leader.
+pub(crate) struct Groups {
+    make_end: MakeEnd,
+    clerks: BTreeMap<Gid, GroupClerk<Shards>>,
+}
+
+impl Groups {
+    pub(crate) fn new(make_end: MakeEnd) -> Groups {
+        Groups { make_end, clerks: BTreeMap::new() }
+    }
+
+    /// Returns the client of the group to which `config` assigns a shard, or `None` if it assigns
+    /// the shard to no group.
+    pub(crate) fn owner(&mut self, config: &ShardConfig, shard: usize) -> Option<&mut GroupClerk<Shards>> {
+        let gid = config.shards[shard];
+        let names = config.groups.get(&gid)?;
+        Some(self.clerks.entry(gid).or_insert_with(|| {
+            let ends: Vec<End> = names.iter().map(|name| (self.make_end)(name)).collect();
+            GroupClerk::new(&ends)
+        }))
+    }
+
+    /// Returns the index of a group's last known leader, if this group has been contacted.
+    pub(crate) fn leader(&self, gid: Gid) -> Option<usize> {
+        self.clerks.get(&gid).map(GroupClerk::leader)
+    }
+}

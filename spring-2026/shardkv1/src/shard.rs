@@ -1,0 +1,76 @@
+//! One shard at one group, and the three steps that move it to another group.
+//!
+//! Each step carries the number of the configuration that it brings about. Steps arrive late, more
+//! than once, and from several controllers, so each method first checks whether its step is due.
+
+use kvsrv1::Store;
+use serde::{Deserialize, Serialize};
+
+use crate::shardcfg::ConfigNum;
+
+/// What a group knows about a shard.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Shard {
+    /// The latest configuration that has moved the shard to or from this group.
+    num: ConfigNum,
+    state: State,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+enum State {
+    /// The shard is at another group.
+    #[default]
+    Absent,
+    /// This group answers Gets and Puts for the shard.
+    Serving(Store),
+    /// The shard is moving away. Its keys stay here until the new group has installed them.
+    Frozen(Store),
+}
+
+impl Shard {
+    /// Returns a shard without keys that is served from the start.
+    pub(crate) fn initial() -> Shard {
+        Shard { num: 0, state: State::Serving(Store::default()) }
+    }
+
+    /// Returns the shard's keys if this group serves it.
+    ///
+    /// A frozen shard refuses Gets as well as Puts, because the new group may already have accepted
+    /// newer values.
+    pub(crate) fn served(&mut self) -> Option<&mut Store> {
+        match &mut self.state {
+            State::Serving(store) => Some(store),
+            State::Absent | State::Frozen(_) => None,
+        }
+    }
+
+    /// Stops serving the shard and returns its keys. Returns `None` if this move has already been
+    /// completed.
+    pub(crate) fn freeze(&mut self, num: ConfigNum) -> Option<Store> {
+        if num > self.num
+            && let State::Serving(store) = &mut self.state
+        {
+            *self = Shard { num, state: State::Frozen(std::mem::take(store)) };
+        }
+        match &self.state {
+            State::Frozen(store) if num == self.num => Some(store.clone()),
+            _ => None,
+        }
+    }
+
+    /// Starts serving the shard with these keys. A repeated install is ignored, because it would
+    /// undo the Puts that have been accepted since the first one.
+    pub(crate) fn install(&mut self, num: ConfigNum, store: Store) {
+        if num > self.num {
+            *self = Shard { num, state: State::Serving(store) };
+        }
+    }
+
+    /// Discards the keys that were frozen for this move. The number stays, so that late steps can
+    /// still be recognised.
+    pub(crate) fn delete(&mut self, num: ConfigNum) {
+        if num == self.num {
+            self.state = State::Absent;
+        }
+    }
+}

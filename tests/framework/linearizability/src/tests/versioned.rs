@@ -1,0 +1,90 @@
+//! The model for versioned puts.
+use crate::versioned::{Input, Output, VersionedModel};
+use crate::{Budget, Operation, Verdict, check};
+
+type Call = Operation<Input, Output>;
+
+fn put(value: &str, version: u64, output: Output, (call, ret): (u64, u64)) -> Call {
+    let input = Input::Put { key: "k".into(), value: value.into(), version };
+    Operation { client: 0, input, output, call, ret }
+}
+
+fn get(output: Output, (call, ret): (u64, u64)) -> Call {
+    Operation { client: 0, input: Input::Get { key: "k".into() }, output, call, ret }
+}
+
+fn found(value: &str, version: u64) -> Output {
+    Output::Found(value.into(), version)
+}
+
+fn is_legal(history: &[Call]) -> bool {
+    let verdict = check(&VersionedModel, history, &Budget::default()).verdict;
+    assert_ne!(verdict, Verdict::Unknown);
+    verdict == Verdict::Ok
+}
+
+#[test]
+fn each_request_has_exactly_the_specified_answers() {
+    use Output::{Maybe, NoKey, Written, WrongVersion};
+    let answers =
+        [found("a", 1), found("a", 2), found("b", 1), found("", 0), Written, NoKey, WrongVersion, Maybe];
+    let legal = |before: &[Call], request: &dyn Fn(Output) -> Call| -> Vec<Output> {
+        let fits = |answer: &Output| is_legal(&[before, &[request(answer.clone())]].concat());
+        answers.iter().cloned().filter(fits).collect()
+    };
+    let created = [put("a", 0, Written, (1, 2))];
+    let put_at = |version| move |answer| put("b", version, answer, (3, 4));
+    let read = |answer| get(answer, (3, 4));
+    assert_eq!(legal(&[], &read), [NoKey]);
+    assert_eq!(legal(&[], &put_at(0)), [Written, Maybe]);
+    assert_eq!(legal(&[], &put_at(1)), [NoKey, Maybe]);
+    assert_eq!(legal(&created, &read), [found("a", 1)]);
+    assert_eq!(legal(&created, &put_at(1)), [Written, Maybe]);
+    assert_eq!(legal(&created, &put_at(0)), [WrongVersion, Maybe]);
+    assert_eq!(legal(&created, &put_at(2)), [WrongVersion, Maybe]);
+}
+
+#[test]
+fn only_one_put_succeeds_per_version() {
+    let race = |second| [put("a", 0, Output::Written, (1, 4)), put("b", 0, second, (2, 3))];
+    assert!(!is_legal(&race(Output::Written)));
+    assert!(is_legal(&race(Output::WrongVersion)));
+}
+
+#[test]
+fn either_of_two_uncertain_puts_may_have_won() {
+    let race = |read| {
+        [put("a", 0, Output::Maybe, (1, 4)), put("b", 0, Output::Maybe, (2, 3)), get(read, (5, 6))]
+    };
+    assert!(is_legal(&race(found("a", 1))));
+    assert!(is_legal(&race(found("b", 1))));
+    assert!(!is_legal(&race(found("b", 2))));
+}
+
+#[test]
+fn an_uncertain_put_without_a_rival_has_taken_effect() {
+    let then = |read| [put("a", 0, Output::Maybe, (1, 2)), get(read, (3, 4))];
+    assert!(is_legal(&then(found("a", 1))));
+    assert!(!is_legal(&then(Output::NoKey)));
+}
+
+/// This is the history of a clerk that passes on `ErrVersion` after its first reply was lost.
+#[test]
+fn a_refused_put_is_never_read() {
+    assert!(!is_legal(&[put("a", 0, Output::WrongVersion, (1, 2)), get(found("a", 1), (3, 4))]));
+}
+
+/// In each of 500 rounds, twenty overlapping puts race for one version and the last one wins.
+#[test]
+fn many_refused_puts_need_few_states() {
+    let round = |version: u64| {
+        (0..20).map(move |client| {
+            let output = if client == 19 { Output::Written } else { Output::WrongVersion };
+            let call = version * 100 + client;
+            put("v", version, output, (call, call + 50))
+        })
+    };
+    let history: Vec<Call> = (0..500).flat_map(round).collect();
+    let budget = Budget { states: 2 * history.len() as u64, ..Budget::default() };
+    assert_eq!(check(&VersionedModel, &history, &budget).verdict, Verdict::Ok);
+}

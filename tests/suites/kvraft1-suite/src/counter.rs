@@ -1,0 +1,173 @@
+//! The harness for the tests of `rsm`: three servers that replicate a counter.
+
+use std::{
+    panic::Location,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use cluster::Controls;
+use kvraft1::rsm::{Rsm, StateMachine};
+use kvsrv1_suite::{Reliability, Tester};
+use labgob::{DecodeError, Decoder};
+use labrpc::Latency;
+use protocol::FailureKind;
+use raft::{Persister, RaftEnd, ServerId};
+use serde::{Deserialize, Serialize};
+use simulator::Sim;
+use tokio::time::{Instant, sleep};
+
+use crate::{Group, Server};
+
+/// The number of servers in every test of `rsm`.
+pub(crate) const SERVERS: usize = 3;
+
+/// How long [`Counters::submit`] keeps looking for a leader.
+pub(crate) const SUBMIT_TIME: Duration = Duration::from_secs(10);
+
+/// A request to the counter.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Command {
+    /// Adds one. The padding makes a log entry about as large as in Go's encoding, for which the
+    /// course has chosen its limits on the size of the log.
+    Inc { padding: [u8; 32] },
+    /// Changes nothing.
+    Null,
+    /// Is submitted only to a leader without a majority, so it must never be applied.
+    Dec,
+}
+
+pub(crate) const INC: Command = Command::Inc { padding: [0; 32] };
+
+/// The state machine. The test shares its value, and reads it without using the network.
+pub(crate) struct Counter(Arc<AtomicU64>);
+
+impl StateMachine for Counter {
+    type Command = Command;
+    /// The new value after an `Inc`, and `None` after a `Null`.
+    type Output = Option<u64>;
+
+    fn apply(&mut self, command: Command) -> Option<u64> {
+        match command {
+            Command::Inc { .. } => Some(self.0.fetch_add(1, Relaxed) + 1),
+            Command::Null => None,
+            Command::Dec => panic!("DoOp should execute only Inc and not rsm.Dec"),
+        }
+    }
+
+    fn snapshot(&self, out: &mut Vec<u8>) {
+        labgob::encode_into(&self.0.load(Relaxed), out).expect("a number can be encoded");
+    }
+
+    fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
+        self.0.store(from.get()?, Relaxed);
+        Ok(())
+    }
+}
+
+/// One server and its copy of the counter.
+#[derive(Clone)]
+pub(crate) struct CounterServer {
+    pub(crate) rsm: Rsm<Counter>,
+    value: Arc<AtomicU64>,
+}
+
+impl Server for CounterServer {
+    fn boot(
+        _: u64,
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> (Self, Controls) {
+        let value = Arc::new(AtomicU64::new(0));
+        let rsm = Rsm::make(peers, me, persister, maxraftstate, Counter(value.clone()));
+        let (services, killed) = (labrpc::Server::new().with(rsm.raft().service()), rsm.clone());
+        let controls = Controls::new(rsm.raft(), services, move || killed.kill());
+        (CounterServer { rsm, value }, controls)
+    }
+}
+
+/// The servers of one test. Clones refer to the same servers.
+#[derive(Clone)]
+pub(crate) struct Counters {
+    pub(crate) tester: Tester,
+    pub(crate) group: Arc<Group<CounterServer>>,
+    leader: Arc<AtomicUsize>,
+}
+
+impl Counters {
+    /// Starts the servers and begins the test's section.
+    pub(crate) fn start(sim: &Sim, maxraftstate: Option<usize>) -> Counters {
+        let tester = Tester::new(sim, SERVERS, Reliability::Reliable, Latency::Quick);
+        let group = Group::start_only(&tester, SERVERS, maxraftstate);
+        tester.begin(sim.title());
+        Counters { tester, group, leader: Arc::default() }
+    }
+
+    /// Returns the server that last executed a command for [`Counters::submit`].
+    pub(crate) fn leader(&self) -> usize {
+        self.leader.load(Relaxed)
+    }
+
+    /// Submits a command to the connected ones of these servers until one executes it. Returns its
+    /// output, or `None` after [`SUBMIT_TIME`].
+    pub(crate) async fn submit(&self, command: Command, among: &[usize]) -> Option<u64> {
+        let (cluster, start) = (&self.group.cluster, Instant::now());
+        while start.elapsed() < SUBMIT_TIME {
+            let first = self.leader();
+            for i in (first..SERVERS).chain(0..first) {
+                if among.contains(&i)
+                    && cluster.is_connected(i)
+                    && let Some(server) = cluster.replica(i)
+                    && let Ok(output) = server.rsm.submit(command).await
+                {
+                    self.tester.count_operation();
+                    self.leader.store(i, Relaxed);
+                    return output;
+                }
+            }
+            sleep(Duration::from_millis(50)).await;
+        }
+        None
+    }
+
+    /// Increments the counter. Returns its new value, or 0 if no server has returned one.
+    #[track_caller]
+    pub(crate) fn inc(&self) -> impl Future<Output = u64> + use<> {
+        let (counters, caller) = (self.clone(), Location::caller());
+        async move {
+            let _step = counters.tester.sim().step_at("submitting an Inc", caller);
+            counters.submit(INC, &counters.group.servers()).await.unwrap_or(0)
+        }
+    }
+
+    /// Waits until at least `servers` servers have this value, and fails after about 30 seconds.
+    #[track_caller]
+    pub(crate) fn check(&self, value: u64, servers: usize) -> impl Future<Output = ()> {
+        let caller = Location::caller();
+        async move {
+            let (mut pause, mut count, mut values) = (Duration::from_millis(10), 0, Vec::new());
+            for _ in 0..30 {
+                let replicas = self.group.cluster.replicas();
+                values = replicas.iter().map(|server| server.value.load(Relaxed)).collect();
+                count = values.iter().filter(|&&found| found == value).count();
+                if count >= servers {
+                    return;
+                }
+                sleep(pause).await;
+                if pause < Duration::from_secs(1) {
+                    pause *= 2;
+                }
+            }
+            let message = format!(
+                "checkCounter: only {count} srvs have {value} instead of {servers}\n\
+                 their counters are {values:?}"
+            );
+            self.tester.sim().fail_at(FailureKind::Check, message, caller);
+        }
+    }
+}

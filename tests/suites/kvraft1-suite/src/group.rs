@@ -1,0 +1,148 @@
+//! A group of servers on Raft, and the ways in which a test starts, crashes and partitions them.
+
+use std::sync::Arc;
+
+use cluster::{Cluster, Controls};
+use kvsrv1_suite::Tester;
+use labrpc::End;
+use linearizability::AnnotationKind;
+use raft::{Persister, RaftEnd, ServerId};
+
+/// A server that a [`Group`] can run.
+pub trait Server: Clone + Send + Sync + 'static {
+    /// Starts server `me` of group `gid` from its storage, and returns it with its controls.
+    fn boot(
+        gid: u64,
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> (Self, Controls);
+}
+
+/// A numbered group of servers. Server `i` of group `g` is named `server-g-i`.
+pub struct Group<S> {
+    /// The servers, their storage, and the links between them.
+    pub cluster: Cluster<S>,
+    tester: Tester,
+    gid: u64,
+    maxraftstate: Option<usize>,
+}
+
+impl<S: Server> Group<S> {
+    /// Creates a group whose servers have empty storage and are not running yet.
+    pub fn new(tester: &Tester, gid: u64, size: usize, maxraftstate: Option<usize>) -> Arc<Self> {
+        let prefix = format!("server-{gid}-");
+        let cluster = Cluster::named(tester.sim(), tester.net().clone(), &prefix, size);
+        Group { cluster, tester: tester.clone(), gid, maxraftstate }.revivable()
+    }
+
+    /// Creates and starts group 0, the only group of a test in Lab 4.
+    pub(crate) fn start_only(tester: &Tester, size: usize, maxraftstate: Option<usize>) -> Arc<Self> {
+        let group = Group::new(tester, 0, size, maxraftstate);
+        let weak = Arc::downgrade(&group);
+        let report = move || weak.upgrade().map_or_else(Vec::new, |group| group.cluster.status());
+        tester.sim().report_servers_by(report);
+        group.start_all();
+        group
+    }
+
+    /// Shuts this group down for good, and returns a new group with the same names and empty
+    /// storage.
+    pub fn replace(&self) -> Arc<Self> {
+        let (cluster, tester) = (self.cluster.replace(), self.tester.clone());
+        Group { cluster, tester, gid: self.gid, maxraftstate: self.maxraftstate }.revivable()
+    }
+
+    /// Lets a schedule restart the servers that it crashes.
+    fn revivable(self) -> Arc<Self> {
+        let group = Arc::new(self);
+        let weak = Arc::downgrade(&group);
+        group.cluster.revive_by(move |i| {
+            if let Some(group) = weak.upgrade() {
+                group.start_server(i);
+                group.cluster.connect(i);
+            }
+        });
+        group
+    }
+
+    /// Returns the numbers of all servers.
+    pub fn servers(&self) -> Vec<usize> {
+        (0..self.cluster.len()).collect()
+    }
+
+    /// Returns the network names of all servers, in order.
+    pub fn names(&self) -> Vec<String> {
+        (0..self.cluster.len()).map(|i| self.cluster.name(i)).collect()
+    }
+
+    /// Starts server `i` from its storage, without connecting it to the others. Does nothing if it
+    /// is running.
+    pub fn start_server(&self, i: usize) {
+        let Group { cluster, gid, maxraftstate, .. } = self;
+        if cluster.is_alive(i) {
+            return;
+        }
+        let peers = cluster.fresh_ends(i).iter().map(End::client).collect();
+        let persister = cluster.next_persister(i);
+        let (server, controls) =
+            cluster.on_behalf_of(i, || S::boot(*gid, peers, i, persister, *maxraftstate));
+        cluster.install(i, server, controls);
+        self.tester.history().note(AnnotationKind::Restart, format!("{} starts", cluster.name(i)));
+    }
+
+    /// Starts all servers and connects them.
+    pub(crate) fn start_all(&self) {
+        (0..self.cluster.len()).for_each(|i| self.start_server(i));
+        self.connect_all();
+    }
+
+    /// Crashes server `i`, if it is running. Its storage survives.
+    pub fn shutdown_server(&self, i: usize) {
+        if self.cluster.is_alive(i) {
+            let note = format!("{} crashes", self.cluster.name(i));
+            self.tester.history().note(AnnotationKind::Crash, note);
+            self.cluster.crash(i);
+        }
+    }
+
+    /// Crashes all servers.
+    pub fn shutdown(&self) {
+        (0..self.cluster.len()).for_each(|i| self.shutdown_server(i));
+    }
+
+    /// Connects all servers to each other.
+    pub fn connect_all(&self) {
+        self.tester.history().end_partition();
+        self.cluster.connect_all();
+    }
+
+    /// Cuts the links between two sets of servers, and restores the links within each set. Clients
+    /// are not affected.
+    pub(crate) fn partition(&self, one: &[usize], other: &[usize]) {
+        self.tester.history().end_partition();
+        self.tester.history().note(AnnotationKind::Partition, format!("{one:?} | {other:?}"));
+        self.cluster.partition(one, other);
+    }
+
+    /// Partitions the servers so that `leader` is in the minority. Returns the majority and the
+    /// minority.
+    pub(crate) fn isolate(&self, leader: usize) -> (Vec<usize>, Vec<usize>) {
+        let mut majority: Vec<usize> = (0..self.cluster.len()).filter(|&i| i != leader).collect();
+        let mut minority = majority.split_off(self.cluster.len() / 2 + 1);
+        minority.push(leader);
+        self.partition(&majority, &minority);
+        (majority, minority)
+    }
+
+    /// Returns the size of the largest saved Raft state, in bytes.
+    pub(crate) fn raft_size(&self) -> usize {
+        self.cluster.persisters().iter().map(Persister::raft_state_size).max().unwrap_or(0)
+    }
+
+    /// Returns the size of the largest saved snapshot, in bytes.
+    pub fn snapshot_size(&self) -> usize {
+        self.cluster.persisters().iter().map(Persister::snapshot_size).max().unwrap_or(0)
+    }
+}

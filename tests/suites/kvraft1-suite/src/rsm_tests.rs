@@ -1,0 +1,155 @@
+//! The official tests of `rsm`.
+
+use std::time::Duration;
+
+use simulator::{Case, Sim, cases};
+use tokio::time::{sleep, timeout};
+
+use crate::counter::{Command, Counters, INC, SERVERS, SUBMIT_TIME};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "rsm1" Official "TestBasic4A" basic_4a "Test RSM basic";
+    "rsm1" Official "TestConcurrent4A" concurrent_4a "Test concurrent submit";
+    "rsm1" Official "TestLeaderFailure4A" leader_failure_4a "Test Leader Failure";
+    "rsm1" Official "TestLeaderPartition4A" leader_partition_4a "Test Leader Partition";
+    "rsm1" Official "TestRestartReplay4A" restart_replay_4a "Test Restart";
+    "rsm1" Official "TestShutdown4A" shutdown_4a "Test Shutdown";
+    "rsm1" Official "TestRestartSubmit4A" restart_submit_4a "Test Restart and submit";
+    "rsm1" Official "TestSnapshot4C" snapshot_4c "Test creating and restoring snapshot";
+};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+async fn basic_4a(sim: Sim) {
+    let counters = Counters::start(&sim, None);
+    count_to(&counters, 10).await;
+    counters.tester.end();
+}
+
+/// Increments a new counter, and checks all replies and all servers on the way.
+async fn count_to(counters: &Counters, last: u64) {
+    for expected in 1..=last {
+        let value = counters.inc().await;
+        let sim = counters.tester.sim();
+        sim.check(value == expected, format_args!("expected {expected} instead of {value}"));
+        counters.check(expected, SERVERS).await;
+    }
+}
+
+async fn concurrent_4a(sim: Sim) {
+    let counters = Counters::start(&sim, None);
+    counters.tester.run_all((0..50).map(|_| counters.inc())).await;
+    counters.check(50, SERVERS).await;
+    counters.tester.end();
+}
+
+async fn leader_failure_4a(sim: Sim) {
+    let counters = Counters::start(&sim, None);
+    let value = counters.inc().await;
+    counters.check(value, SERVERS).await;
+
+    let leader = counters.leader();
+    counters.group.cluster.disconnect(leader);
+    let value = counters.inc().await;
+    counters.check(value, SERVERS - 1).await;
+
+    counters.group.cluster.connect(leader);
+    counters.check(value, SERVERS).await;
+    counters.tester.end();
+}
+
+/// Calls of `submit` on an isolated leader must wait, and must fail once it learns of a new leader.
+/// Hardly any of their log indices is ever filled, so waiting for the index alone is not enough.
+async fn leader_partition_4a(sim: Sim) {
+    let counters = Counters::start(&sim, None);
+    let value = counters.inc().await;
+    counters.check(value, SERVERS).await;
+
+    let leader = counters.leader();
+    let (majority, _) = counters.group.isolate(leader);
+    let isolated = counters.group.cluster.replica(leader).expect("no server has crashed");
+    let mut decrements = counters.tester.run_all((0..100).map(|i| {
+        let (sim, rsm) = (sim.clone(), isolated.rsm.clone());
+        async move {
+            if let Ok(reply) = rsm.submit(Command::Dec).await {
+                sim.fail(format!("Submit {i} in minority completed {reply:?}"));
+            }
+        }
+    }));
+    sleep(Duration::from_millis(10)).await;
+    let value = counters.submit(INC, &majority).await;
+    let value = value.unwrap_or_else(|| sim.fail("the majority has not executed an Inc in 10 s"));
+
+    let is_waiting = timeout(SECOND, &mut decrements).await.is_err();
+    sim.check(is_waiting, "Dec's in minority completed; Submit returns {}");
+    counters.group.cluster.connect(leader);
+    sim.check(timeout(SECOND, decrements).await.is_ok(), "Submit after healing didn't return");
+    counters.check(value, SERVERS).await;
+    counters.tester.end();
+}
+
+async fn restart_replay_4a(sim: Sim) {
+    let counters = Counters::start(&sim, None);
+    count_across_restart(&counters).await;
+    counters.check(101, SERVERS).await;
+    counters.tester.end();
+}
+
+/// After a restart, the old entries are applied again. None of them may be taken for a new request.
+async fn count_across_restart(counters: &Counters) {
+    count_to(counters, 100).await;
+    counters.group.shutdown();
+    sleep(SECOND).await;
+    counters.group.start_all();
+    let value = counters.inc().await;
+    counters.tester.sim().check(value == 101, format_args!("expected 101 got {value}"));
+    sleep(SECOND).await;
+}
+
+async fn shutdown_4a(sim: Sim) {
+    let counters = Counters::start(&sim, None);
+    shutdown_while_submitting(&counters).await;
+    counters.tester.end();
+}
+
+/// Calls of `submit` must return when their server is killed.
+async fn shutdown_while_submitting(counters: &Counters) {
+    let submits = counters.tester.run_all((0..100).map(|_| {
+        let counters = counters.clone();
+        async move { counters.submit(Command::Null, &counters.group.servers()).await }
+    }));
+    sleep(Duration::from_millis(20)).await;
+    counters.group.shutdown();
+    let have_returned = timeout(SUBMIT_TIME + SECOND, submits).await.is_ok();
+    counters.tester.sim().check(have_returned, "Submit didn't stop after shutdown");
+}
+
+async fn restart_submit_4a(sim: Sim) {
+    let counters = Counters::start(&sim, None);
+    count_across_restart(&counters).await;
+    shutdown_while_submitting(&counters).await;
+    counters.group.start_all();
+    let value = counters.inc().await;
+    counters.check(value, SERVERS).await;
+    counters.tester.end();
+}
+
+async fn snapshot_4c(sim: Sim) {
+    const MAXRAFTSTATE: usize = 1000;
+    let counters = Counters::start(&sim, Some(MAXRAFTSTATE));
+    for _ in 0..100 {
+        counters.inc().await;
+    }
+    counters.check(100, SERVERS).await;
+    let size = counters.group.raft_size();
+    sim.check(
+        size <= 2 * MAXRAFTSTATE,
+        format_args!("logs were not trimmed ({size} > 2 * {MAXRAFTSTATE})"),
+    );
+
+    counters.group.shutdown();
+    counters.group.start_all();
+    counters.inc().await;
+    counters.check(101, SERVERS).await;
+    counters.tester.end();
+}

@@ -1,0 +1,198 @@
+//! The harness for the tests of the key/value service, and the body that most of them share.
+
+use std::{sync::Arc, time::Duration};
+
+use cluster::Controls;
+use kvraft1::{Clerk, KvServer};
+use kvsrv1_suite::{Client, PutCounts, Reliability, Tester, numbered_keys, race_puts};
+use labrpc::{End, Latency};
+use raft::{Persister, RaftEnd, ServerId};
+use rand::{RngExt, rngs::SmallRng};
+use simulator::Sim;
+use tokio::{sync::oneshot, time::sleep};
+
+use crate::{Group, Server};
+
+/// The time that the tests allow for an election.
+pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The limit on Raft's state in the tests with snapshots, in bytes.
+const MAXRAFTSTATE: usize = 1000;
+
+impl Server for KvServer {
+    fn boot(
+        _: u64,
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> (Self, Controls) {
+        let server = KvServer::start(peers, me, persister, maxraftstate);
+        let killed = server.clone();
+        let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
+        (server, controls)
+    }
+}
+
+/// The size and the faults of a test.
+#[derive(Clone, Copy)]
+pub(crate) struct Setup {
+    clients: usize,
+    servers: usize,
+    reliability: Reliability,
+    has_restarts: bool,
+    has_partitions: bool,
+    has_snapshots: bool,
+    has_random_keys: bool,
+}
+
+impl Setup {
+    pub(crate) fn new(clients: usize, servers: usize) -> Setup {
+        Setup {
+            clients,
+            servers,
+            reliability: Reliability::Reliable,
+            has_restarts: false,
+            has_partitions: false,
+            has_snapshots: false,
+            has_random_keys: false,
+        }
+    }
+
+    pub(crate) fn unreliable(self) -> Setup {
+        Setup { reliability: Reliability::Unreliable, ..self }
+    }
+
+    pub(crate) fn restarts(self) -> Setup {
+        Setup { has_restarts: true, ..self }
+    }
+
+    pub(crate) fn partitions(self) -> Setup {
+        Setup { has_partitions: true, ..self }
+    }
+
+    pub(crate) fn snapshots(self) -> Setup {
+        Setup { has_snapshots: true, ..self }
+    }
+
+    pub(crate) fn random_keys(self) -> Setup {
+        Setup { has_random_keys: true, ..self }
+    }
+}
+
+/// The servers of one test.
+pub(crate) struct Service {
+    pub(crate) tester: Tester,
+    pub(crate) group: Arc<Group<KvServer>>,
+}
+
+impl Service {
+    /// Starts the servers and begins the test's section.
+    pub(crate) fn start(sim: &Sim, setup: Setup) -> Service {
+        let latency = if setup.clients > 1 { Latency::Slow } else { Latency::Quick };
+        let tester = Tester::new(sim, setup.servers, setup.reliability, latency);
+        let maxraftstate = setup.has_snapshots.then_some(MAXRAFTSTATE);
+        let group = Group::start_only(&tester, setup.servers, maxraftstate);
+        tester.begin(sim.title());
+        Service { tester, group }
+    }
+
+    /// Creates a client that can reach all servers.
+    pub(crate) fn client(&self) -> Client<Clerk> {
+        Client::new(&self.tester, |endpoints| {
+            let ends: Vec<End> = self.group.names().iter().map(|name| endpoints.end(name)).collect();
+            Clerk::new(&ends)
+        })
+    }
+
+    /// Creates a client that can reach only these servers.
+    pub(crate) fn client_of(&self, servers: &[usize]) -> Client<Clerk> {
+        let client = self.client();
+        client.endpoints.connect_only(servers.iter().map(|&i| self.group.cluster.name(i)).collect());
+        client
+    }
+
+    /// Fails the test if a server's Raft state is far beyond `maxraftstate`.
+    #[track_caller]
+    pub(crate) fn check_logs_are_trimmed(&self) {
+        let size = self.group.raft_size();
+        self.tester.sim().check(
+            size <= 8 * MAXRAFTSTATE,
+            format_args!("logs were not trimmed ({size} > 8*{MAXRAFTSTATE})"),
+        );
+    }
+
+    /// Splits the servers at random about once a second, until the sender of `stop` is dropped.
+    async fn keep_partitioning(&self, rng: &mut SmallRng, mut stop: oneshot::Receiver<()>) {
+        while stop.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
+            let (one, other): (Vec<usize>, Vec<usize>) =
+                self.group.servers().into_iter().partition(|_| rng.random());
+            if self.tester.sim().may_inject("split", "the servers") {
+                self.group.partition(&one, &other);
+            } else {
+                self.group.connect_all();
+            }
+            sleep(ELECTION_TIMEOUT + Duration::from_millis(rng.random_range(0..200))).await;
+        }
+    }
+
+    /// Crashes all servers, and restarts them a second later.
+    async fn restart_all(&self) {
+        for i in self.group.servers() {
+            if self.tester.sim().may_inject("crash", &self.group.cluster.name(i)) {
+                self.group.shutdown_server(i);
+            }
+        }
+        sleep(ELECTION_TIMEOUT).await;
+        self.group.start_all();
+    }
+}
+
+/// The course's generic test. In each of three iterations, clients race to write for a second, and
+/// then the history is checked and the faults of the setup are repaired or injected.
+pub(crate) async fn generic(sim: Sim, setup: Setup) {
+    let service = Service::start(&sim, setup);
+    let Service { tester, group } = &service;
+    let keys = if setup.has_random_keys { numbered_keys(100) } else { vec!["k".to_owned()] };
+    let is_faultless =
+        setup.reliability == Reliability::Reliable && !setup.has_restarts && !setup.has_partitions;
+    let (mut checker, mut total) = (service.client(), PutCounts::default());
+    let mut faults = sim.rng("faults");
+
+    for _ in 0..3 {
+        let (is_working, stop) = oneshot::channel();
+        let work = async {
+            let _step = sim.step("waiting for the clients");
+            let clients = (0..setup.clients).map(|_| service.client()).collect();
+            total += race_puts(tester, clients, &keys, Duration::from_secs(1)).await;
+            if !setup.has_random_keys {
+                checker.check_put_counts("k", total, is_faultless).await;
+            }
+            tester.check_linearizable();
+            drop(is_working);
+        };
+        let partitions = async {
+            if setup.has_partitions {
+                sleep(Duration::from_secs(1)).await;
+                service.keep_partitioning(&mut faults, stop).await;
+                group.connect_all();
+                sleep(ELECTION_TIMEOUT).await;
+            }
+        };
+        tokio::join!(biased; partitions, work);
+
+        if setup.has_restarts {
+            service.restart_all().await;
+        }
+        if setup.has_snapshots {
+            service.check_logs_are_trimmed();
+        } else {
+            let size = group.snapshot_size();
+            sim.check(
+                size == 0,
+                format_args!("snapshot too large ({size}), should not be used when maxraftstate = -1"),
+            );
+        }
+    }
+    tester.end();
+}

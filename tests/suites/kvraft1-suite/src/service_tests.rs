@@ -1,0 +1,238 @@
+//! The official tests of the replicated key/value service.
+
+use std::{pin::pin, time::Duration};
+
+use kvsrv1::KvClerk;
+use simulator::{Case, Sim, cases};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::service::{ELECTION_TIMEOUT, Service, Setup, generic};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "kvraft1" Official "TestBasic4B" basic_4b "Test: one client (4B basic)";
+    "kvraft1" Official "TestSpeed4B" speed_4b "Test: one client (4B speed)";
+    "kvraft1" Official "TestConcurrent4B" concurrent_4b "Test: many clients (4B many clients)";
+    "kvraft1" Official "TestUnreliable4B" unreliable_4b "Test: many clients (4B many clients)";
+    "kvraft1" Official "TestOnePartition4B" one_partition_4b "Test: one client (4B progress in majority)";
+    "kvraft1" Official "TestManyPartitionsOneClient4B" many_partitions_one_client_4b "Test: partitions, one client (4B partitions, one client)";
+    "kvraft1" Official "TestManyPartitionsManyClients4B" many_partitions_many_clients_4b "Test: partitions, many clients (4B partitions, many clients (4B))";
+    "kvraft1" Official "TestPersistOneClient4B" persist_one_client_4b "Test: restarts, one client (4B restarts, one client 4B )";
+    "kvraft1" Official "TestPersistConcurrent4B" persist_concurrent_4b "Test: restarts, many clients (4B restarts, many clients)";
+    "kvraft1" Official "TestPersistConcurrentUnreliable4B" persist_concurrent_unreliable_4b "Test: restarts, many clients (4B restarts, many clients )";
+    "kvraft1" Official "TestPersistPartition4B" persist_partition_4b "Test: restarts, partitions, many clients (4B restarts, partitions, many clients)";
+    "kvraft1" Official "TestPersistPartitionUnreliable4B" persist_partition_unreliable_4b "Test: restarts, partitions, many clients (4B restarts, partitions, many clients)";
+    "kvraft1" Official "TestPersistPartitionUnreliableLinearizable4B" persist_partition_unreliable_linearizable_4b "Test: restarts, partitions, random keys, many clients (4B restarts, partitions, random keys, many clients)";
+    "kvraft1" Official "TestSnapshotRPC4C" snapshot_rpc_4c "Test: snapshots, one client (4C SnapshotsRPC)";
+    "kvraft1" Official "TestSnapshotSize4C" snapshot_size_4c "Test: snapshots, one client (4C snapshot size is reasonable)";
+    "kvraft1" Official "TestSpeed4C" speed_4c "Test: snapshots, one client (4C speed)";
+    "kvraft1" Official "TestSnapshotRecover4C" snapshot_recover_4c "Test: restarts, snapshots, one client (4C restarts, snapshots, one client)";
+    "kvraft1" Official "TestSnapshotRecoverManyClients4C" snapshot_recover_many_clients_4c "Test: restarts, snapshots, many clients (4C restarts, snapshots, many clients )";
+    "kvraft1" Official "TestSnapshotUnreliable4C" snapshot_unreliable_4c "Test: snapshots, many clients (4C unreliable net, snapshots, many clients)";
+    "kvraft1" Official "TestSnapshotUnreliableRecover4C" snapshot_unreliable_recover_4c "Test: restarts, snapshots, many clients (4C unreliable net, restarts, snapshots, many clients)";
+    "kvraft1" Official "TestSnapshotUnreliableRecoverConcurrentPartition4C" snapshot_unreliable_recover_concurrent_partition_4c "Test: restarts, partitions, snapshots, many clients (4C unreliable net, restarts, partitions, snapshots, many clients)";
+    "kvraft1" Official "TestSnapshotUnreliableRecoverConcurrentPartitionLinearizable4C" snapshot_unreliable_recover_concurrent_partition_linearizable_4c "Test: restarts, partitions, snapshots, random keys, many clients (4C unreliable net, restarts, partitions, snapshots, random keys, many clients)";
+};
+
+async fn basic_4b(sim: Sim) {
+    generic(sim, Setup::new(1, 5)).await;
+}
+
+async fn concurrent_4b(sim: Sim) {
+    generic(sim, Setup::new(5, 5)).await;
+}
+
+async fn unreliable_4b(sim: Sim) {
+    generic(sim, Setup::new(5, 5).unreliable()).await;
+}
+
+async fn many_partitions_one_client_4b(sim: Sim) {
+    generic(sim, Setup::new(1, 5).partitions()).await;
+}
+
+async fn many_partitions_many_clients_4b(sim: Sim) {
+    generic(sim, Setup::new(5, 5).partitions()).await;
+}
+
+async fn persist_one_client_4b(sim: Sim) {
+    generic(sim, Setup::new(1, 5).restarts()).await;
+}
+
+async fn persist_concurrent_4b(sim: Sim) {
+    generic(sim, Setup::new(5, 5).restarts()).await;
+}
+
+async fn persist_concurrent_unreliable_4b(sim: Sim) {
+    generic(sim, Setup::new(5, 5).unreliable().restarts()).await;
+}
+
+async fn persist_partition_4b(sim: Sim) {
+    generic(sim, Setup::new(5, 5).restarts().partitions()).await;
+}
+
+async fn persist_partition_unreliable_4b(sim: Sim) {
+    generic(sim, Setup::new(5, 5).unreliable().restarts().partitions()).await;
+}
+
+async fn persist_partition_unreliable_linearizable_4b(sim: Sim) {
+    generic(sim, Setup::new(15, 7).unreliable().restarts().partitions().random_keys()).await;
+}
+
+async fn snapshot_recover_4c(sim: Sim) {
+    generic(sim, Setup::new(1, 5).restarts().snapshots()).await;
+}
+
+async fn snapshot_recover_many_clients_4c(sim: Sim) {
+    generic(sim, Setup::new(20, 5).restarts().snapshots()).await;
+}
+
+async fn snapshot_unreliable_4c(sim: Sim) {
+    generic(sim, Setup::new(5, 5).unreliable().snapshots()).await;
+}
+
+async fn snapshot_unreliable_recover_4c(sim: Sim) {
+    generic(sim, Setup::new(5, 5).unreliable().restarts().snapshots()).await;
+}
+
+async fn snapshot_unreliable_recover_concurrent_partition_4c(sim: Sim) {
+    generic(sim, Setup::new(5, 5).unreliable().restarts().partitions().snapshots()).await;
+}
+
+async fn snapshot_unreliable_recover_concurrent_partition_linearizable_4c(sim: Sim) {
+    generic(sim, Setup::new(15, 7).unreliable().restarts().partitions().random_keys().snapshots()).await;
+}
+
+async fn speed_4b(sim: Sim) {
+    speed(sim, Setup::new(1, 3)).await;
+}
+
+async fn speed_4c(sim: Sim) {
+    speed(sim, Setup::new(1, 3).snapshots()).await;
+}
+
+/// A single client must complete at least three operations per heartbeat interval of 100 ms.
+async fn speed(sim: Sim, setup: Setup) {
+    const OPERATIONS: u32 = 1000;
+    const TIME_PER_OPERATION: Duration = Duration::from_nanos(33_333_333);
+    let service = Service::start(&sim, setup);
+    let mut client = service.client();
+    // This waits for the first election.
+    client.get("x").await.ok();
+
+    let start = Instant::now();
+    for version in 0..OPERATIONS {
+        if let Err(error) = client.put("k", &version.to_string(), version.into()).await {
+            sim.fail(format!("Put err {error}"));
+        }
+    }
+    let elapsed = start.elapsed();
+
+    let (_, version) = client.get("k").await.unwrap_or_else(|e| sim.fail(format!("Get err {e}")));
+    sim.check(version == u64::from(OPERATIONS), format_args!("Get too few ops {version}"));
+    let mean = elapsed / OPERATIONS;
+    sim.check(
+        elapsed <= TIME_PER_OPERATION * OPERATIONS,
+        format_args!("Operations completed too slowly {mean:?}/op > {TIME_PER_OPERATION:?}/op"),
+    );
+    service.tester.end();
+}
+
+/// A majority serves clients, and a minority with the old leader does not until the network heals.
+async fn one_partition_4b(sim: Sim) {
+    let service = Service::start(&sim, Setup::new(0, 5).unreliable());
+    let Service { tester, group } = &service;
+    let mut client = service.client();
+    let version = client.put_at_least_once("1", "13", 0).await;
+
+    let (majority, minority) = group.isolate(client.clerk.leader());
+    let mut in_majority = service.client_of(&majority);
+    let [mut writer, mut reader] = [(); 2].map(|()| service.client_of(&minority));
+    let version = in_majority.put_at_least_once("1", "14", version).await;
+    in_majority.check_get("1", "14", version).await;
+    tester.end();
+
+    tester.begin("Test: no progress in minority (4B)");
+    let endpoints = [writer.endpoints.clone(), reader.endpoints.clone()];
+    let put = async move { writer.put_at_least_once("1", "15", version).await };
+    let get = async move { reader.recorded_get("1").await.map_or(0, |(_, version)| version) };
+    let (mut put, mut get) = (pin!(tester.spawn(put)), pin!(tester.spawn(get)));
+    tokio::select! {
+        biased;
+        version = &mut put => sim.fail(format!("Put in minority completed with version = {version}")),
+        version = &mut get => sim.fail(format!("Get in minority completed with version = {version}")),
+        () = sleep(Duration::from_secs(1)) => {}
+    }
+    in_majority.check_get("1", "14", version).await;
+    let version = in_majority.put_at_least_once("1", "16", version).await;
+    in_majority.check_get("1", "16", version).await;
+    tester.end();
+
+    tester.begin("Test: completion after heal (4B)");
+    group.connect_all();
+    endpoints.iter().for_each(kvsrv1_suite::Endpoints::connect_all);
+    sleep(ELECTION_TIMEOUT).await;
+    // The course does not wait for the Get.
+    let Ok(version) = timeout(Duration::from_secs(3), put).await else {
+        sim.fail("Put did not complete");
+    };
+    client.check_get("1", "15", version).await;
+    tester.end();
+}
+
+/// A server that has missed more entries than the leader keeps must catch up from a snapshot.
+async fn snapshot_rpc_4c(sim: Sim) {
+    let service = Service::start(&sim, Setup::new(0, 3).snapshots());
+    let Service { tester, group } = &service;
+    let mut client = service.client();
+    tester.begin("Test: InstallSnapshot RPC (4C)");
+    let version_a = client.put_at_least_once("a", "A", 0).await;
+    client.check_get("a", "A", version_a).await;
+
+    group.partition(&[0, 1], &[2]);
+    let mut in_majority = service.client_of(&[0, 1]);
+    // The course's 50 entries fill the log in Go's encoding. Smaller entries may need more.
+    for number in (0..200).take_while(|&number| number < 50 || group.snapshot_size() == 0) {
+        let text = number.to_string();
+        in_majority.put_at_least_once(&text, &text, 0).await;
+    }
+    sleep(ELECTION_TIMEOUT).await;
+    let version_b = in_majority.put_at_least_once("b", "B", 0).await;
+    service.check_logs_are_trimmed();
+
+    // Now nothing can be committed until server 2 has caught up.
+    group.partition(&[0, 2], &[1]);
+    let mut in_majority = service.client_of(&[0, 2]);
+    let version_c = in_majority.put_at_least_once("c", "C", 0).await;
+    in_majority.put_at_least_once("d", "D", 0).await;
+    in_majority.check_get("a", "A", version_a).await;
+    in_majority.check_get("b", "B", version_b).await;
+    in_majority.check_get("1", "1", 1).await;
+    in_majority.check_get("49", "49", 1).await;
+
+    group.partition(&[0, 1, 2], &[]);
+    let version_e = client.put_at_least_once("e", "E", 0).await;
+    client.check_get("c", "C", version_c).await;
+    client.check_get("e", "E", version_e).await;
+    client.check_get("1", "1", 1).await;
+    tester.end();
+}
+
+/// The size of a snapshot must not grow with the number of requests.
+async fn snapshot_size_4c(sim: Sim) {
+    const SNAPSHOT_BYTES_MAX: usize = 500;
+    let service = Service::start(&sim, Setup::new(0, 3).snapshots());
+    let mut client = service.client();
+    let mut version = 0;
+    for _ in 0..200 {
+        for value in ["0", "1"] {
+            version = client.put_at_least_once("x", value, version).await;
+            client.check_get("x", value, version).await;
+        }
+    }
+    service.check_logs_are_trimmed();
+    let size = service.group.snapshot_size();
+    sim.check(
+        size <= SNAPSHOT_BYTES_MAX,
+        format_args!("snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})"),
+    );
+    service.tester.end();
+}

@@ -1,0 +1,190 @@
+//! A clerk whose calls are counted, traced, recorded and checked.
+
+use std::panic::Location;
+
+use clients::{Pace, client_is_answered, client_submits};
+use kvsrv1::{Error, KvClerk, Version};
+use linearizability::versioned::{Input, Output};
+use protocol::FailureKind;
+use serde::{Serialize, de::DeserializeOwned};
+
+use crate::{Endpoints, Tester};
+
+/// A clerk under test.
+///
+/// The methods of [`KvClerk`] make *plain* calls. All other methods *record* their calls in the
+/// history that is checked for linearizability. As in the course, every call counts as one
+/// operation in the statistics, and most recorded calls count as two.
+pub struct Client<C> {
+    /// The solution's clerk.
+    pub clerk: C,
+    /// The clerk's connections to the servers.
+    pub endpoints: Endpoints,
+    pub(crate) tester: Tester,
+    pace: Pace,
+}
+
+impl<C: KvClerk> KvClerk for Client<C> {
+    async fn get(&mut self, key: &str) -> Result<(String, Version), Error> {
+        let traced = self.trace_call(|| get_input(key));
+        let result = self.clerk.get(key).await;
+        self.count_return(traced, || get_output(&result));
+        result
+    }
+
+    async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
+        let traced = self.trace_call(|| put_input(key, value, version));
+        let result = self.clerk.put(key, value, version).await;
+        self.count_return(traced, || put_output(result));
+        result
+    }
+}
+
+impl<C: KvClerk> Client<C> {
+    /// Creates a client that can reach every server. `make_clerk` creates its clerk.
+    pub fn new(tester: &Tester, make_clerk: impl FnOnce(&Endpoints) -> C) -> Self {
+        let endpoints = tester.endpoints("client");
+        let clerk = labrpc::tasks::on_behalf_of(endpoints.name(), || make_clerk(&endpoints));
+        Client { clerk, endpoints, tester: tester.clone(), pace: Pace::default() }
+    }
+
+    /// Writes a call to the trace and returns its description, if this run is traced.
+    fn trace_call(&self, input: impl FnOnce() -> Input) -> Option<String> {
+        // The network's events are enabled only in a traced run.
+        let is_traced = tracing::event_enabled!(target: "labrpc", tracing::Level::TRACE);
+        let call = is_traced.then(|| input().to_string())?;
+        client_submits(self.endpoints.name(), &call);
+        Some(call)
+    }
+
+    fn count_return(&mut self, traced: Option<String>, output: impl FnOnce() -> Output) {
+        if let Some(call) = traced {
+            client_is_answered(self.endpoints.name(), &call, &format_args!("{}", output()));
+        }
+        self.tester.count_operation();
+        self.pace.count(self.tester.sim());
+    }
+
+    /// Makes a recorded Get.
+    pub async fn recorded_get(&mut self, key: &str) -> Result<(String, Version), Error> {
+        let start = self.tester.history().stamp();
+        let result = self.get(key).await;
+        self.record(start, get_input(key), get_output(&result));
+        self.tester.count_operation();
+        result
+    }
+
+    async fn recorded_put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
+        let start = self.tester.history().stamp();
+        let result = self.put(key, value, version).await;
+        self.record(start, put_input(key, value, version), put_output(result));
+        result
+    }
+
+    fn record(&self, start: u64, input: Input, output: Output) {
+        self.tester.history().write_down(self.endpoints.number(), start, input, output);
+    }
+
+    /// Puts the JSON text of a value.
+    pub(crate) async fn put_json(
+        &mut self,
+        key: &str,
+        value: impl Serialize,
+        version: Version,
+    ) -> Result<(), Error> {
+        let text = serde_json::to_string(&value).expect("the tests write only plain data");
+        let result = self.recorded_put(key, &text, version).await;
+        self.tester.count_operation();
+        result
+    }
+
+    /// Gets a key that [`Client::put_json`] has written, and fails the test if that is impossible.
+    pub(crate) async fn get_json<T: DeserializeOwned>(&mut self, key: &str) -> (T, Version) {
+        let result = self.recorded_get(key).await;
+        let (sim, me) = (self.tester.sim(), self.endpoints.number());
+        let (text, version) =
+            result.unwrap_or_else(|error| sim.fail(format!("{me}: Get {key:?} err {error}")));
+        match serde_json::from_str(&text) {
+            Ok(value) => (value, version),
+            Err(_) => sim.fail(format!("Unmarshal err {version}\nno client has written {text:?}")),
+        }
+    }
+
+    /// Fails the test unless a Get returns this value and version.
+    #[track_caller]
+    pub fn check_get(
+        &mut self,
+        key: &str,
+        value: &str,
+        version: Version,
+    ) -> impl Future<Output = ()> + Send {
+        let caller = Location::caller();
+        async move {
+            let _step = self.tester.sim().step_at(format_args!("Get({key})"), caller);
+            let message = match self.recorded_get(key).await {
+                Ok((v, n)) if v == value && n == version => return,
+                Ok((v, n)) => format!("Get({key}) returns ({v}, {n}) != ({value}, {version})"),
+                Err(error) => format!("Get({key}) returns error = {error}"),
+            };
+            self.tester.sim().fail_at(FailureKind::Check, message, caller);
+        }
+    }
+
+    /// Repeats a Put with increasing versions, starting at `version`, until it certainly succeeds.
+    /// Returns the key's new version.
+    #[track_caller]
+    pub fn put_at_least_once(
+        &mut self,
+        key: &str,
+        value: &str,
+        mut version: Version,
+    ) -> impl Future<Output = Version> + Send {
+        let caller = Location::caller();
+        async move {
+            let _step = self.tester.sim().step_at(format_args!("Put({key})"), caller);
+            loop {
+                match self.recorded_put(key, value, version).await {
+                    Ok(()) => return version + 1,
+                    Err(Error::Maybe | Error::Version) => version += 1,
+                    Err(Error::NoKey) if version == 0 => {}
+                    Err(error) => {
+                        let message = format!("Put {key} ver {version} err {error}");
+                        self.tester.sim().fail_at(FailureKind::Check, message, caller);
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Returns the course's name for the result of a call, such as `OK` or `ErrNoKey`.
+pub(crate) fn result_name<T>(result: &Result<T, Error>) -> String {
+    result.as_ref().map_or_else(Error::to_string, |_| "OK".to_owned())
+}
+
+fn get_input(key: &str) -> Input {
+    Input::Get { key: key.into() }
+}
+
+fn put_input(key: &str, value: &str, version: Version) -> Input {
+    Input::Put { key: key.into(), value: value.into(), version }
+}
+
+fn get_output(result: &Result<(String, Version), Error>) -> Output {
+    match result {
+        Ok((value, version)) => Output::Found(value.clone(), *version),
+        Err(error) => error_output(*error),
+    }
+}
+
+fn put_output(result: Result<(), Error>) -> Output {
+    result.map_or_else(error_output, |()| Output::Written)
+}
+
+fn error_output(error: Error) -> Output {
+    match error {
+        Error::NoKey => Output::NoKey,
+        Error::Version => Output::WrongVersion,
+        Error::Maybe => Output::Maybe,
+    }
+}

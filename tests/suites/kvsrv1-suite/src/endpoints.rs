@@ -1,0 +1,87 @@
+//! One client's connections to the servers.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use labrpc::{End, Network};
+use simulator::Lock;
+
+/// A client's endpoints, one per server name, each created on first use. An endpoint leads to a
+/// name, so it keeps working when the server restarts. Clones refer to the same endpoints.
+#[derive(Clone)]
+pub struct Endpoints {
+    net: Network,
+    name: Arc<str>,
+    number: usize,
+    state: Arc<Lock<State>>,
+}
+
+#[derive(Default)]
+struct State {
+    ends: BTreeMap<String, End>,
+    /// The servers that the client can reach, or `None` if it can reach all of them.
+    reachable: Option<Vec<String>>,
+}
+
+impl State {
+    fn reaches(&self, server: &str) -> bool {
+        self.reachable.as_ref().is_none_or(|names| names.iter().any(|name| name == server))
+    }
+}
+
+impl Endpoints {
+    pub(crate) fn new(net: &Network, role: &str, number: usize) -> Endpoints {
+        let name = format!("{role} {number}").into();
+        Endpoints { net: net.clone(), name, number, state: Arc::default() }
+    }
+
+    /// Returns the client's name in reports and traces.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(crate) fn number(&self) -> usize {
+        self.number
+    }
+
+    /// Returns the endpoint that leads to the server with this name.
+    pub fn end(&self, server: &str) -> End {
+        let mut state = self.state.lock();
+        if let Some(end) = state.ends.get(server) {
+            return end.clone();
+        }
+        let name = self.end_name(server);
+        let end = self.net.make_end(&name);
+        self.net.connect(&name, server);
+        self.net.set_owner(&name, &self.name);
+        self.net.enable(&name, state.reaches(server));
+        state.ends.insert(server.to_owned(), end.clone());
+        end
+    }
+
+    /// Lets the client reach every server.
+    pub fn connect_all(&self) {
+        self.set_reachable(None);
+    }
+
+    /// Lets the client reach only these servers.
+    pub fn connect_only(&self, servers: Vec<String>) {
+        self.set_reachable(Some(servers));
+    }
+
+    /// Cuts the client off from every server. Calls in progress fail.
+    pub fn disconnect_all(&self) {
+        self.connect_only(Vec::new());
+    }
+
+    fn set_reachable(&self, servers: Option<Vec<String>>) {
+        let mut state = self.state.lock();
+        state.reachable = servers;
+        for server in state.ends.keys() {
+            self.net.enable(self.end_name(server), state.reaches(server));
+        }
+    }
+
+    fn end_name(&self, server: &str) -> String {
+        format!("{} to {server}", self.name)
+    }
+}

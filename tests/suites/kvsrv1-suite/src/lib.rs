@@ -1,0 +1,31 @@
+//! Lab 2 of Spring 2026: the 4 official tests of the server and the 6 of the lock.
+//!
+//! The suites of Labs 4 and 5 use this crate's tester too:
+//!
+//! * [`Tester`] holds the network, the history of client operations and the printed statistics.
+//! * [`Endpoints`] connects one client to the servers.
+//! * [`Client`] wraps any clerk, and counts, records and checks its calls.
+//! * [`race_puts`] is the workload of most tests with concurrent clients.
+//!
+//! This crate uses only the interface of the blank solution. Start reading at `server_tests.rs`.
+
+#![warn(clippy::disallowed_methods)]
+
+mod client;
+mod endpoints;
+mod lock_tests;
+mod memory;
+mod server_tests;
+mod tester;
+mod workload;
+
+pub use client::Client;
+pub use endpoints::Endpoints;
+pub use memory::CountingAllocator;
+pub use tester::{Reliability, SERVER_NAME, Tester};
+pub use workload::{PutCounts, numbered_keys, race_puts};
+
+/// Returns the tests of Lab 2, in the course's order.
+pub fn cases() -> Vec<simulator::Case> {
+    [server_tests::CASES, lock_tests::CASES].concat()
+}

@@ -1,0 +1,118 @@
+//! The official tests of the lock.
+
+use std::time::Duration;
+
+use kvsrv1::{Clerk, Error, KvClerk, Lock, Version};
+use labrpc::Latency;
+use simulator::{Case, Sim, cases};
+use tokio::time::{Instant, sleep};
+
+use crate::{
+    Client,
+    Reliability::{self, Reliable, Unreliable},
+    Tester,
+};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "lock1" Official "TestReliableBasic" reliable_basic "Test: a single Acquire and Release";
+    "lock1" Official "TestReliableNested" reliable_nested "Test: one client, two locks";
+    "lock1" Official "TestOneClientReliable" one_client_reliable "Test: 1 lock clients";
+    "lock1" Official "TestManyClientsReliable" many_clients_reliable "Test: 10 lock clients";
+    "lock1" Official "TestOneClientUnreliable" one_client_unreliable "Test: 1 lock clients";
+    "lock1" Official "TestManyClientsUnreliable" many_clients_unreliable "Test: 10 lock clients";
+};
+
+const NAME_LENGTH: usize = 12;
+
+/// The key to which a client writes its number while it holds the lock.
+const HOLDER_KEY: &str = "l0";
+
+async fn reliable_basic(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
+    let client = &mut tester.client();
+    let mut lock = Lock::new(&tester.random_letters(NAME_LENGTH));
+    lock.acquire(client).await;
+    lock.release(client).await;
+    tester.end();
+}
+
+/// This test checks no results. A wrong lock fails it by waiting forever.
+async fn reliable_nested(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
+    let client = &mut tester.client();
+    let [mut a, mut b] = [(); 2].map(|()| Lock::new(&tester.random_letters(NAME_LENGTH)));
+
+    a.acquire(client).await;
+    b.acquire(client).await;
+    b.release(client).await;
+    a.release(client).await;
+
+    b.acquire(client).await;
+    a.acquire(client).await;
+    a.release(client).await;
+    a.acquire(client).await;
+    b.release(client).await;
+    a.release(client).await;
+    tester.end();
+}
+
+async fn one_client_reliable(sim: Sim) {
+    compete(sim, 1, Reliable).await;
+}
+
+async fn many_clients_reliable(sim: Sim) {
+    compete(sim, 10, Reliable).await;
+}
+
+async fn one_client_unreliable(sim: Sim) {
+    compete(sim, 1, Unreliable).await;
+}
+
+async fn many_clients_unreliable(sim: Sim) {
+    compete(sim, 10, Unreliable).await;
+}
+
+/// Lets several clients compete for one lock for two seconds.
+async fn compete(sim: Sim, clients: usize, reliability: Reliability) {
+    let tester = Tester::with_server(&sim, reliability, Latency::Jitter);
+    let names = [(); 2].map(|()| tester.random_letters(NAME_LENGTH));
+    let deadline = Instant::now() + Duration::from_secs(2);
+    let run = |me| take_turns(sim.clone(), me, tester.client(), names.clone(), deadline);
+    tester.run_all((0..clients).map(run)).await;
+    tester.end();
+}
+
+async fn take_turns(
+    sim: Sim,
+    me: usize,
+    mut client: Client<Clerk>,
+    names: [String; 2],
+    deadline: Instant,
+) {
+    let client = &mut client;
+    let [mut a, mut b] = names.map(|name| Lock::new(&name));
+    a.acquire(client).await;
+    b.acquire(client).await;
+    a.release(client).await;
+    b.release(client).await;
+
+    // This fails for all clients but the first.
+    client.put(HOLDER_KEY, "", 0).await.ok();
+    while Instant::now() < deadline {
+        a.acquire(client).await;
+        let read = client.get(HOLDER_KEY).await;
+        let (holder, version) = read.unwrap_or_else(|e| sim.fail(format!("{me}: get failed {e}")));
+        sim.check(holder.is_empty(), format_args!("{me}: two clients acquired lock {holder}"));
+        set_holder(client, me, &me.to_string(), version).await;
+        sleep(Duration::from_millis(10)).await;
+        set_holder(client, me, "", version + 1).await;
+        a.release(client).await;
+    }
+}
+
+async fn set_holder(client: &mut Client<Clerk>, me: usize, holder: &str, version: Version) {
+    match client.put(HOLDER_KEY, holder, version).await {
+        Ok(()) | Err(Error::Maybe) => {}
+        Err(error) => client.tester.sim().fail(format!("{me}: put failed {error}")),
+    }
+}

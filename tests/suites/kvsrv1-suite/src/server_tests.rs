@@ -1,0 +1,130 @@
+//! The official tests of the server and its clerk.
+
+use std::time::Duration;
+
+use kvsrv1::{Error, KvClerk, KvServer};
+use labrpc::Latency;
+use simulator::{Case, Sim, cases};
+use tokio::time::sleep;
+
+use crate::{
+    Reliability::{Reliable, Unreliable},
+    SERVER_NAME, Tester,
+    client::result_name,
+    memory, race_puts,
+};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "kvsrv1" Official "TestReliablePut" reliable_put "One client and reliable Put";
+    "kvsrv1" Official "TestPutConcurrentReliable" put_concurrent_reliable "Test: many clients racing to put values to the same key";
+    "kvsrv1" Official "TestMemPutManyClientsReliable" mem_put_many_clients_reliable "Test: memory use many put clients";
+    "kvsrv1" Official "TestUnreliableNet" unreliable_net "One client";
+};
+
+async fn reliable_put(sim: Sim) {
+    const VALUE: &str = "6.5840";
+    let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
+    let mut client = tester.client();
+
+    if let Err(error) = client.put("k", VALUE, 0).await {
+        sim.fail(format!("Put err {error}"));
+    }
+    match client.get("k").await {
+        Ok((value, version)) => {
+            sim.check(value == VALUE, format_args!("Get value err {value}; expected {VALUE}"));
+            sim.check(version == 1, format_args!("Get wrong version {version}; expected 1"));
+        }
+        Err(error) => sim.fail(format!("Get err {error}; expected OK")),
+    }
+    expect_error(&sim, "Put", client.put("k", VALUE, 0).await, Error::Version);
+    expect_error(&sim, "Put", client.put("y", VALUE, 1).await, Error::NoKey);
+    expect_error(&sim, "Get", client.get("y").await, Error::NoKey);
+    tester.end();
+}
+
+#[track_caller]
+fn expect_error<T>(sim: &Sim, operation: &str, result: Result<T, Error>, expected: Error) {
+    let name = result_name(&result);
+    sim.check(
+        result.err() == Some(expected),
+        format_args!("expected {operation} to fail with {expected}; got err={name}"),
+    );
+}
+
+async fn put_concurrent_reliable(sim: Sim) {
+    let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
+    let clients = (0..10).map(|_| tester.client()).collect();
+    let counts = race_puts(&tester, clients, &["k".into()], Duration::from_secs(1)).await;
+    tester.client().check_put_counts("k", counts, true).await;
+    tester.check_linearizable();
+    tester.end();
+}
+
+async fn mem_put_many_clients_reliable(sim: Sim) {
+    const CLIENTS: usize = 20_000;
+    const BYTES_PER_CLIENT_MAX: usize = 10;
+    let tester = Tester::new(&sim, 1, Reliable, Latency::Jitter);
+    let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
+    tester.net().add_server(SERVER_NAME, memory::measured(server.services()));
+    let value = tester.random_letters(1000);
+
+    let mut clients: Vec<_> = (0..CLIENTS).map(|_| tester.client()).collect();
+    for client in &mut clients {
+        let result = client.put("k", "", 1).await;
+        if result != Err(Error::NoKey) {
+            sim.fail(format!("Put failed {}", result_name(&result)));
+        }
+    }
+
+    tester.begin(sim.title());
+    sleep(Duration::from_secs(1)).await;
+    let before = memory::server_bytes();
+    for (version, client) in (0..).zip(&mut clients) {
+        if let Err(error) = client.put("k", &value, version).await {
+            sim.fail(format!("Put failed {error}"));
+        }
+    }
+    let after = memory::server_bytes();
+    let growth = (after as f64 - before as f64) / CLIENTS as f64;
+    sim.check(
+        after <= before + CLIENTS * BYTES_PER_CLIENT_MAX,
+        format_args!(
+            "error: server using too much memory {before} {after} ({growth:.2} byte per client)"
+        ),
+    );
+    tester.end();
+}
+
+/// With a single client, a Put that returns `ErrMaybe` must have taken effect.
+async fn unreliable_net(sim: Sim) {
+    const ROUNDS: u64 = 100;
+    // With about one seed in 30,000, no reply to a Put is lost in the course's 100 rounds. The test
+    // then continues, so that it does not blame a correct clerk.
+    const ROUNDS_MAX: u64 = 400;
+    let tester = Tester::with_server(&sim, Unreliable, Latency::Jitter);
+    let mut client = tester.client();
+
+    let mut has_seen_maybe = false;
+    for version in 0..ROUNDS_MAX {
+        if version >= ROUNDS && has_seen_maybe {
+            break;
+        }
+        for attempt in 0u64.. {
+            let result = client.put_json("k", attempt, version).await;
+            if result != Err(Error::Maybe) {
+                sim.check(
+                    attempt == 0 || result == Err(Error::Version),
+                    format_args!("Put shouldn't have happen more than once {}", result_name(&result)),
+                );
+                break;
+            }
+            has_seen_maybe = true;
+        }
+        let ((value, found), expected): ((u64, _), _) = (client.get_json("k").await, version + 1);
+        sim.check(found == expected, format_args!("Wrong version {found} expect {expected}"));
+        sim.check(value == 0, format_args!("Wrong value {value} expect 0"));
+    }
+    sim.check(has_seen_maybe, "Clerk.Put never returned ErrMaybe");
+    tester.check_linearizable();
+    tester.end();
+}

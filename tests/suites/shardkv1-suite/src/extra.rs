@@ -1,0 +1,164 @@
+//! Extra tests for what the official ones hardly exercise: very late requests, restarts from
+//! snapshots, and clients whose shards move while controllers compete.
+
+use std::sync::Arc;
+
+use kvsrv1_suite::{Client, Endpoints, numbered_keys};
+use labrpc::{Carrier, End};
+use shardkv1::{Clerk, MakeEnd};
+use simulator::{Case, Lock, Sim, cases};
+use tokio::{sync::oneshot, time::timeout};
+
+use crate::{
+    harness::{Harness, KEYS, RELIABLE, SECOND, Setup, UNRELIABLE},
+    part_5b_5c::compete,
+};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "shardkv1" Extra slow "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
+    "shardkv1" Extra slow "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
+    "shardkv1" Extra slow "TestClerksAndControllers5C" clerks_and_controllers_5c "Test (5C): clerks on all shards, competing controllers";
+};
+
+/// A request that a controller has sent.
+#[derive(Clone)]
+struct Sent {
+    server: String,
+    method: String,
+    bytes: Vec<u8>,
+}
+
+/// Forwards a controller's requests to one server, and keeps a copy of each.
+struct Tap {
+    server: String,
+    end: End,
+    sent: Arc<Lock<Vec<Sent>>>,
+}
+
+impl Carrier for Tap {
+    fn call(&self, _: u64, method: &str, bytes: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
+        let reply = self.end.forward(method, bytes.clone());
+        self.sent.lock().push(Sent { server: self.server.clone(), method: method.into(), bytes });
+        let (sender, receiver) = oneshot::channel();
+        tokio::spawn(async move { reply.await.map(|reply| sender.send(reply)) });
+        receiver
+    }
+
+    fn server_name(&self, _: u64) -> Option<String> {
+        Some(self.server.clone())
+    }
+}
+
+fn tapped(endpoints: &Endpoints, sent: &Arc<Lock<Vec<Sent>>>) -> MakeEnd {
+    let (endpoints, sent) = (endpoints.clone(), sent.clone());
+    Arc::new(move |server| {
+        let tap = Tap { server: server.into(), end: endpoints.end(server), sent: sent.clone() };
+        End::carried(Arc::new(tap), 0)
+    })
+}
+
+/// Sends the requests again, in order. A request to a group goes to all its servers, because the
+/// leader may have changed.
+async fn send_again(harness: &Harness, requests: Vec<Sent>) {
+    let endpoints = harness.tester.endpoints("late controller");
+    let groups = [1, 2].map(|gid| harness.group(gid).names());
+    for Sent { server, method, bytes } in requests {
+        let group = groups.iter().find(|names| names.contains(&server));
+        for name in group.cloned().unwrap_or_else(|| vec![server]) {
+            timeout(SECOND, endpoints.end(&name).forward(&method, bytes.clone())).await.ok();
+        }
+    }
+}
+
+/// Writes every key, which must have version `round`, and returns when the writes have succeeded.
+async fn write_round(client: &mut Client<Clerk>, round: u64) {
+    for key in numbered_keys(KEYS) {
+        client.put_at_least_once(&key, &format!("round {round}"), round).await;
+    }
+}
+
+async fn check_round(client: &mut Client<Clerk>, round: u64) {
+    for key in numbered_keys(KEYS) {
+        client.check_get(&key, &format!("round {round}"), round + 1).await;
+    }
+}
+
+/// Every request of a controller must be harmless when it arrives again much later, as it does if a
+/// second controller works on the same change and is slow.
+///
+/// Group 2 joins and leaves twice. After each change, all keys are written, both groups restart
+/// from snapshots, and all earlier requests are delivered again.
+async fn late_controller_requests_5c(sim: Sim) {
+    let setup = Setup { maxraftstate: Some(1000), ..RELIABLE };
+    let (harness, _) = Harness::start(&sim, setup).await;
+    let sent = Arc::default();
+    let mut controller = harness.controller_with(|endpoints| tapped(endpoints, &sent));
+    let (mut writer, mut reader) = (harness.client(), harness.client());
+    write_round(&mut writer, 0).await;
+    harness.create_group(2).await;
+
+    for round in 1..=4 {
+        if round % 2 == 1 {
+            controller.join(2).await;
+        } else {
+            controller.leave(2).await;
+        }
+        write_round(&mut writer, round).await;
+        for gid in [1, 2] {
+            harness.group(gid).shutdown();
+            harness.start_group(gid).await;
+        }
+        tokio::time::sleep(2 * SECOND).await;
+
+        sim.scene("all earlier requests of the controller arrive again");
+        let requests = sent.lock().clone();
+        send_again(&harness, requests).await;
+        // This client may still have the previous configuration, and then asks the old group first.
+        let reads = timeout(10 * SECOND, check_round(&mut reader, round)).await;
+        sim.check(reads.is_ok(), "a shard is no longer served after old requests have arrived again");
+        let (num, expected) = (controller.query().await.num, round + 1);
+        sim.check(num == expected, format_args!("wrong num {num} expected {expected}"));
+    }
+    harness.tester.end();
+}
+
+/// A Put must not be lost when its shard is frozen and the move stalls.
+///
+/// Group 2 is down while it joins. Clients write to all keys in the meantime, and group 1 restarts.
+async fn frozen_shard_5a(sim: Sim) {
+    let setup = Setup { maxraftstate: Some(1000), ..RELIABLE.for_busy_clients() };
+    let (harness, mut controller) = Harness::start(&sim, setup).await;
+    let mut writer = harness.client();
+    write_round(&mut writer, 0).await;
+    harness.create_group(2).await;
+    harness.group(2).shutdown();
+    let join = harness.tester.spawn(async move { controller.join(2).await });
+    tokio::time::sleep(SECOND).await;
+
+    let writes = harness.tester.run_all(numbered_keys(KEYS).into_iter().map(|key| {
+        let mut client = harness.client();
+        async move { (client.put_at_least_once(&key, "later", 1).await, key) }
+    }));
+    tokio::time::sleep(SECOND).await;
+    harness.group(1).shutdown();
+    harness.start_group(1).await;
+    harness.start_group(2).await;
+    join.await;
+    for (version, key) in writes.await {
+        writer.check_get(&key, "later", version).await;
+    }
+    harness.tester.check_linearizable();
+    harness.tester.end();
+}
+
+/// The history must be linearizable while competing controllers move the shards that clients use.
+/// The official tests of part 5C use one key, whose shard hardly ever moves.
+async fn clerks_and_controllers_5c(sim: Sim) {
+    let setup = Setup { maxraftstate: Some(1000), ..UNRELIABLE.for_busy_clients() };
+    let (harness, _) = Harness::start(&sim, setup).await;
+    let puts = harness.race_puts(10, KEYS / 5, 15 * SECOND);
+    compete(&harness, 10 * SECOND).await;
+    puts.await;
+    harness.tester.check_linearizable();
+    harness.tester.end();
+}

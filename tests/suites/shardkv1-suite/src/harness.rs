@@ -1,0 +1,334 @@
+//! The harness: the server that stores configurations, the groups, and the steps that tests share.
+
+use std::{
+    collections::BTreeMap,
+    panic::Location,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use cluster::Controls;
+use kvraft1_suite::{Group, Server};
+use kvsrv1::KvClerk;
+use kvsrv1_suite::{Client, Endpoints, PutCounts, Reliability, Tester, numbered_keys, race_puts};
+use labrpc::Latency;
+use protocol::FailureKind;
+use raft::{Persister, RaftEnd, ServerId};
+use shardkv1::{
+    Clerk, MakeEnd, ShardCtrler, ShardServer,
+    shardcfg::{FIRST_GID, Gid, SHARDS, ShardConfig},
+};
+use simulator::{Lock, Sim};
+use tokio::{
+    sync::mpsc,
+    time::{sleep, timeout},
+};
+
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
+
+/// The number of keys that most tests write.
+pub(crate) const KEYS: usize = 5 * SHARDS;
+
+const GROUP_SIZE: usize = 3;
+
+/// How long it takes to start a server, which is a process in the course. Without this delay, a
+/// test that starts groups in a loop would start far more of them.
+const START_TIME: Duration = Duration::from_millis(100);
+
+/// The pause after a group has joined or left.
+const PAUSE_AFTER_CHANGE: Duration = Duration::from_millis(200);
+
+/// A server of a group.
+#[derive(Clone)]
+pub(crate) struct GroupServer;
+
+impl Server for GroupServer {
+    fn boot(
+        gid: Gid,
+        peers: Vec<RaftEnd>,
+        me: ServerId,
+        persister: Persister,
+        maxraftstate: Option<usize>,
+    ) -> (Self, Controls) {
+        let server = ShardServer::start(gid, peers, me, persister, maxraftstate);
+        let killed = server.clone();
+        (GroupServer, Controls::new(server.raft(), server.services(), move || killed.kill()))
+    }
+}
+
+/// The settings of a test.
+#[derive(Clone, Copy)]
+pub(crate) struct Setup {
+    pub(crate) reliability: Reliability,
+    pub(crate) latency: Latency,
+    pub(crate) maxraftstate: Option<usize>,
+}
+
+pub(crate) const RELIABLE: Setup =
+    Setup { reliability: Reliability::Reliable, latency: Latency::Quick, maxraftstate: None };
+
+pub(crate) const UNRELIABLE: Setup = Setup { reliability: Reliability::Unreliable, ..RELIABLE };
+
+impl Setup {
+    /// Slows the network down for clients that never pause, so that they make about as many calls
+    /// as in the course.
+    pub(crate) fn for_busy_clients(self) -> Setup {
+        Setup { latency: Latency::Slow, ..self }
+    }
+}
+
+/// The servers of one test. Clones refer to the same servers.
+#[derive(Clone)]
+pub(crate) struct Harness {
+    pub(crate) tester: Tester,
+    maxraftstate: Option<usize>,
+    groups: Arc<Lock<BTreeMap<Gid, Arc<Group<GroupServer>>>>>,
+    next_gid: Arc<AtomicU64>,
+}
+
+impl Harness {
+    /// Starts the server that stores configurations, and begins the test's section.
+    pub(crate) fn without_groups(sim: &Sim, setup: Setup) -> Harness {
+        let harness = Harness {
+            tester: Tester::with_server(sim, setup.reliability, setup.latency),
+            maxraftstate: setup.maxraftstate,
+            groups: Arc::default(),
+            next_gid: Arc::new(AtomicU64::new(FIRST_GID + 1)),
+        };
+        let groups = Arc::downgrade(&harness.groups);
+        sim.report_servers_by(move || {
+            let groups = groups.upgrade().and_then(|groups| Some(groups.try_lock()?.clone()));
+            groups.iter().flatten().flat_map(|(_, group)| group.cluster.status()).collect()
+        });
+        harness
+    }
+
+    /// Also starts the first group, and returns the controller that has stored the first
+    /// configuration.
+    pub(crate) async fn start(sim: &Sim, setup: Setup) -> (Harness, Controller) {
+        let harness = Harness::without_groups(sim, setup);
+        let mut controller = harness.controller();
+        harness.create_group(FIRST_GID).await;
+        let first = ShardConfig::default().join(FIRST_GID, harness.group(FIRST_GID).names());
+        controller.inner.init_config(first.expect("the configuration was empty")).await;
+        (harness, controller)
+    }
+
+    /// Returns a group number that has not been used yet.
+    pub(crate) fn new_gid(&self) -> Gid {
+        self.next_gid.fetch_add(1, Ordering::Relaxed)
+    }
+
+    pub(crate) fn group(&self, gid: Gid) -> Arc<Group<GroupServer>> {
+        self.groups.lock()[&gid].clone()
+    }
+
+    /// Starts a group with empty storage, even if a group with this number has existed before.
+    pub(crate) async fn create_group(&self, gid: Gid) {
+        let previous = self.groups.lock().remove(&gid);
+        let group = match previous {
+            Some(previous) => previous.replace(),
+            None => Group::new(&self.tester, gid, GROUP_SIZE, self.maxraftstate),
+        };
+        self.groups.lock().insert(gid, group);
+        self.start_group(gid).await;
+    }
+
+    /// Starts a group's servers from their storage, one after the other, and then connects them.
+    pub(crate) async fn start_group(&self, gid: Gid) {
+        let group = self.group(gid);
+        for i in group.servers() {
+            sleep(START_TIME).await;
+            group.start_server(i);
+        }
+        group.connect_all();
+    }
+
+    /// Creates a controller with its own endpoints.
+    pub(crate) fn controller(&self) -> Controller {
+        self.controller_with(make_end)
+    }
+
+    /// Creates a controller whose `MakeEnd` is built by `connect`.
+    pub(crate) fn controller_with(&self, connect: impl FnOnce(&Endpoints) -> MakeEnd) -> Controller {
+        let endpoints = self.tester.endpoints("controller");
+        let inner = ShardCtrler::new(connect(&endpoints));
+        Controller { inner, endpoints, harness: self.clone() }
+    }
+
+    /// Creates a client with a controller of its own.
+    pub(crate) fn client(&self) -> Client<Clerk> {
+        Client::new(&self.tester, |endpoints| {
+            Clerk::new(make_end(endpoints), ShardCtrler::new(make_end(endpoints)))
+        })
+    }
+
+    /// Starts clients that race to write random ones of the first `keys` keys.
+    pub(crate) fn race_puts(
+        &self,
+        clients: usize,
+        keys: usize,
+        duration: Duration,
+    ) -> impl Future<Output = PutCounts> + use<> {
+        let clients = (0..clients).map(|_| self.client()).collect();
+        race_puts(&self.tester, clients, &numbered_keys(keys), duration)
+    }
+
+    /// Writes values of 20 characters to [`KEYS`] keys, and reads them back.
+    pub(crate) async fn fill(&self) -> Data {
+        self.fill_with(20).await
+    }
+
+    /// Writes values of this length to [`KEYS`] keys, and reads them back.
+    pub(crate) async fn fill_with(&self, length: usize) -> Data {
+        let entry = |key| (key, self.tester.random_letters(length));
+        let entries: Vec<_> = numbered_keys(KEYS).into_iter().map(entry).collect();
+        let mut client = self.client();
+        for (key, value) in &entries {
+            // The Gets below check the result, which may be `ErrMaybe`.
+            client.put(key, value, 0).await.ok();
+        }
+        let mut data = Data { client, entries };
+        data.check().await;
+        data
+    }
+
+    /// Checks that some keys are unavailable while a group is down, and then restarts the group.
+    #[track_caller]
+    pub(crate) fn check_group_is_needed(&self, gid: Gid, data: &Data) -> impl Future<Output = ()> {
+        let caller = Location::caller();
+        async move {
+            let fail = |message| self.tester.sim().fail_at(FailureKind::Check, message, caller);
+            self.group(gid).shutdown();
+            let (sender, mut answers) = mpsc::unbounded_channel();
+            for (key, expected) in data.entries.clone() {
+                let (mut client, sender) = (self.client(), sender.clone());
+                tokio::spawn(async move {
+                    let value = client.get(&key).await.map(|(value, _)| value).unwrap_or_default();
+                    // The test ignores the Gets that finish after the group has restarted.
+                    sender.send((key, expected, value)).ok();
+                });
+            }
+            let mut completed = 0;
+            while let Ok(Some((key, expected, value))) = timeout(2 * SECOND, answers.recv()).await {
+                if value != expected {
+                    fail(format!("Get({key}): expected:\n{expected}\nreceived:\n{value}"));
+                }
+                completed += 1;
+            }
+            if completed >= KEYS {
+                fail(format!("expected less than {KEYS} completions with shard {gid} down"));
+            }
+            self.start_group(gid).await;
+        }
+    }
+}
+
+fn make_end(endpoints: &Endpoints) -> MakeEnd {
+    let endpoints = endpoints.clone();
+    Arc::new(move |server| endpoints.end(server))
+}
+
+/// The keys that a test has written once, their values, and the client that has written them.
+pub(crate) struct Data {
+    pub(crate) client: Client<Clerk>,
+    pub(crate) entries: Vec<(String, String)>,
+}
+
+impl Data {
+    /// Checks that every key has its value and version 1.
+    pub(crate) async fn check(&mut self) {
+        self.check_where(|_| true).await;
+    }
+
+    /// Checks the keys that `is_chosen` accepts, and returns their number.
+    pub(crate) async fn check_where(&mut self, is_chosen: impl Fn(&str) -> bool) -> usize {
+        let mut count = 0;
+        for (key, value) in &self.entries {
+            if is_chosen(key) {
+                self.client.check_get(key, value, 1).await;
+                count += 1;
+            }
+        }
+        count
+    }
+}
+
+/// A controller under test, with the steps that tests perform through it.
+pub(crate) struct Controller {
+    pub(crate) inner: ShardCtrler,
+    pub(crate) endpoints: Endpoints,
+    harness: Harness,
+}
+
+impl Controller {
+    fn sim(&self) -> &Sim {
+        self.harness.tester.sim()
+    }
+
+    pub(crate) async fn query(&mut self) -> ShardConfig {
+        let _step = self.sim().step(format_args!("{}: Query", self.endpoints.name()));
+        self.inner.query().await
+    }
+
+    pub(crate) async fn init(&mut self) {
+        let _step = self.sim().step(format_args!("{}: InitController", self.endpoints.name()));
+        self.inner.init_controller().await;
+    }
+
+    pub(crate) async fn is_member(&mut self, gid: Gid) -> bool {
+        self.query().await.is_member(gid)
+    }
+
+    /// Proposes that an existing group joins.
+    pub(crate) async fn join(&mut self, gid: Gid) {
+        let Some(new) = self.query().await.join(gid, self.harness.group(gid).names()) else {
+            self.sim().fail(format!("join: group {gid} is already present"));
+        };
+        self.change_to(new, &format!("group {gid} joins")).await;
+    }
+
+    /// Proposes that a group leaves. Its servers keep running.
+    pub(crate) async fn leave(&mut self, gid: Gid) {
+        let Some(new) = self.query().await.leave(gid) else {
+            self.sim().fail(format!("leave: group {gid} is already not present"));
+        };
+        self.change_to(new, &format!("group {gid} leaves")).await;
+    }
+
+    async fn change_to(&mut self, new: ShardConfig, change: &str) {
+        let (name, ShardConfig { num, shards, .. }) = (self.endpoints.name(), &new);
+        self.sim().scene(format_args!("{name} proposes configuration {num}: {change}, {shards:?}"));
+        let _step = self.sim().step(format_args!("{name}: ChangeConfigTo({num}), {change}"));
+        self.inner.change_config_to(new).await;
+    }
+
+    /// Creates each group and lets it join. Returns false as soon as one does not become a member.
+    pub(crate) async fn join_groups(&mut self, gids: impl IntoIterator<Item = Gid>) -> bool {
+        for gid in gids {
+            self.harness.create_group(gid).await;
+            self.join(gid).await;
+            if !self.is_member(gid).await {
+                return false;
+            }
+            sleep(PAUSE_AFTER_CHANGE).await;
+        }
+        true
+    }
+
+    /// Lets each group leave and shuts it down. Returns false as soon as one remains a member.
+    pub(crate) async fn leave_groups(&mut self, gids: impl IntoIterator<Item = Gid>) -> bool {
+        for gid in gids {
+            self.leave(gid).await;
+            if self.is_member(gid).await {
+                return false;
+            }
+            self.harness.group(gid).shutdown();
+            sleep(PAUSE_AFTER_CHANGE).await;
+        }
+        true
+    }
+}

@@ -1,0 +1,239 @@
+//! Part 5A: one controller moves shards between groups.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use shardkv1::shardcfg::{SHARDS, ShardConfig, key_to_shard};
+use simulator::{Case, Sim, cases};
+use tokio::time::{Instant, timeout};
+
+use crate::harness::{Harness, RELIABLE, SECOND, Setup, UNRELIABLE};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "shardkv1" Official "TestInitQuery5A" init_query_5a "Test (5A): Init and Query ...";
+    "shardkv1" Official "TestStaticOneShardGroup5A" static_one_shard_group_5a "Test (5A): one shard group ...";
+    "shardkv1" Official "TestJoinBasic5A" join_basic_5a "Test (5A): a group joins...";
+    "shardkv1" Official "TestDeleteBasic5A" delete_basic_5a "Test (5A): delete ...";
+    "shardkv1" Official "TestJoinLeaveBasic5A" join_leave_basic_5a "Test (5A): basic groups join/leave ...";
+    "shardkv1" Official "TestManyJoinLeaveReliable5A" many_join_leave_reliable_5a "Test (5A): many groups join/leave ...";
+    "shardkv1" Official "TestManyJoinLeaveUnreliable5A" many_join_leave_unreliable_5a "Test (5A): many groups join/leave ...";
+    "shardkv1" Official "TestShutdown5A" shutdown_5a "Test (5A): shutdown ...";
+    "shardkv1" Official "TestProgressShutdown5A" progress_shutdown_5a "Test (5A): progress ...";
+    "shardkv1" Official "TestProgressJoin5A" progress_join_5a "Test (5A): progress ...";
+    "shardkv1" Official "TestOneConcurrentClerkReliable5A" one_concurrent_clerk_reliable_5a "Test (5A): one concurrent clerk reliable...";
+    "shardkv1" Official "TestManyConcurrentClerkReliable5A" many_concurrent_clerk_reliable_5a "Test (5A): many concurrent clerks reliable...";
+    "shardkv1" Official "TestOneConcurrentClerkUnreliable5A" one_concurrent_clerk_unreliable_5a "Test (5A): one concurrent clerk unreliable ...";
+    "shardkv1" Official "TestManyConcurrentClerkUnreliable5A" many_concurrent_clerk_unreliable_5a "Test (5A): many concurrent clerks unreliable...";
+};
+
+async fn init_query_5a(sim: Sim) {
+    let harness = Harness::without_groups(&sim, RELIABLE);
+    let mut controller = harness.controller();
+    let first = ShardConfig::default().join(1, vec!["xxx".into()]).expect("it was empty");
+    controller.inner.init_config(first).await;
+    let config = controller.query().await;
+    let is_right = config.num == 1 && config.shards == [1; SHARDS] && config.groups.keys().eq([&1]);
+    sim.check(is_right, format_args!("Static wrong {}", config.to_json()));
+    harness.tester.end();
+}
+
+async fn static_one_shard_group_5a(sim: Sim) {
+    let (harness, _) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    data.check().await;
+    let group = harness.group(1);
+    match data.client.clerk.leader(1) {
+        Some(leader) if group.servers().contains(&leader) => group.shutdown_server(leader),
+        Some(leader) => sim.fail(format!("shutdownLeader: group 1 has no server {leader}")),
+        None => sim.fail("shutdownLeader: no shardgrp clerk for 1"),
+    }
+    data.check().await;
+    harness.tester.end();
+}
+
+async fn join_basic_5a(sim: Sim) {
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    let expected = controller.query().await.num + 1;
+    sim.check(controller.join_groups([2]).await, "TestJoinBasic5A: joinGroups failed");
+    let config = controller.query().await;
+    sim.check(
+        config.num == expected,
+        format_args!("TestJoinBasic5A: wrong num {} expected {expected}", config.num),
+    );
+    sim.check(
+        config.is_member(2),
+        format_args!("TestJoinBasic5A: 2 isn't a member of {}", config.to_json()),
+    );
+    for gid in [1, 2] {
+        harness.check_group_is_needed(gid, &data).await;
+        data.check().await;
+    }
+    harness.tester.end();
+}
+
+/// The snapshots of both groups together must not be much larger than that of one group before.
+async fn delete_basic_5a(sim: Sim) {
+    const GROWTH_MAX: usize = 10_000;
+    // The Gets fill the logs, so that the groups take new snapshots. The course's five rounds are
+    // enough for Go's encoding, with 80 bytes per entry. Smaller entries need more rounds.
+    const ROUNDS: usize = 5;
+    const ROUNDS_MAX: usize = 50;
+    let setup = Setup { maxraftstate: Some(10_000), ..RELIABLE };
+    let (harness, mut controller) = Harness::start(&sim, setup).await;
+    let mut data = harness.fill_with(1000).await;
+    let before = harness.group(1).snapshot_size();
+    sim.check(controller.join_groups([2]).await, "TestDeleteBasic5A: joinGroups failed");
+
+    let sizes = || [1, 2].map(|gid| harness.group(gid).snapshot_size());
+    let is_small = |[one, two]: [usize; 2]| one + two <= before + GROWTH_MAX;
+    for round in 0..ROUNDS_MAX {
+        if round >= ROUNDS && is_small(sizes()) {
+            break;
+        }
+        data.check().await;
+    }
+    let [one, two] = sizes();
+    let sum = one + two;
+    sim.check(
+        is_small([one, two]),
+        format_args!("TestDeleteBasic5A: gid1 {one} + gid2 {two} = {sum} use too much space {before}"),
+    );
+    harness.tester.end();
+}
+
+async fn join_leave_basic_5a(sim: Sim) {
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    sim.check(controller.join_groups([2]).await, "TestJoinLeaveBasic5A: joinGroups failed");
+    harness.check_group_is_needed(1, &data).await;
+    data.check().await;
+
+    controller.leave(1).await;
+    sim.check(!controller.is_member(1).await, "1 is a member after leave");
+    harness.group(1).shutdown();
+    data.check().await;
+
+    harness.start_group(1).await;
+    controller.join(1).await;
+    data.check().await;
+    harness.check_group_is_needed(2, &data).await;
+    harness.tester.end();
+}
+
+async fn many_join_leave_reliable_5a(sim: Sim) {
+    many_join_leave(sim, RELIABLE).await;
+}
+
+async fn many_join_leave_unreliable_5a(sim: Sim) {
+    many_join_leave(sim, UNRELIABLE).await;
+}
+
+async fn many_join_leave(sim: Sim, setup: Setup) {
+    let (harness, mut controller) = Harness::start(&sim, setup).await;
+    let mut data = harness.fill().await;
+    sim.check(controller.join_groups(2..=9).await, "joinGroups failed");
+    harness.check_group_is_needed(2, &data).await;
+    data.check().await;
+    controller.leave_groups(2..=9).await;
+    data.check().await;
+    harness.tester.end();
+}
+
+async fn shutdown_5a(sim: Sim) {
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    sim.check(controller.join_groups(2..=3).await, "joinGroups failed");
+    harness.check_group_is_needed(2, &data).await;
+    data.check().await;
+    (1..=3).for_each(|gid| harness.group(gid).shutdown());
+    for gid in 1..=3 {
+        harness.start_group(gid).await;
+    }
+    data.check().await;
+    harness.tester.end();
+}
+
+/// Groups keep serving their shards while other groups are down.
+async fn progress_shutdown_5a(sim: Sim) {
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    sim.check(controller.join_groups(2..=5).await, "joinGroups failed");
+    (2..=3).for_each(|gid| harness.group(gid).shutdown());
+    let config = controller.query().await;
+    let gets = data.check_where(|key| matches!(config.shards[key_to_shard(key)], 4 | 5));
+    sim.check(timeout(2 * SECOND, gets).await.is_ok(), "Gets didn't finish");
+    harness.tester.end();
+}
+
+/// A group keeps serving its other shards while one of its shards moves.
+async fn progress_join_5a(sim: Sim) {
+    const GID: u64 = 7;
+    const GETS_MIN: usize = 100;
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    controller.join_groups(2..=5).await;
+
+    let joined = controller.query().await.join(GID, vec!["xxx".into()]);
+    let joined = joined.unwrap_or_else(|| sim.fail("JoinBalance failed"));
+    let left = joined.leave(GID).expect("it has just joined");
+    let moves = |shard: usize| joined.shards[shard] != left.shards[shard];
+    let is_involved = |gid| (0..SHARDS).any(|shard| moves(shard) && left.shards[shard] == gid);
+    let is_watched = |key: &str| {
+        let shard = key_to_shard(key);
+        !moves(shard) && is_involved(left.shards[shard])
+    };
+
+    let is_done = AtomicBool::new(false);
+    let changes = async {
+        while !is_done.load(Ordering::Relaxed) {
+            sim.check(controller.join_groups([GID]).await, "TestProgressJoin: join failed");
+            sim.check(controller.leave_groups([GID]).await, "TestProgressJoin: leave failed");
+        }
+    };
+    let gets = async {
+        let (start, mut count) = (Instant::now(), 0);
+        let passes = async {
+            while start.elapsed() < 4 * SECOND {
+                let checked = data.check_where(is_watched).await;
+                sim.check(checked > 0, "joinGroups failed");
+                count += checked;
+            }
+        };
+        sim.check(timeout(8 * SECOND, passes).await.is_ok(), "Gets didn't finish");
+        sim.check(
+            count >= GETS_MIN,
+            format_args!("Two few gets finished {count}; expected more than {GETS_MIN}"),
+        );
+        is_done.store(true, Ordering::Relaxed);
+    };
+    tokio::join!(biased; changes, gets);
+    harness.tester.end();
+}
+
+async fn one_concurrent_clerk_reliable_5a(sim: Sim) {
+    concurrent_clerks(sim, 1, RELIABLE).await;
+}
+
+async fn many_concurrent_clerk_reliable_5a(sim: Sim) {
+    concurrent_clerks(sim, 10, RELIABLE).await;
+}
+
+async fn one_concurrent_clerk_unreliable_5a(sim: Sim) {
+    concurrent_clerks(sim, 1, UNRELIABLE).await;
+}
+
+async fn many_concurrent_clerk_unreliable_5a(sim: Sim) {
+    concurrent_clerks(sim, 10, UNRELIABLE).await;
+}
+
+/// Clients write while eight groups join and leave. As in the course, they all use the key `k0`,
+/// whose shard moves three times.
+async fn concurrent_clerks(sim: Sim, clients: usize, setup: Setup) {
+    let (harness, mut controller) = Harness::start(&sim, setup.for_busy_clients()).await;
+    let puts = harness.race_puts(clients, 1, 20 * SECOND);
+    sim.check(controller.join_groups(2..=9).await, "concurrentClerk: joinGroups failed");
+    sim.check(controller.leave_groups(2..=9).await, "concurrentClerk: leaveGroups failed");
+    puts.await;
+    harness.tester.check_linearizable();
+    harness.tester.end();
+}

@@ -1,0 +1,256 @@
+//! Parts 5B and 5C: controllers that fail, and controllers that compete.
+
+use std::{pin::pin, time::Duration};
+
+use kvsrv1_suite::Reliability;
+use shardkv1::shardcfg::Gid;
+use simulator::{Case, Sim, cases};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep, timeout},
+};
+
+use crate::harness::{Controller, Data, Harness, RELIABLE, SECOND, Setup, UNRELIABLE};
+
+pub(crate) const CASES: &[Case] = cases! {
+    "shardkv1" Official "TestJoinLeave5B" join_leave_5b "Test (5B): Join/leave while a shardgrp is down...";
+    "shardkv1" Official "TestRecoverCtrler5B" recover_ctrler_5b "Test (5B): recover controller ...";
+    "shardkv1" Official "TestConcurrentReliable5C" concurrent_reliable_5c "Test (5C): Concurrent ctrlers ...";
+    "shardkv1" Official "TestAcquireLockConcurrentUnreliable5C" acquire_lock_concurrent_unreliable_5c "Test (5C): Concurrent ctrlers ...";
+    "shardkv1" Official "TestPartitionControllerJoin5C" partition_controller_join_5c "Test (5C): partition controller in join...";
+    "shardkv1" Official "TestPartitionRecoveryReliableNoClerk5C" partition_recovery_reliable_no_clerk_5c "Test (5C): controllers with leased leadership ...";
+    "shardkv1" Official "TestPartitionRecoveryUnreliableNoClerk5C" partition_recovery_unreliable_no_clerk_5c "Test (5C): controllers with leased leadership ...";
+    "shardkv1" Official "TestPartitionRecoveryReliableClerks5C" partition_recovery_reliable_clerks_5c "Test (5C): controllers with leased leadership ...";
+    "shardkv1" Official "TestPartitionRecoveryUnreliableClerks5C" partition_recovery_unreliable_clerks_5c "Test (5C): controllers with leased leadership ...";
+};
+
+/// A change waits while a group that it needs is down, and completes soon after the group is back.
+async fn join_leave_5b(sim: Sim) {
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    let expected = controller.query().await.num + 1;
+
+    harness.group(1).shutdown();
+    let mut join = pin!(harness.tester.spawn(async move {
+        let has_joined = controller.join_groups([2]).await;
+        (controller, has_joined)
+    }));
+    // The course waits two nanoseconds here, but means seconds.
+    if let Ok((_, has_joined)) = timeout(2 * SECOND, &mut join).await {
+        sim.fail(format!("Join finished {has_joined}"));
+    }
+    harness.start_group(1).await;
+    let Ok((mut controller, has_joined)) = timeout(2 * SECOND, join).await else {
+        sim.fail("Join didn't complete");
+    };
+    sim.check(has_joined, "TestJoinLeave5B: Join returned false");
+    let num = controller.query().await.num;
+    sim.check(num == expected, format_args!("wrong num {num} expected {expected}"));
+
+    harness.group(2).shutdown();
+    let mut leave = pin!(harness.tester.spawn(async move { controller.leave_groups([1]).await }));
+    sim.check(timeout(2 * SECOND, &mut leave).await.is_err(), "Leave finished");
+    harness.start_group(2).await;
+    let Ok(has_left) = timeout(2 * SECOND, leave).await else {
+        sim.fail("Leave didn't complete");
+    };
+    sim.check(has_left, "TestJoinLeave5B: Leave failed false");
+    data.check().await;
+    harness.tester.end();
+}
+
+async fn recover_ctrler_5b(sim: Sim) {
+    let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    for _ in 0..5 {
+        replace_controller(&harness, &mut controller, OldController::StaysAway, Some(&mut data)).await;
+    }
+    harness.tester.end();
+}
+
+async fn concurrent_reliable_5c(sim: Sim) {
+    concurrent_controllers(sim, RELIABLE).await;
+}
+
+async fn acquire_lock_concurrent_unreliable_5c(sim: Sim) {
+    concurrent_controllers(sim, UNRELIABLE).await;
+}
+
+async fn concurrent_controllers(sim: Sim, setup: Setup) {
+    let (harness, _) = Harness::start(&sim, setup).await;
+    let mut data = harness.fill().await;
+    compete(&harness, 2 * SECOND).await;
+    data.check().await;
+    harness.tester.end();
+}
+
+/// Four tasks keep creating controllers, each of which tries to add a new group and remove it.
+pub(crate) async fn compete(harness: &Harness, duration: Duration) {
+    let deadline = Instant::now() + duration;
+    let keep_changing = |harness: Harness| async move {
+        while Instant::now() < deadline {
+            let (gid, mut controller) = (harness.new_gid(), harness.controller());
+            controller.init().await;
+            controller.join_groups([gid]).await;
+            if controller.is_member(gid).await {
+                controller.leave_groups([gid]).await;
+            }
+        }
+    };
+    harness.tester.run_all((0..4).map(|_| keep_changing(harness.clone()))).await;
+}
+
+/// A controller whose change has been completed by another one must return, and do no harm.
+async fn partition_controller_join_5c(sim: Sim) {
+    let (harness, _) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    let mut old = harness.controller();
+    old.init().await;
+    let (old_endpoints, background) = (old.endpoints.clone(), harness.clone());
+    let join = harness.tester.spawn(async move {
+        background.create_group(2).await;
+        background.group(2).shutdown();
+        old.join(2).await;
+    });
+
+    sleep(SECOND).await;
+    old_endpoints.disconnect_all();
+    sleep(SECOND).await;
+    harness.start_group(2).await;
+    let mut new = harness.controller();
+    new.init().await;
+    sim.check(new.is_member(2).await, "Didn't recover gid 2");
+
+    old_endpoints.connect_all();
+    join.await;
+    sleep(SECOND).await;
+    data.check().await;
+    harness.tester.end();
+}
+
+async fn partition_recovery_reliable_no_clerk_5c(sim: Sim) {
+    recovery_without_clients(sim, RELIABLE, 5).await;
+}
+
+async fn partition_recovery_unreliable_no_clerk_5c(sim: Sim) {
+    recovery_without_clients(sim, UNRELIABLE, 3).await;
+}
+
+async fn partition_recovery_reliable_clerks_5c(sim: Sim) {
+    recovery_with_clients(sim, RELIABLE, 5).await;
+}
+
+async fn partition_recovery_unreliable_clerks_5c(sim: Sim) {
+    recovery_with_clients(sim, UNRELIABLE, 3).await;
+}
+
+async fn recovery_without_clients(sim: Sim, setup: Setup, rounds: usize) {
+    let (harness, mut controller) = Harness::start(&sim, setup).await;
+    let mut data = harness.fill().await;
+    for _ in 0..rounds {
+        replace_controller(&harness, &mut controller, OldController::Returns, Some(&mut data)).await;
+    }
+    harness.tester.end();
+}
+
+async fn recovery_with_clients(sim: Sim, setup: Setup, rounds: usize) {
+    let (harness, mut controller) = Harness::start(&sim, setup.for_busy_clients()).await;
+    let puts = harness.race_puts(5, 1, 60 * SECOND);
+    for _ in 0..rounds {
+        replace_controller(&harness, &mut controller, OldController::Returns, None).await;
+    }
+    puts.await;
+    harness.tester.check_linearizable();
+    harness.tester.end();
+}
+
+/// What happens to a controller after it has been replaced.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OldController {
+    StaysAway,
+    Returns,
+}
+
+/// The change that a controller is working on.
+#[derive(Clone, Copy)]
+struct Change {
+    gid: Gid,
+    is_join: bool,
+}
+
+/// Cuts a controller off in the middle of a change, and checks that a new one completes the change.
+async fn replace_controller(
+    harness: &Harness,
+    observer: &mut Controller,
+    fate: OldController,
+    data: Option<&mut Data>,
+) {
+    let (tester, sim) = (&harness.tester, harness.tester.sim());
+    let mut old = harness.controller();
+    old.init().await;
+    let num_before = observer.query().await.num;
+    let old_endpoints = old.endpoints.clone();
+    let (sender, change) = watch::channel(Change { gid: 0, is_join: true });
+    tokio::spawn(keep_changing(harness.clone(), old, sender));
+
+    // Every change needs group 1, so the controller gets stuck.
+    sleep(SECOND + Duration::from_millis(tester.random_below(400) as u64)).await;
+    harness.group(1).shutdown();
+    sleep(SECOND).await;
+    if tester.reliability() == Reliability::Unreliable {
+        // Lost messages can delay a correct controller so much that it has not stored its next
+        // change yet. The course would then blame its successor.
+        sleep(2 * SECOND).await;
+    }
+    old_endpoints.disconnect_all();
+    sim.scene(format_args!("{} is cut off", old_endpoints.name()));
+    if fate == OldController::Returns {
+        sleep(SECOND).await;
+    }
+    harness.start_group(1).await;
+
+    let mut new = harness.controller();
+    new.init().await;
+    let config = new.query().await;
+    let Change { gid, is_join } = *change.borrow();
+    sim.check(
+        config.num > num_before,
+        format_args!("didn't recover; expected {num_before} > {}", config.num),
+    );
+    let phase = if is_join { "join" } else { "leave" };
+    sim.check(
+        config.is_member(gid) == is_join,
+        format_args!("didn't recover {gid} correctly after {phase}"),
+    );
+    if is_join {
+        new.leave_groups([gid]).await;
+    }
+
+    if fate == OldController::Returns {
+        old_endpoints.connect_all();
+        sim.scene(format_args!("{} is connected again", old_endpoints.name()));
+        sleep(Duration::from_millis(100)).await;
+    }
+    if let Some(data) = data {
+        data.check().await;
+    }
+    old_endpoints.disconnect_all();
+    new.endpoints.disconnect_all();
+    // Let the old controller's last request arrive. Otherwise it could begin a change just after
+    // the next round's controller has looked for one.
+    sleep(Duration::from_millis(50)).await;
+}
+
+/// Lets new groups join and leave until a join fails, and announces each change.
+async fn keep_changing(harness: Harness, mut controller: Controller, change: watch::Sender<Change>) {
+    loop {
+        let gid = harness.new_gid();
+        change.send_replace(Change { gid, is_join: true });
+        controller.join_groups([gid]).await;
+        if !controller.is_member(gid).await {
+            return;
+        }
+        change.send_replace(Change { gid, is_join: false });
+        controller.leave_groups([gid]).await;
+    }
+}
