@@ -13,11 +13,11 @@ use std::{
 use linearizability::{Budget, Caption, Model, Operation, Stamps, check, write_html};
 
 /// The sequential specification of a queue.
-pub(crate) struct Queue;
+struct Queue;
 
 /// What a client asks.
 #[derive(Clone, Debug)]
-pub(crate) enum Request {
+enum Request {
     /// Add a job at the end.
     Push(u32),
     /// Take the first job out.
@@ -25,7 +25,7 @@ pub(crate) enum Request {
 }
 
 /// Its answer: the job that was taken out, if there was one.
-pub(crate) type Answer = Option<u32>;
+type Answer = Option<u32>;
 
 impl Model for Queue {
     type State = VecDeque<u32>;
@@ -69,7 +69,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Two clients push and pop; `pop` is the queue under test.
-pub(crate) fn record(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Request, Answer>> {
+fn record(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Request, Answer>> {
     let (queue, history, stamps) =
         (Mutex::new(VecDeque::new()), Mutex::new(Vec::new()), Stamps::new());
     let client = |client: usize| {
@@ -96,7 +96,7 @@ pub(crate) fn record(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Req
 }
 
 /// Records a history, checks it and draws it.
-pub(crate) fn main() -> std::io::Result<()> {
+fn main() -> std::io::Result<()> {
     let history = record(VecDeque::pop_front);
     let report = check(&Queue, &history, &Budget::default());
     println!("{} operations: {:?}", history.len(), report.verdict);
@@ -104,4 +104,16 @@ pub(crate) fn main() -> std::io::Result<()> {
     write_html(&page, &Queue, &history, &report, &[], &Caption::titled("A queue"))?;
     println!("page: {}", page.display());
     Ok(())
+}
+
+/// A correct queue passes, and one that returns a job that was never pushed fails.
+#[test]
+fn the_model_distinguishes_a_queue_from_another_store() {
+    use linearizability::Verdict;
+    let verdict = |history: &[_]| check(&Queue, history, &Budget::default()).verdict;
+    let mut history = record(VecDeque::pop_front);
+    assert_eq!((history.len(), verdict(&history)), (40, Verdict::Ok));
+    let invented = Operation { client: 3, input: Request::Pop, output: Some(99), call: 100, ret: 101 };
+    history.push(invented);
+    assert_eq!(verdict(&history), Verdict::Illegal);
 }

@@ -139,7 +139,8 @@ fn order_before<M: Model>(
     }
 }
 
-/// Wraps a model and disables all its search optimizations except for placing reads first.
+/// Wraps a model and disables all its search optimizations except for placing reads and obsolete
+/// changes first.
 pub(super) struct Unaided<'a, M>(pub(super) &'a M);
 
 impl<M: Model> Model for Unaided<'_, M> {
@@ -161,6 +162,10 @@ impl<M: Model> Model for Unaided<'_, M> {
 
     fn only_reads(&self, input: &M::Input, output: &M::Output) -> bool {
         self.0.only_reads(input, output)
+    }
+
+    fn is_obsolete(&self, state: &M::State, input: &M::Input, output: &M::Output) -> bool {
+        self.0.is_obsolete(state, input, output)
     }
 
     fn describe_operation(&self, input: &M::Input, output: &M::Output) -> String {

@@ -42,6 +42,14 @@ pub trait Model: Sized {
         false
     }
 
+    /// Returns true if this operation with this answer is legal and changes nothing, both in `state`
+    /// and in every state that can follow it. This is optional. The search then treats the
+    /// operation like a read.
+    fn is_obsolete(&self, state: &Self::State, input: &Self::Input, output: &Self::Output) -> bool {
+        let _ = (state, input, output);
+        false
+    }
+
     /// Returns true if this operation with this answer is legal in every state and always leads to
     /// the same state, as an overwrite does. This is optional. It lets the search look ahead to
     /// what later reads require (see [`can_become`](Self::can_become)) and skip changes that are

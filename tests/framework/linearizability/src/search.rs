@@ -12,7 +12,8 @@
 //! 1. **Reads.** A read that fits is placed at once and for good. It changes nothing, so any
 //!    continuation that works with the read placed later also works with it placed now. If the
 //!    resulting configuration is already known, it has failed before, and so the current order
-//!    fails too.
+//!    fails too. The same holds for a change that can no longer have an effect
+//!    ([`Model::is_obsolete`]).
 //! 2. **Changes** that returned, which must be placed somewhere.
 //! 3. **Pending** changes, which may never have happened.
 //!
@@ -69,6 +70,8 @@ const LINEARIZED_MAX: usize = 1 << 20;
 struct Frame {
     operation: u32,
     config: ConfigId,
+    /// Whether it was placed as a read, so that no alternative to it has to be tried.
+    is_read: bool,
     /// The longest order recorded while this frame was in place. Never less than that of a frame
     /// above.
     recorded: usize,
@@ -202,13 +205,23 @@ impl<'a, M: Model> Search<'a, M> {
                 self.begin(Phase::Pending);
             }
             (Event::Call(operation), phase) => {
-                if self.list.traits(operation).reads == (phase == Phase::Reads) {
+                let reads = self.list.traits(operation).reads;
+                let is_candidate = match phase {
+                    Phase::Reads => reads || self.is_obsolete(operation),
+                    Phase::Changes | Phase::Pending => !reads,
+                };
+                if is_candidate {
                     self.try_to_place(operation);
                 } else {
                     self.skip();
                 }
             }
         }
+    }
+
+    fn is_obsolete(&self, operation: u32) -> bool {
+        let Operation { input, output, .. } = self.part.operations[operation as usize];
+        self.model.is_obsolete(self.cache.state(self.config()), input, output)
     }
 
     /// Makes one move among the pending changes, or backtracks if no candidate is left.
@@ -320,7 +333,8 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     fn place(&mut self, operation: u32, config: ConfigId) {
-        self.stack.push(Frame { operation, config, recorded: 0, stopper: self.stopper });
+        let is_read = self.phase == Phase::Reads;
+        self.stack.push(Frame { operation, config, is_read, recorded: 0, stopper: self.stopper });
         self.list.lift(operation);
         self.begin(Phase::Reads);
         self.owed -= usize::from(!self.list.traits(operation).is_pending);
@@ -331,12 +345,12 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Takes back the last change and the reads after it, and continues with the next candidate.
     fn backtrack(&mut self) {
-        while let Some(Frame { operation, stopper, .. }) = self.stack.pop() {
+        while let Some(Frame { operation, stopper, is_read, .. }) = self.stack.pop() {
             let traits = self.list.traits(operation);
             self.set(operation, false);
             self.list.unlift(operation);
             self.owed += usize::from(!traits.is_pending);
-            if traits.reads {
+            if is_read {
                 continue;
             }
             (self.phase, self.cursor) = if traits.is_pending {

@@ -95,6 +95,12 @@ impl Model for VersionedModel {
         !matches!(output, Output::Written | Output::Maybe)
     }
 
+    /// Versions only grow, so an uncertain Put for an old version can no longer take effect.
+    /// Without this, the search would try every subset of the Puts that have lost a race.
+    fn is_obsolete(&self, state: &State, input: &Input, output: &Output) -> bool {
+        matches!((input, output), (Input::Put { version, .. }, Output::Maybe) if *version < state.version)
+    }
+
     fn heap_size(&self, state: &State) -> usize {
         state.value.len()
     }

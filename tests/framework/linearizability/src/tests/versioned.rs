@@ -1,6 +1,8 @@
 //! The model for versioned puts.
-use crate::versioned::{Input, Output, VersionedModel};
-use crate::{Budget, Operation, Verdict, check};
+use rand::{RngExt, SeedableRng, rngs::SmallRng};
+
+use crate::versioned::{Input, Output, State, VersionedModel};
+use crate::{Budget, Model, Operation, Verdict, check};
 
 type Call = Operation<Input, Output>;
 
@@ -26,8 +28,16 @@ fn is_legal(history: &[Call]) -> bool {
 #[test]
 fn each_request_has_exactly_the_specified_answers() {
     use Output::{Maybe, NoKey, Written, WrongVersion};
-    let answers =
-        [found("a", 1), found("a", 2), found("b", 1), found("", 0), Written, NoKey, WrongVersion, Maybe];
+    let answers = [
+        found("a", 1),
+        found("a", 2),
+        found("b", 1),
+        found("", 0),
+        Written,
+        NoKey,
+        WrongVersion,
+        Maybe,
+    ];
     let legal = |before: &[Call], request: &dyn Fn(Output) -> Call| -> Vec<Output> {
         let fits = |answer: &Output| is_legal(&[before, &[request(answer.clone())]].concat());
         answers.iter().cloned().filter(fits).collect()
@@ -87,4 +97,49 @@ fn many_refused_puts_need_few_states() {
     let history: Vec<Call> = (0..500).flat_map(round).collect();
     let budget = Budget { states: 2 * history.len() as u64, ..Budget::default() };
     assert_eq!(check(&VersionedModel, &history, &budget).verdict, Verdict::Ok);
+}
+
+/// Thirty overlapping puts for one version are all uncertain, and a later read names the winner.
+#[test]
+fn many_uncertain_puts_need_few_states() {
+    let verdict = |winner: &str| {
+        let race = (0..30).map(|i| put(&i.to_string(), 0, Output::Maybe, (i, 50 + i)));
+        let history: Vec<Call> = race.chain([get(found(winner, 1), (100, 101))]).collect();
+        check(&VersionedModel, &history, &Budget { states: 2_000, ..Budget::default() }).verdict
+    };
+    assert_eq!([verdict("29"), verdict("nobody")], [Verdict::Ok, Verdict::Illegal]);
+}
+
+/// The pruning must not change any verdict. This compares it with trying every order.
+#[test]
+fn random_histories_have_the_verdict_of_brute_force() {
+    fn has_order(state: &State, rest: &[Call]) -> bool {
+        let works_first = |(i, first): (usize, &Call)| {
+            let others = [&rest[..i], &rest[i + 1..]].concat();
+            others.iter().all(|other| other.ret >= first.call)
+                && VersionedModel
+                    .step(state, &first.input, &first.output)
+                    .is_some_and(|next| has_order(&next, &others))
+        };
+        rest.is_empty() || rest.iter().enumerate().any(works_first)
+    }
+    let mut rng = SmallRng::seed_from_u64(5840);
+    let mut random_call = || {
+        let (value, version) = (["a", "b"][rng.random_range(0..2)], rng.random_range(0..3));
+        let call = rng.random_range(0..10);
+        let time = (call, call + rng.random_range(0..8));
+        match rng.random_range(0..6) {
+            0 => get(found(value, version + 1), time),
+            1 => put(value, version, Output::Written, time),
+            2 => put(value, version, Output::WrongVersion, time),
+            _ => put(value, version, Output::Maybe, time),
+        }
+    };
+    let mut legal = 0;
+    for _ in 0..1_000 {
+        let history: Vec<Call> = (0..6).map(|_| random_call()).collect();
+        assert_eq!(is_legal(&history), has_order(&State::default(), &history), "{history:?}");
+        legal += usize::from(is_legal(&history));
+    }
+    assert!((100..900).contains(&legal), "both verdicts must be common, but {legal} are legal");
 }
