@@ -339,6 +339,12 @@ pub fn lab_with(name: &str) -> Option<&'static Lab> {
     all().find(|lab| lab.suite == name || (lab.solution == name && !name.is_empty()))
 }
 
+/// Returns the part that a target of the course's own Makefile runs.
+pub fn part_of_target(target: &str) -> Option<&'static str> {
+    let mut pairs = LABS.iter().flat_map(|lab| lab.course_targets.iter().zip(lab.parts));
+    pairs.find(|(name, _)| **name == target).map(|(_, part)| *part)
+}
+
 /// Returns the edition that a part belongs to, or the default edition for any other name.
 pub fn edition_of(part: &str) -> Edition {
     lab_of(part).edition

@@ -3,14 +3,14 @@
 use std::io::{self, Write};
 
 use protocol::TestCase;
-use runner::{exit::PASSED, select::select, suites};
+use runner::{exit::PASSED, suites};
 use serde::Serialize;
 
 use super::{cli, plan::Refusal};
 
 /// Lists the tests. A closed pipe, as in `lab list | head`, is not an error.
 pub(super) fn list(question: &cli::List) -> io::Result<u8> {
-    let cases = match select(&suites::cases(), &question.choice.patterns, question.choice.extra) {
+    let cases = match question.choice.select(&suites::cases(), question.choice.extra) {
         Ok(cases) => cases,
         Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).print()),
     };

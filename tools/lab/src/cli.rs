@@ -10,8 +10,8 @@ use std::{
 
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum, builder::PossibleValuesParser};
 use help::{DEBUGGING, DOCTOR, EXIT_CODES, HINTS, LOGS, PATTERNS, SCENARIOS, VIEW_HELP, WHY};
-use protocol::Clock;
-use runner::usage;
+use protocol::{Clock, TestCase};
+use runner::{select::{Unmatched, filter_by_name, select}, usage};
 use trace::TOPICS;
 
 use crate::subcommands;
@@ -76,6 +76,20 @@ pub(super) struct Choice {
     /// Parts include their extra tests, which are not the course's
     #[arg(long)]
     pub(super) extra: bool,
+    /// Keep only the tests whose names match REGEX, as `go test -run` does
+    #[arg(long, value_name = "REGEX")]
+    pub(super) run: Option<String>,
+}
+
+impl Choice {
+    /// Returns the chosen tests among `all`. `extra` takes the place of the option `--extra`.
+    pub(super) fn select(&self, all: &[TestCase], extra: bool) -> Result<Vec<TestCase>, Unmatched> {
+        let cases = select(all, &self.patterns, extra)?;
+        match &self.run {
+            Some(expression) => filter_by_name(&cases, expression),
+            None => Ok(cases),
+        }
+    }
 }
 
 /// `lab list`.

@@ -16,7 +16,7 @@ use runner::{
     output::note,
     replace::{TRACE, may_replace},
     seed,
-    select::{Unmatched, select},
+    select::Unmatched,
     suites::{self, Suite},
 };
 
@@ -38,7 +38,7 @@ impl Refusal {
     /// Returns the exit status for this refusal.
     fn code(&self) -> u8 {
         match self {
-            Self::Unmatched(Unmatched::Nothing { .. }) => NOTHING_MATCHED,
+            Self::Unmatched(Unmatched::Nothing { .. } | Unmatched::Filtered { .. }) => NOTHING_MATCHED,
             Self::Unmatched(Unmatched::BadExpression { .. }) | Self::Usage(_) => USAGE,
         }
     }
@@ -107,7 +107,7 @@ impl Plan {
         // No pattern means all tests, so `--extra` is implied.
         let extra = question.choice.extra || question.choice.patterns.is_empty();
         let all = suites::cases();
-        let cases = select(&all, &question.choice.patterns, extra).map_err(Refusal::Unmatched)?;
+        let cases = question.choice.select(&all, extra).map_err(Refusal::Unmatched)?;
         let repeated = question.runs.get() > 1 || question.check_determinism;
         let cases = if repeated { without_threaded(cases) } else { cases };
         let mut plan = Self {

@@ -3,6 +3,7 @@
 
 use protocol::{
     Clock, Failure, FailureKind, Kind, TestCase, TraceMode,
+    course::{self, Edition},
     shell::{self, other_solutions},
 };
 use runner::{child::Ended, failure::is_to_be_written};
@@ -33,9 +34,10 @@ pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<Str
         .then(|| format!("make debug TEST={part}/{name} SEED={}", job.seed))
 }
 
-/// Returns the command that opens the run in the browser, if it has servers to show.
+/// Returns the command that opens the run in the browser, if `lab play` can show it.
 pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
-    shrinks(job, clock, failure).then(|| {
+    let is_playable = course::edition_of(job.case.part) == Edition::Spring2022;
+    (is_playable && shrinks(job, clock, failure)).then(|| {
         format!(
             "make play TEST={} SEED={}{}",
             hints::pattern(&job.case),
@@ -68,7 +70,8 @@ pub(super) fn shrink(job: &Job, clock: Clock, failure: &Failure) -> Option<Strin
 /// Returns whether the run can be shrunk, which requires that its message and server faults were
 /// random and that it does not take minutes.
 pub(super) fn shrinks(job: &Job, clock: Clock, failure: &Failure) -> bool {
-    let has_network = !["1", "labgob", "labrpc"].contains(&job.case.part);
+    let has_network = course::lab_of(job.case.part).programs.is_empty()
+        && !["labgob", "labrpc"].contains(&job.case.part);
     let by_chance = clock == Clock::Virtual && job.schedule.is_none();
     let is_quick = !failure.kind.is_fault() && !is_hang(failure) && !is_to_be_written(failure);
     has_network && by_chance && is_quick

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use runner::words::WARNED_RUN;
+
 use super::{plan::Job, replay, report::Outcome};
 
 /// The number of tests whose warning is printed. One bug usually shows in many tests.
@@ -47,8 +49,7 @@ impl Warnings {
     pub(super) fn text(&self) -> String {
         let mut text = match self.runs {
             0 => String::new(),
-            1 => "warning: 1 run passed, but a check beyond the course's found a problem\n"
-                .to_owned(),
+            1 => WARNED_RUN.to_owned(),
             runs => format!(
                 "warning: {runs} runs passed, but checks beyond the course's found a problem\n"
             ),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use protocol::Kind;
+use protocol::{Kind, course::{Edition, edition_of}};
 use test_support::{Lab, contains, expect, refused, text};
 
 #[test]
@@ -15,7 +15,7 @@ fn hints_come_level_by_level() {
     assert!(!first.contains("2. what"), "one level at a time:\n{first}");
     contains(
         &expect(0, &["hint", "labgob", "--level", "all"]),
-        &["TestCapital", "3. where it says so"],
+        &["TestCapital", "3. where to read about it"],
     );
     // The whole course, whatever is in this build, and names that are there twice.
     contains(
@@ -68,7 +68,8 @@ fn every_official_test_has_its_hint_and_every_hint_its_test() {
         let of_part = official.iter().filter(|case| case.part == part);
         assert_eq!(hinted, of_part.map(|case| format!("{part} {}", case.name)).collect::<Vec<_>>());
     }
-    for case in official {
+    // The hints of 2026 are found by the test's name only.
+    for case in official.iter().filter(|case| edition_of(case.part) == Edition::Spring2022) {
         contains(
             &expect(0, &["hint", case.function_name()]),
             &[&format!("{} {}\n", case.part, case.name)],

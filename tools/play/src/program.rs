@@ -3,7 +3,7 @@
 use std::{fs, io, path::Path, time::Instant};
 
 use protocol::{
-    Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode, schedule::Schedule,
+    Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode, course::{self, Edition}, schedule::Schedule,
 };
 use runner::{
     child,
@@ -102,6 +102,14 @@ impl First {
                 names.join(", ")
             )));
         };
+        let edition = course::edition_of(case.part);
+        if edition != Edition::Spring2022 {
+            return Err(usage(format!(
+                "`lab play` is not available for the labs of Spring {}; to study a failed run, use \
+                 `lab shrink`, `lab view` or `lab logs`",
+                edition.year()
+            )));
+        }
         if case.real_clock || case.kind == Kind::Threaded {
             return Err(usage(format!(
                 "{} runs on the real clock, where no run can be done again",

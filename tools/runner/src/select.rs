@@ -27,6 +27,13 @@ pub enum Unmatched {
         /// All parts in this build.
         parts: Vec<String>,
     },
+    /// No test of the selected parts matches the expression of `--run`.
+    Filtered {
+        /// The regular expression.
+        expression: String,
+        /// The parts that were searched.
+        parts: Vec<String>,
+    },
     /// The pattern is not a name, and not a valid regular expression either.
     BadExpression {
         /// What was asked for.
@@ -42,6 +49,13 @@ impl fmt::Display for Unmatched {
             Self::BadExpression { pattern, reason } => {
                 write!(f, "`{pattern}` is neither a name nor a regular expression\n{reason}")
             }
+            Self::Filtered { expression, parts } => write!(
+                f,
+                "no test of {} has a name that matches `{expression}` (letter case matters)\n  \
+                 to see the names: lab list {}",
+                parts.join(", "),
+                parts.join(" ")
+            ),
             Self::Nothing { pattern, nearest, parts } => {
                 write!(f, "no test matches `{pattern}`")?;
                 if !nearest.is_empty() {
@@ -49,7 +63,7 @@ impl fmt::Display for Unmatched {
                 }
                 write!(
                     f,
-                    "\n  parts in this build: {}; all names: lab list --extra",
+                    "\n  parts in this build: {}; to see all names: lab list --extra 2022 2026",
                     parts.join(", ")
                 )
             }
@@ -80,6 +94,18 @@ pub fn select(
         }
     }
     Ok(all.iter().zip(wanted).filter(|(_, wanted)| *wanted).map(|(case, _)| *case).collect())
+}
+
+/// Keeps the tests whose names contain a match of `expression`, as `go test -run` does.
+///
+/// # Errors
+/// If the expression is invalid or matches none of the tests.
+pub fn filter_by_name(cases: &[TestCase], expression: &str) -> Result<Vec<TestCase>, Unmatched> {
+    let found = of_expression(cases, expression)?;
+    if found.is_empty() {
+        return Err(Unmatched::Filtered { expression: expression.to_owned(), parts: parts(cases) });
+    }
+    Ok(found.into_iter().map(|index| cases[index]).collect())
 }
 
 fn last_segment(path: &str) -> &str {
@@ -357,6 +383,14 @@ mod tests {
         assert_eq!(parts(&all[3..], &[]), ["rsm1", "raft1"]);
         assert_eq!(pattern(&all[1], &all), "TestBasic3A");
         assert_eq!(pattern(&all[4], []), "raft1/TestBasic3A");
+    }
+
+    #[test]
+    fn a_filter_reads_its_pattern_only_as_a_regular_expression() {
+        let count = |expression| filter_by_name(&ALL[..7], expression).map(|cases| cases.len()).ok();
+        // A part, a function and another letter case mean nothing to `go test -run`.
+        let expressions = ["Basic", "^TestBasic$", "2A|3A", "4A", "basic_3a", "unreliable", "("];
+        assert_eq!(expressions.map(count), [Some(3), Some(2), Some(3), None, None, None, None]);
     }
 
     #[test]

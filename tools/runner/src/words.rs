@@ -2,6 +2,10 @@
 
 use protocol::{Clock, Section};
 
+/// The line that introduces the warning of a single run that passed. `lab watch` looks for it.
+pub const WARNED_RUN: &str =
+    "warning: 1 run passed, but a check beyond the course's found a problem\n";
+
 /// Returns a clock's name, for messages.
 pub fn clock_name(clock: Clock) -> &'static str {
     match clock {

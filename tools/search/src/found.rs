@@ -6,7 +6,7 @@ use std::{
 };
 
 use protocol::{
-    FailureKind, Play, TestCase, TraceMode,
+    FailureKind, Play, TestCase, TraceMode, course,
     schedule::{Decision, Schedule, Verb},
     shell::{self, other_solutions},
 };
@@ -180,11 +180,15 @@ impl Account {
             );
         }
         if self.is_unfinished {
-            let pattern = format!("make shrink TEST={} SEED={} SECONDS=300", self.test, self.seed);
+            let (part, test, seed) = (self.part, self.test, self.seed);
             text += &format!(
-                "    to get further: {pattern}; or make explore-{}, which finds small causes by itself\n",
-                self.part
+                "    to shrink it further: make shrink TEST={part}/{test} SEED={seed} SECONDS=300{}",
+                other_solutions()
             );
+            if course::lab_of(part).is_playable() {
+                text += &format!("; or make explore-{part}, which searches for small causes");
+            }
+            text.push('\n');
         }
         if let Some(otherwise) = &self.otherwise {
             text += &format!(

@@ -27,6 +27,9 @@ pub(crate) struct Watch {
     /// Parts include their extra tests, which are not the course's
     #[arg(long)]
     pub(crate) extra: bool,
+    /// Keep only the tests whose names match REGEX, as `go test -run` does
+    #[arg(long, value_name = "REGEX")]
+    pub(crate) run: Option<String>,
     /// Seed of every run [default: a new one for each round; what failed keeps its own]
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(crate) seed: Option<u64>,

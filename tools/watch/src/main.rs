@@ -119,7 +119,7 @@ impl Watch {
             Err(complaint) => return Ok(Some(refused(&complaint))),
         };
         let runs = self.memory.round(&tests, self.question.seed.unwrap_or_else(seed::random));
-        let mut skipped = BTreeSet::new();
+        let (mut skipped, mut warned) = (BTreeSet::new(), BTreeSet::new());
         for run in &runs {
             let output = programs::run(&self.root, folder, run, self.question.clock.name()).await?;
             let name = format!("{} (seed {})", run.test, run.seed);
@@ -130,15 +130,27 @@ impl Watch {
             if let Some(why) = programs::why_skipped(run, &output) {
                 line(&format!("SKIP  {name}: {why}"))?;
                 skipped.insert(&run.test);
+            } else if let Some(warning) = programs::warning(&output) {
+                // One bug usually shows in many tests, so only the first warning is printed.
+                if warned.is_empty() {
+                    line(&format!("ok    {name}\n{warning}"))?;
+                } else {
+                    line(&format!("ok    {name}, with a warning"))?;
+                }
+                warned.insert(&run.test);
             } else {
                 line(&format!("ok    {name}"))?;
             }
         }
-        let passed = format!("{} of {} tests passed", tests.len() - skipped.len(), tests.len());
-        say(&match skipped.len() {
-            0 => format!("all green: {passed}"),
-            count => format!("{passed}, {count} skipped"),
-        });
+        let mut summary = format!("{} of {} tests passed", tests.len() - skipped.len(), tests.len());
+        if !skipped.is_empty() {
+            summary += &format!(", {} skipped", skipped.len());
+        }
+        if !warned.is_empty() {
+            summary += &format!(", {} with a warning", warned.len());
+        }
+        let is_clean = skipped.is_empty() && warned.is_empty();
+        say(&if is_clean { format!("all green: {summary}") } else { summary });
         if let Some(found) = programs::explore(&self.root, folder, &self.question).await? {
             say("but a bounded scenario fails:");
             line(&found)?;

@@ -6,8 +6,8 @@ use std::{
     process::{Output, Stdio},
 };
 
-use protocol::Section;
-use runner::{exit::FAILED, suites};
+use protocol::{Section, course};
+use runner::{exit::FAILED, suites, words::WARNED_RUN};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -52,6 +52,7 @@ pub(super) async fn tests(
     if question.extra {
         command.arg("--extra");
     }
+    command.args(question.run.iter().map(|expression| format!("--run={expression}")));
     let output = command.arg("--").args(&question.patterns).output().await?;
     if !output.status.success() {
         return Ok(Err(output));
@@ -72,9 +73,11 @@ pub(super) async fn explore(
     question: &cli::Watch,
 ) -> io::Result<Option<String>> {
     // Who watches one test wants to know of that test.
-    let parts: Vec<&String> =
-        question.patterns.iter().filter(|pattern| pattern.len() <= 2).collect();
-    if parts.is_empty() {
+    let has_scenarios = |name: &&String| {
+        course::LABS.iter().any(|lab| lab.is_playable() && lab.is_named(name))
+    };
+    let parts: Vec<&String> = question.patterns.iter().filter(has_scenarios).collect();
+    if parts.is_empty() || question.run.is_some() {
         return Ok(None);
     }
     let mut command = lab(folder)?;
@@ -105,4 +108,12 @@ pub(super) fn why_skipped(run: &Run, output: &Output) -> Option<String> {
     let (_part, test) = run.test.split_once('/')?;
     let report = String::from_utf8_lossy(&output.stdout);
     report.lines().find_map(|line| Section::why_skipped_in(line, test)).map(str::to_owned)
+}
+
+/// Returns the warning in the report of a run that passed, followed by its replay command.
+pub(super) fn warning(output: &Output) -> Option<String> {
+    let report = String::from_utf8_lossy(&output.stdout);
+    let (_, rest) = report.split_once(WARNED_RUN)?;
+    let (message, rest) = rest.split_once("\n    make ")?;
+    Some(format!("{WARNED_RUN}{message}\n    make {}", rest.lines().next()?))
 }

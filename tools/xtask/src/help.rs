@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 
+use course::Edition;
 use xtask::{
     labs,
-    targets::{self, GROUPS, Target},
+    targets::{self, Target},
 };
 
 use crate::{find_target, process::Result, request::Request};
@@ -30,9 +31,16 @@ pub(crate) fn run(request: &Request) -> Result {
 }
 
 fn overview() -> String {
-    let parts = labs::part_names(labs::present()).join(" ");
-    let mut text = format!("make TARGET [VARIABLE=value ...]\nPART is one of: {parts}\n");
-    for (heading, targets) in GROUPS {
+    let mut text = "make TARGET [VARIABLE=value ...]\n".to_owned();
+    for edition in Edition::ALL {
+        let parts = labs::part_names(labs::present().filter(|lab| lab.edition == edition)).join(" ");
+        match edition {
+            _ if parts.is_empty() => {}
+            Edition::Spring2022 => text += &format!("PART is one of: {parts}\n"),
+            _ => text += &format!("  or, for Spring {}: {parts}\n", edition.year()),
+        }
+    }
+    for (heading, targets) in targets::groups() {
         let present = targets.iter().filter(|target| target.is_present());
         let rows: String =
             present.map(|target| format!("  {:15} {}\n", target.name, target.summary)).collect();

@@ -76,6 +76,7 @@ fn run(request: &Request) -> Result {
         "bench" => project::bench(request),
         "bench-build" => project::bench_build(request),
         "help" => help::run(request),
+        _ if !part.is_empty() => lab::test(request, part),
         other => unreachable!("the target {other} has no recipe"),
     }
 }
@@ -90,15 +91,23 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
                 "`make {name}` is not part of this handout; see `make help`"
             )));
         }
-        return Ok((target, ""));
+        return Ok((target, course::part_of_target(name).unwrap_or_default()));
     }
     let (verb, part) = name.split_once('-').unwrap_or_default();
     let Some(target) = targets::all().find(|target| target.name == format!("{verb}-PART")) else {
-        return Err(Failure::usage(format!("there is no target {name}; see `make help`")));
+        let lab = course::lab_of(name);
+        let advice = match lab.parts.iter().zip(lab.course_targets).find(|(part, _)| **part == name) {
+            Some((_, target)) => format!("the course calls it `make {target}`"),
+            None => "see `make help`".to_owned(),
+        };
+        return Err(Failure::usage(format!("there is no target {name}; {advice}")));
     };
-    let needs_browser = ["explore", "play"].contains(&verb);
+    let needs_scenarios = ["explore", "play"].contains(&verb);
+    if needs_scenarios {
+        lab::check_playable(verb, course::lab_of(part))?;
+    }
     let mut parts =
-        labs::part_names(labs::present().filter(|lab| !needs_browser || lab.is_playable()));
+        labs::part_names(labs::present().filter(|lab| !needs_scenarios || lab.is_playable()));
     if verb == "play" {
         parts.retain(|part| course::lab_of(part).is_playable());
     }
@@ -106,7 +115,7 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
         return Ok((target, part));
     }
     let choices = match &parts[..] {
-        [] => "it needs one of Labs 2 to 4".to_owned(),
+        [] => "it needs one of Labs 2 to 4 of 2022".to_owned(),
         _ => format!("the parts are {}", parts.join(" ")),
     };
     Err(Failure::usage(format!("there is no part {part} to {verb}: {choices}")))

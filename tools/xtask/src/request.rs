@@ -82,6 +82,21 @@ impl Request {
             .collect()
     }
 
+    /// Turns `RUN="-run 3A"`, as the course's pages write it, into `--run=3A`.
+    pub(crate) fn run_option(&self) -> Result<Option<OsString>> {
+        let value = self.text("RUN");
+        if value.trim().is_empty() {
+            return Ok(None);
+        }
+        let pattern = go_run_pattern(&value).ok_or_else(|| {
+            Failure::usage(format!(
+                "RUN={value:?}: expected one pattern, as in RUN=\"-run 3A\"; other options of \
+                 `go test` are not supported (to repeat tests, use RUNS=100)"
+            ))
+        })?;
+        Ok(Some(option("run", pattern)))
+    }
+
     /// Returns the request with these `NAME=value` settings, which override the user's.
     pub(crate) fn with(&self, settings: &[&str]) -> Self {
         let mut request = self.clone();
@@ -124,4 +139,15 @@ pub(crate) fn option(name: &str, value: impl AsRef<OsStr>) -> OsString {
     let mut option = OsString::from(format!("--{name}="));
     option.push(value);
     option
+}
+
+/// Returns the pattern in `-run PATTERN` or `-run=PATTERN`, or `None` for any other text.
+fn go_run_pattern(text: &str) -> Option<&str> {
+    let text = text.trim();
+    let rest = text.strip_prefix("-run").or_else(|| text.strip_prefix("--run"))?;
+    let pattern = rest.strip_prefix(|c: char| c == '=' || c.is_whitespace())?.trim_start();
+    // The course's Makefile passes the text to a shell, which removes the quotes.
+    let unquote = |quote| pattern.strip_prefix(quote)?.strip_suffix(quote);
+    let pattern = unquote('\'').or_else(|| unquote('"')).unwrap_or(pattern);
+    (!pattern.contains(char::is_whitespace)).then_some(pattern)
 }

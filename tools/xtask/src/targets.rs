@@ -1,6 +1,6 @@
 //! The targets of `make`, with the text of `make help`.
 
-use std::path::Path;
+use std::{path::Path, sync::LazyLock};
 
 /// A target of `make`.
 #[derive(Debug)]
@@ -39,15 +39,38 @@ impl Target {
 
 /// Returns all targets of the full workspace.
 pub fn all() -> impl Iterator<Item = &'static Target> {
-    GROUPS.iter().flat_map(|(_, targets)| *targets)
+    groups().into_iter().flat_map(|(_, targets)| targets)
 }
 
-/// The headings of `make help`, and the targets below each.
-pub const GROUPS: [(&str, &[Target]); 4] = [
-    ("Do a lab", DO_A_LAB),
-    ("When a test fails", WHEN_A_TEST_FAILS),
-    ("Teach", TEACH),
-    ("Work on this project", WORK_ON_THIS_PROJECT),
+/// Returns the headings of `make help`, and the targets below each.
+pub fn groups() -> [(&'static str, &'static [Target]); 5] {
+    [
+        ("Do a lab", DO_A_LAB),
+        ("Test a lab of Spring 2026 with the course's own commands", &COURSE_TARGETS),
+        ("When a test fails", WHEN_A_TEST_FAILS),
+        ("Teach", TEACH),
+        ("Work on this project", WORK_ON_THIS_PROJECT),
+    ]
+}
+
+/// The targets that the course's own Makefile has, such as `raft1`.
+static COURSE_TARGETS: LazyLock<Vec<Target>> = LazyLock::new(|| {
+    let mut targets = Vec::new();
+    for lab in &course::LABS {
+        for (name, part) in lab.course_targets.iter().zip(lab.parts) {
+            let (number, title, package) = (lab.number, lab.title, course::package(part));
+            let summary = format!("Lab {number} ({title}): run the tests of {package}").leak();
+            targets.push(Target::new(name, summary).needs(lab.suite_folder).with(COURSE_VARIABLES));
+        }
+    }
+    targets
+});
+
+const COURSE_VARIABLES: Variables = &[
+    ("RUN=\"-run 3A\"", "only the tests whose names match this regular expression"),
+    ("SEED=12345", "replay this seed"),
+    ("RUNS=100", "runs per test, with consecutive seeds"),
+    ("...", "the other variables of test-PART"),
 ];
 
 /// The targets that `make test-all` runs after `check-workspace`.
@@ -61,6 +84,7 @@ const OTHER_SOLUTIONS: &str = "tests/solutions/classic-raft";
 
 const RUN_VARIABLES: Variables = &[
     ("TEST=TestBackup2B", "only the tests that match this name or regular expression"),
+    ("RUN=\"-run Backup\"", "only the official tests that `go test -run` would select"),
     ("SEED=12345", "replay this seed"),
     ("RUNS=100", "runs per test, with consecutive seeds"),
     ("JOBS=1", "how many runs at the same time"),
@@ -68,9 +92,9 @@ const RUN_VARIABLES: Variables = &[
     ("CHECK=1", "do every run twice and compare all events"),
     ("TRACE=file.jsonl", "write all events of one run to a file"),
     ("ARGS=--extra", "more options; see `lab test --help`"),
-    ("ISOLATE=1", "give every server and clerk its own process (Linux; Labs 2 to 4)"),
-    ("DISK=1", "save to simulated disks (Labs 2 to 4; not in handouts)"),
-    ("RAFT=folder", "test this crate instead of raft/; also KVRAFT, SHARDCTRLER, SHARDKV"),
+    ("ISOLATE=1", "give every server and clerk its own process (Linux; Raft, and Labs 3 and 4 of 2022)"),
+    ("DISK=1", "save to simulated disks (Labs 2 to 4 of 2022; not in handouts)"),
+    ("RAFT=folder", "test this crate instead of raft/; every other lab has such a variable too"),
     ("RAFT=NAME", "use tests/solutions/NAME-raft; `stand-in` runs Lab 3 or 4A without a Raft"),
 ];
 
@@ -85,7 +109,7 @@ const DO_A_LAB: &[Target] = &[
             ("CLOCK=real", "run in real time"),
             ("ARGS=--extra", "more options for `lab watch`"),
         ]),
-    Target::new("soak-PART", "Run the tests of a part with 1,000 seeds each (Lab 1: 20 times)")
+    Target::new("soak-PART", "Run the tests of a part with 1,000 seeds each (MapReduce: 20 times)")
         .with(RUN_VARIABLES),
     Target::new("play-PART", "Watch your servers in the browser, crash them and drop messages")
         .with(&[
@@ -229,7 +253,7 @@ const TEACH: &[Target] = &[
 
 #[rustfmt::skip]
 const WORK_ON_THIS_PROJECT: &[Target] = &[
-    Target::new("test", "Run the unit tests, then the official and quick extra tests of every lab")
+    Target::new("test", "Run the unit tests, then the official and quick extra tests of both editions")
         .with(RUN_VARIABLES),
     Target::new("test-all", "Run check-workspace and the slow checks of grading, mutants, real servers and disks")
         .with(RUN_VARIABLES),

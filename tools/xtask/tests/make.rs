@@ -125,6 +125,49 @@ fn variables_and_exit_codes_pass_through() {
 }
 
 #[test]
+fn the_commands_of_2026_work_as_on_the_course_pages() {
+    let workspace = Workspace::new();
+    for run in ["-run 3A", "-run=3A", " --run  '3A' "] {
+        let line = format!("make RUN=\"{run}\" raft1 SEED=7 RACE=");
+        workspace.expect(0, &line, ": test|--seed=7|--run=3A|--|raft1\n");
+    }
+    workspace.expect(0, "RUN='-run A|B$' make raft1", ": test|--run=A|B$|--|raft1\n");
+    workspace.expect(0, "RUN=1 make test-2A", ": test|--|2A\n");
+    for run in ["3A", "-run", "-running", "-run 3A -count 5", "-v"] {
+        workspace.expect(2, &format!("make raft1 RUN='{run}'"), "expected one pattern");
+    }
+    for line in ["make play-raft1", "make explore-raft1", "make play TEST=raft1/TestCount3B"] {
+        workspace.expect(2, line, "is not available for the labs of Spring 2026");
+    }
+    // The folder of Lab 4B of 2022 has the same name as the target.
+    workspace.write("shardkv/README.md", "");
+    workspace.expect(2, "make shardkv", "`make shardkv` is not part of this handout");
+    workspace.expect(2, "make shardkv1", "the course calls it `make shardkv`");
+    workspace.write("tests/suites/shardkv1-suite/README.md", "");
+    workspace.write("src/bin/shardkv1-suite.rs", "fn main() {}");
+    workspace.expect(0, "make shardkv", ": test|--|shardkv1\n");
+    workspace.expect(2, "make shardkv KVRAFT=mine", "use SHARDKV1=folder");
+    workspace.expect(0, "make help", "or, for Spring 2026: raft1 shardkv1\n");
+}
+
+/// The suites of the other labs are broken here, so building one of them would fail.
+#[test]
+fn only_the_suite_of_the_named_test_is_built() {
+    let workspace = Workspace::new();
+    workspace.write("src/bin/lab-search.rs", "fn main() {}");
+    workspace.write("tests/suites/raft-suite/src/lib.rs", r#""TestPlain" "TestMisleading4A""#);
+    for suite in ["shardctrler-suite", "kvraft1-suite"] {
+        workspace.write(&format!("tests/suites/{suite}/src/lib.rs"), r#""TestOther""#);
+        workspace.write(&format!("src/bin/{suite}.rs"), "broken");
+    }
+    for test in ["TestPlain", "TestMisleading4A", "raft1/TestOther"] {
+        workspace.expect(0, &format!("make shrink TEST={test} SEED=1"), ": shrink|");
+        workspace.expect(0, &format!("make why TEST={test} SEED=1 SERVER=0"), ": why|");
+    }
+    workspace.expect(2, "make shrink TEST=TestOther SEED=1", "Error 3");
+}
+
+#[test]
 fn a_target_dir_in_a_config_file_never_runs_stale_programs() {
     let workspace = Workspace::new();
     workspace.expect(0, "make test-2A", "reference in");
@@ -278,7 +321,7 @@ fn the_makefile_lists_every_target_and_variable() {
     let crates = course::replaceable().map(|lab| lab.solution.to_uppercase());
     for name in variables.chain(crates) {
         // The Makefile treats these separately.
-        let is_special = ["ARGS", "PARTS", "TARGET"].contains(&&*name);
+        let is_special = ["ARGS", "PARTS", "RUN", "TARGET"].contains(&&*name);
         assert!(is_special || listed_variables.contains(&&*name), "the Makefile lacks {name}");
     }
 }

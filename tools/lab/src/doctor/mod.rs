@@ -11,6 +11,7 @@ use std::{
     io::{self, Write},
 };
 
+use protocol::course;
 use runner::{
     exit::{FAILED, PASSED},
     workspace,
@@ -100,7 +101,8 @@ fn first_target() -> String {
     let mut targets =
         page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());
     let of_lab = |target: &&str| {
-        target.starts_with("test-") && target.contains(|letter: char| letter.is_ascii_digit())
+        let is_part = |part| course::LABS.iter().any(|lab| lab.is_named(part));
+        target.strip_prefix("test-").is_some_and(is_part) || course::part_of_target(target).is_some()
     };
     targets.find(of_lab).unwrap_or("test-2A").to_owned()
 }

@@ -4,6 +4,9 @@
 //! part, name and function, followed by a paragraph for each level. The hints are separate from the
 //! tests so that `lab hint 4B` works in a build without any lab, because a student who needs a hint
 //! may have code that does not compile.
+//!
+//! The hints for Spring 2026 are in `hints-2026.txt`, whose headings name no function. A test with
+//! the same steps as one of 2022 shares that test's hint: `# mr TestWc = 1 wc`.
 
 mod ours;
 mod text;
@@ -13,7 +16,7 @@ use std::{
     sync::LazyLock,
 };
 
-use protocol::{Kind, TestCase};
+use protocol::{Kind, TestCase, course};
 use runner::{
     exit::{NOTHING_MATCHED, PASSED, USAGE},
     output::note,
@@ -31,32 +34,48 @@ pub(super) struct Hint {
     function: &'static str,
     /// What the test checks and how, which rule is usually broken, and where the requirement is
     /// stated.
-    levels: [&'static str; 3],
+    levels: [String; 3],
 }
 
 /// The heading of each level.
 const HEADINGS: [&str; 3] = [
     "what it checks",
-    "what is usually broken; if the report names a rule, begin with that",
-    "where it says so",
+    "what is usually broken (if the report names a rule, start with that rule)",
+    "where to read about it",
 ];
 
 /// All hints, in the course's order.
-static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| read(include_str!("hints.txt")));
-
-fn read(text: &'static str) -> Vec<Hint> {
-    let hints = text.split("\n# ").map(|hint| hint.trim_start_matches("# "));
-    let one = |hint: &'static str| {
-        let mut paragraphs = hint.trim_end().split("\n\n");
-        let (part, names) = paragraphs.next()?.split_once(' ')?;
-        // Lab 1's names contain spaces.
-        let (name, function) = names.rsplit_once(' ')?;
-        let levels = [paragraphs.next()?, paragraphs.next()?, paragraphs.next()?];
-        paragraphs.next().is_none().then_some(Hint { part, name, function, levels })
-    };
+static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| {
+    let mut hints = Vec::new();
+    for (heading, paragraphs) in entries(include_str!("hints.txt")) {
+        // Lab 1's names contain spaces, so the function is split off at the end.
+        let (test, function) = heading.rsplit_once(' ').expect("a heading ends with a function");
+        hints.push(Hint { function, ..Hint::new(test, paragraphs) });
+    }
+    let entries_2026: Vec<_> = entries(include_str!("hints-2026.txt")).collect();
+    let shared: Vec<_> =
+        entries_2026.iter().filter_map(|(heading, _)| heading.split_once(" = ")).collect();
+    for (heading, paragraphs) in entries_2026 {
+        let hint = match heading.split_once(" = ") {
+            Some((test, original)) => Hint::shared(test, original, &hints, &shared),
+            None => Hint::new(heading, paragraphs),
+        };
+        hints.push(hint);
+    }
     hints
-        .map(|hint| one(hint).unwrap_or_else(|| panic!("a heading and three paragraphs: {hint}")))
-        .collect()
+});
+
+/// Splits a file of hints into headings, each with the paragraphs that follow it.
+fn entries(text: &'static str) -> impl Iterator<Item = (&'static str, Vec<String>)> {
+    text.trim_start_matches("# ").split("\n# ").map(|entry| {
+        let mut paragraphs = entry.trim_end().split("\n\n");
+        (paragraphs.next().unwrap_or_default(), paragraphs.map(str::to_owned).collect())
+    })
+}
+
+/// Splits `2A TestReElection2A` into the part and the name.
+fn part_and_name(test: &str) -> (&str, &str) {
+    test.split_once(' ').expect("a heading starts with a part")
 }
 
 /// Returns the official tests of the whole course, whether or not they are in this build. These
@@ -81,6 +100,28 @@ fn find(case: &TestCase) -> Option<&'static Hint> {
 }
 
 impl Hint {
+    fn new(test: &'static str, paragraphs: Vec<String>) -> Self {
+        let (part, name) = part_and_name(test);
+        let levels = paragraphs.try_into().unwrap_or_else(|_| panic!("{test} needs three levels"));
+        Self { part, name, function: name, levels }
+    }
+
+    /// Adapts the hint of `original` to `test`, which has the same steps in another edition.
+    /// `shared` lists all such pairs, because hints refer to other tests by name.
+    fn shared(test: &'static str, original: &str, hints: &[Hint], shared: &[(&str, &str)]) -> Self {
+        let original = hints.iter().find(|hint| (hint.part, hint.name) == part_and_name(original));
+        let original = original.unwrap_or_else(|| panic!("{test} refers to an unknown hint"));
+        let page = |part| format!("Lab {} page", course::lab_of(part).number);
+        let names = shared.iter().map(|(new, old)| (part_and_name(new).1, part_and_name(old).1));
+        let adapt = |paragraph: &String| {
+            let text = paragraph.split_whitespace().collect::<Vec<_>>().join(" ");
+            let text = text.replace(&page(original.part), &page(part_and_name(test).0));
+            let renamed = names.clone().filter(|(_, old)| old.starts_with("Test"));
+            renamed.fold(text, |text, (new, old)| text.replace(old, new))
+        };
+        Self::new(test, original.levels.iter().map(adapt).collect())
+    }
+
     /// Returns the hint's test, so that patterns can be matched against it.
     fn case(&self) -> TestCase {
         TestCase {
@@ -121,9 +162,9 @@ fn goal(patterns: &[String]) -> Option<ours::Goal> {
 
 fn text_of(hint: &Hint, level: Level) -> String {
     let mut text = format!("{} {}\n", hint.part, hint.name);
-    for (index, (heading, words)) in HEADINGS.iter().zip(hint.levels).enumerate() {
+    for (index, (heading, paragraph)) in HEADINGS.iter().zip(&hint.levels).enumerate() {
         if level.includes(index + 1) {
-            text += &format!("  {}. {heading}\n{}", index + 1, text::wrapped(words));
+            text += &format!("  {}. {heading}\n{}", index + 1, text::wrapped(paragraph));
         }
     }
     text + "\n"
@@ -138,11 +179,11 @@ fn refuse(unmatched: &Unmatched) -> u8 {
     let patterns = [pattern.clone()];
     if let Ok(ours) = select(&suites::cases(), &patterns, true) {
         note(&format!(
-            "error: there are hints for the course's tests only, and `{pattern}` is ours"
+            "error: `{pattern}` is not one of the course's tests, so it has no hint"
         ));
         if let Some(case) = ours.first() {
             let function = case.function_name();
-            note(&format!("  its goal and method are above `fn {function}` below tests"));
+            note(&format!("  the comment on `fn {function}` in the folder tests explains it"));
         }
         return NOTHING_MATCHED;
     }
@@ -150,7 +191,7 @@ fn refuse(unmatched: &Unmatched) -> u8 {
     if !nearest.is_empty() {
         note(&format!("  did you mean: {}?", nearest.join(", ")));
     }
-    note(&format!("  parts: {}; names: lab hint PART", parts.join(", ")));
+    note(&format!("  the parts are {}; `lab hint PART` lists a part's tests", parts.join(", ")));
     NOTHING_MATCHED
 }
 
@@ -164,24 +205,31 @@ mod tests {
     #[test]
     fn every_level_says_something_and_not_too_much() {
         for hint in HINTS.iter() {
-            for words in hint.levels {
-                let chars = words.chars().count();
+            for paragraph in &hint.levels {
+                let chars = paragraph.chars().count();
                 assert!(
                     (40..=CHARS_MAX).contains(&chars),
-                    "{}/{}: {chars}: {words}",
+                    "{}/{}: {chars}: {paragraph}",
                     hint.part,
                     hint.name
                 );
-                assert!(words.ends_with('.') && !words.contains("  "), "{}: {words}", hint.name);
+                assert!(paragraph.ends_with('.') && !paragraph.contains("  "), "{}: {paragraph}", hint.name);
             }
         }
     }
 
     #[test]
+    fn a_shared_hint_uses_the_names_of_its_own_edition() {
+        let hint = HINTS.iter().find(|hint| hint.name == "TestSnapshotInstallUnreliable3D");
+        let text = hint.expect("it has a hint").levels.join(" ");
+        assert!(text.contains("TestSnapshotInstall3D") && text.contains("Lab 3 page"), "{text}");
+    }
+
+    #[test]
     fn no_hint_contains_code() {
-        for words in HINTS.iter().flat_map(|hint| hint.levels) {
-            assert!(!words.contains(['{', '}', ';', '=', '`']) || !words.contains("=="), "{words}");
-            assert!(!words.contains("()") && !words.contains('`'), "{words}");
+        for paragraph in HINTS.iter().flat_map(|hint| &hint.levels) {
+            assert!(!paragraph.contains(['{', '}', ';', '=', '`']) || !paragraph.contains("=="), "{paragraph}");
+            assert!(!paragraph.contains("()") && !paragraph.contains('`'), "{paragraph}");
         }
     }
 }

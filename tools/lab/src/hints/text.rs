@@ -1,6 +1,6 @@
 //! Lays out hints.
 
-use protocol::{TestCase, shell};
+use protocol::{TestCase, course, shell};
 
 use crate::cli::Level;
 
@@ -40,7 +40,7 @@ pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> Str
 /// Returns the command to suggest after the last level: a search that shows what breaks and how.
 fn explored(found: &[TestCase]) -> String {
     match found {
-        [TestCase { part, .. }, ..] if part.starts_with(['2', '3', '4']) => {
+        [TestCase { part, .. }, ..] if course::lab_of(part).is_playable() => {
             format!("next: make explore-{part}, which tries every schedule with few faults\n")
         }
         _ => String::new(),

@@ -102,7 +102,7 @@ fn play(question: &'static Question, seed: u64, files: &Files) -> io::Result<u8>
 
 fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
     Plan::new(cli::Test {
-        choice: cli::Choice { patterns: vec![question.test.to_owned()], extra: true },
+        choice: cli::Choice { patterns: vec![question.test.to_owned()], extra: true, run: None },
         runs: NonZeroU64::MIN,
         seed: Some(seed),
         jobs: Some(NonZeroUsize::MIN),

@@ -2,7 +2,7 @@
 
 use std::{env, ffi::OsString, fs, path::Path, process::Command};
 
-use course::{Lab, MY_TESTS};
+use course::{Edition, Lab, MY_TESTS};
 use xtask::labs;
 
 use super::{playable_suites_and, suites};
@@ -44,10 +44,11 @@ pub(super) fn patterns(
 }
 
 /// Returns the options of `lab test`, up to and including `--`.
-pub(super) fn test_options(request: &Request) -> Vec<OsString> {
+pub(super) fn test_options(request: &Request) -> Result<Vec<OsString>> {
     let mut options = request.options(&["RUNS", "SEED", "JOBS", "CLOCK", "TRACE"]);
+    options.extend(request.run_option()?);
     options.extend(request.is_on("CHECK").then(|| "--check-determinism".into()));
-    [&options, &request.args, &["--".into()][..]].concat()
+    Ok([&options, &request.args, &["--".into()][..]].concat())
 }
 
 /// Returns whether the request selects tests in the suite of one's own tests.
@@ -58,6 +59,7 @@ pub(super) fn needs_own_suite(request: &Request) -> bool {
 /// Builds what the tests of a part need, and returns `lab test` with all its options.
 fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
     check_replacements(request, part)?;
+    let options = test_options(request)?;
     let mut command = if request.is_on("ISOLATE") {
         isolated_test_command(request, part, more)?
     } else {
@@ -65,7 +67,7 @@ fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<
         names.extend(needs_own_suite(request).then_some(MY_TESTS));
         Build::new(request)?.programs(&names)?.lab("test")
     };
-    command.args(test_options(request));
+    command.args(options);
     Ok(command)
 }
 
@@ -141,10 +143,11 @@ pub(crate) fn figure2(request: &Request) -> Result {
 }
 
 pub(crate) fn watch(request: &Request, part: &str) -> Result {
+    let run = request.run_option()?;
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
     let mut lab =
         Build::of_workspace(request)?.programs(&["lab-watch", "lab-search", "lab"])?.lab("watch");
-    lab.args(request.options(&["SEED", "CLOCK"])).args(&request.args).arg("--");
+    lab.args(request.options(&["SEED", "CLOCK"])).args(run).args(&request.args).arg("--");
     lab.args(patterns(request, Some(part), Some(part))).replace_process()
 }
 
@@ -155,6 +158,18 @@ pub(crate) fn explore(request: &Request, part: &str) -> Result {
     lab.args(["--", part]).replace_process()
 }
 
+/// Fails if `lab` belongs to an edition for which `make VERB` is not available.
+pub(crate) fn check_playable(verb: &str, lab: &Lab) -> Result {
+    if lab.edition == Edition::Spring2022 {
+        return Ok(());
+    }
+    Err(Failure::usage(format!(
+        "`make {verb}` is not available for the labs of Spring {}; to study a failed run, use \
+         `make shrink`, `make view` or `make logs`",
+        lab.edition.year()
+    )))
+}
+
 pub(crate) fn play_part(request: &Request, part: &str) -> Result {
     play(&request.with(&[&format!("TEST={part}")]))
 }
@@ -162,6 +177,9 @@ pub(crate) fn play_part(request: &Request, part: &str) -> Result {
 pub(crate) fn play(request: &Request) -> Result {
     let test = request
         .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
+    if let Some(first) = labs::of_pattern(Path::new("."), &request.text("TEST")).first() {
+        check_playable("play", first)?;
+    }
     let mut lab = Build::new(request)?
         .programs(&suites_of_test_and(request, &["lab", "lab-play"]))?
         .lab("play");

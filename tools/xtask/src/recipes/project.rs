@@ -63,6 +63,7 @@ pub(crate) fn check_workspace(request: &Request) -> Result {
 }
 
 fn test_all_labs(build: &Build, request: &Request) -> Result {
+    let options = test_options(request)?;
     let mut names = all_suites_and(&["lab"]);
     names.extend(needs_own_suite(request).then_some(MY_TESTS));
     let mut lab = build.programs(&names)?.lab("test");
@@ -71,7 +72,7 @@ fn test_all_labs(build: &Build, request: &Request) -> Result {
         patterns.extend(Edition::ALL.map(|edition| edition.year().to_owned()));
         lab.args((!request.has_arg("--extra")).then_some("--extra"));
     }
-    lab.args(test_options(request)).args(patterns).replace_process()
+    lab.args(options).args(patterns).replace_process()
 }
 
 pub(crate) fn test_all(request: &Request) -> Result {
@@ -83,7 +84,7 @@ pub(crate) fn test_all(request: &Request) -> Result {
         note("Some of these tests download packages with npm, pip and go, if those are installed.");
     }
     request.make(&["check-workspace"])?;
-    request.with(&["TEST=", "ARGS="]).make(&checks)
+    request.with(&["TEST=", "RUN=", "ARGS="]).make(&checks)
 }
 
 pub(crate) fn check_explore(request: &Request) -> Result {
