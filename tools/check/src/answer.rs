@@ -2,6 +2,7 @@
 
 use std::{io, time::Duration};
 
+use anyhow::{Context, Result};
 use linearizability::{Budget, Caption, Model, Operation, Report, Verdict, check, write_html};
 use runner::{
     exit::{FAILED, HARNESS_FAULT, PASSED},
@@ -22,7 +23,7 @@ type History<W> = (Vec<Operation<In<W>, Out<W>>>, (Vec<usize>, Vec<String>));
 pub(crate) fn of<W: Words>(
     words: &mut W,
     question: &Question,
-    lines: impl Iterator<Item = Result<Line, String>>,
+    lines: impl Iterator<Item = Result<Line>>,
 ) -> Checked {
     let (history, (lines, notes)) = history(words, lines, question.out.is_some())?;
     let model = words.model();
@@ -39,15 +40,15 @@ pub(crate) fn of<W: Words>(
 /// as everything else.
 fn history<W: Words>(
     words: &mut W,
-    lines: impl Iterator<Item = Result<Line, String>>,
+    lines: impl Iterator<Item = Result<Line>>,
     with_notes: bool,
-) -> Result<History<W>, String> {
+) -> Result<History<W>> {
     let (mut history, mut numbers, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for line in lines {
         let line = line?;
         let parsed = words
             .operation(&line)
-            .map_err(|complaint| format!("line {}: {complaint}", line.number))?;
+            .with_context(|| format!("line {}", line.number))?;
         if let Some(operation) = parsed {
             history.push(operation);
             numbers.push(line.number);

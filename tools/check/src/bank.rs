@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use anyhow::{Result, anyhow, bail};
 use linearizability::bank::{BankInput, BankModel, BankOutput};
 
 use super::{
@@ -40,7 +41,7 @@ impl Words for Bank {
 
     fn operation(&mut self, line: &Line) -> Parsed<BankModel> {
         if !line.key.is_empty() {
-            return Err("a bank has no keys: one file is one bank".to_owned());
+            bail!("a bank has no keys: one file is one bank");
         }
         let request = line.request();
         if !["read", "transfer"].contains(&request) {
@@ -57,12 +58,12 @@ impl Words for Bank {
 
 impl Bank {
     /// Creates a bank with the given opening balances, or with those that the history implies.
-    pub(crate) fn new(initial: Option<&Json>) -> Result<Self, String> {
+    pub(crate) fn new(initial: Option<&Json>) -> Result<Self> {
         let mut bank = Self::default();
         if let Some(initial) = initial {
             let balances = bank.balances(initial);
             bank.initial =
-                Some(balances.ok_or_else(|| format!("--initial of a bank is {BALANCES}"))?);
+                Some(balances.ok_or_else(|| anyhow!("--initial of a bank is {BALANCES}"))?);
         }
         Ok(bank)
     }
@@ -84,9 +85,9 @@ impl Bank {
         *self.numbers.entry(name.to_owned()).or_insert(next)
     }
 
-    fn read(&mut self, line: &Line) -> Result<(BankInput, BankOutput), String> {
+    fn read(&mut self, line: &Line) -> Result<(BankInput, BankOutput)> {
         let seen = line.value.as_ref().and_then(|value| self.balances(value));
-        let seen = seen.ok_or_else(|| format!("the `value` of a read is {BALANCES}"))?;
+        let seen = seen.ok_or_else(|| anyhow!("the `value` of a read is {BALANCES}"))?;
         let returned = line.ret.unwrap_or(u64::MAX);
         if self.first_read.as_ref().is_none_or(|(first, _)| returned < *first) {
             self.first_read = Some((returned, seen.clone()));
@@ -94,9 +95,9 @@ impl Bank {
         Ok((BankInput::Read, Some(seen)))
     }
 
-    fn transfer(&mut self, line: &Line) -> Result<(BankInput, BankOutput), String> {
+    fn transfer(&mut self, line: &Line) -> Result<(BankInput, BankOutput)> {
         let wrong = || {
-            "the `value` of a transfer is {\"from\":account, \"to\":account, \"amount\":whole number of 64 bits}".to_owned()
+            anyhow!("the `value` of a transfer is {{\"from\":account, \"to\":account, \"amount\":whole number of 64 bits}}")
         };
         let Some(Json::Object(fields)) = &line.value else { return Err(wrong()) };
         let mut account = |field: &str| match fields.get(field) {

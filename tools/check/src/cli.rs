@@ -2,6 +2,7 @@
 
 use std::{fmt, path::PathBuf};
 
+use anyhow::{Context, Result};
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use runner::usage;
 
@@ -57,6 +58,8 @@ pub(crate) enum Kind {
     Cas,
     /// Accounts: transfers between two of them, and reads of all balances
     Bank,
+    /// Keys with a string and a version, as in the labs of Spring 2026: get, put
+    Versioned,
 }
 
 impl fmt::Display for Kind {
@@ -65,10 +68,8 @@ impl fmt::Display for Kind {
     }
 }
 
-fn parse_json(text: &str) -> Result<Json, String> {
-    Json::read(
-        serde_json::from_str(text).map_err(|_| r#"expected JSON, such as 0, null or '"text"'"#)?,
-    )
+fn parse_json(text: &str) -> Result<Json> {
+    Json::read(serde_json::from_str(text).context(r#"expected JSON, such as 0, null or '"text"'"#)?)
 }
 
 /// Parses the command line, or prints clap's message and exits with status 0 for help or 2 for bad
@@ -102,6 +103,11 @@ and the lines may be in any order:
   return   the time after the answer came, or null if the outcome is unknown. The
            operation may then take effect at any time after its call, or never,
            regardless of `ok`. Operations that share an instant are concurrent
+
+With `--model versioned`, op is get or put, and there are two more fields:
+
+  version  the version that a put expects, or the version that a get has read
+  result   "OK" (the default), "ErrNoKey", "ErrVersion" or "ErrMaybe"
 
 A Jepsen or Maelstrom history is a sequence of events in EDN or JSON, optionally
 inside one vector, list or array:

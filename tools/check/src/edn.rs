@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context, Result, anyhow, bail};
 use clojure_reader::{
     edn::{self, Edn},
     error::{Code, Error},
@@ -30,8 +31,8 @@ pub(crate) fn skip_blanks(mut text: &str) -> &str {
 /// syntax tree of the whole file is never in memory.
 pub(crate) fn for_each_value(
     text: &str,
-    mut each: impl FnMut(usize, Json) -> Result<(), String>,
-) -> Result<(), String> {
+    mut each: impl FnMut(usize, Json) -> Result<()>,
+) -> Result<()> {
     let mut rest = skip_blanks(text);
     let closer = [('[', ']'), ('(', ')')].into_iter().find(|(opener, _)| rest.starts_with(*opener));
     let closer = closer.map(|(_, closer)| closer);
@@ -45,13 +46,13 @@ pub(crate) fn for_each_value(
         match closer {
             None if rest.is_empty() => return Ok(()),
             Some(closer) if rest.is_empty() => {
-                return Err(format!("line {line}: the file ends before the closing `{closer}`"));
+                bail!("line {line}: the file ends before the closing `{closer}`");
             }
             Some(closer) if rest.starts_with(closer) => {
                 return match skip_blanks(&rest[1..]) {
                     "" => Ok(()),
                     _ => {
-                        Err(format!("line {line}: the file continues after the closing `{closer}`"))
+                        Err(anyhow!("line {line}: the file continues after the closing `{closer}`"))
                     }
                 };
             }
@@ -59,8 +60,8 @@ pub(crate) fn for_each_value(
         }
         let window = &rest[..rest.floor_char_boundary(EVENT_BYTES_MAX)];
         let (value, unread) =
-            edn::read(window).map_err(|error| describe(&error, line, window.len() < rest.len()))?;
-        each(line, to_json(&value, 0).map_err(|why| format!("line {line}: {why}"))?)?;
+            edn::read(window).map_err(|error| anyhow!(describe(&error, line, window.len() < rest.len())))?;
+        each(line, to_json(&value, 0).with_context(|| format!("line {line}"))?)?;
         rest = &rest[window.len() - unread.len()..];
     }
 }
@@ -85,9 +86,9 @@ fn describe(error: &Error, line: usize, is_window_full: bool) -> String {
 
 /// Converts a value as JSON exports of Jepsen histories do: keywords and symbols become strings,
 /// lists and sets become arrays, and tags are dropped.
-fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json, String> {
+fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
     if depth > DEPTH_MAX {
-        return Err(format!("a value is nested more than {DEPTH_MAX} times"));
+        bail!("a value is nested more than {DEPTH_MAX} times");
     }
     let convert = |value| to_json(value, depth + 1);
     let number = |text: String| Number::read(&text).map(Json::Number);
@@ -108,7 +109,7 @@ fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json, String> {
             let mut object = BTreeMap::new();
             for (key, value) in entries {
                 if object.insert(convert(key)?.into_name(), convert(value)?).is_some() {
-                    return Err(format!("`{key}` is there twice"));
+                    bail!("`{key}` is there twice");
                 }
             }
             Json::Object(object)

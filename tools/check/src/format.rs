@@ -2,6 +2,7 @@
 
 use std::{io, path::Path};
 
+use anyhow::{Result, anyhow, bail};
 use serde_json::value::RawValue;
 
 use super::{edn, json::Fields};
@@ -22,24 +23,24 @@ const SUPPORTED: &str = "`lab check` reads Jepsen and Maelstrom histories in EDN
     one JSON object per operation and line; `lab check --help` describes these formats";
 
 /// Returns the format of `text`, or a message that names the unsupported format.
-pub(crate) fn detect(text: &str) -> Result<Format, String> {
+pub(crate) fn detect(text: &str) -> Result<Format> {
     let start = edn::skip_blanks(text);
     let element = start.strip_prefix(['[', '(']).map(edn::skip_blanks);
     let first = element.unwrap_or(start);
     if start.is_empty() || first.starts_with([']', ')']) {
-        return Err("there is no operation in it".to_owned());
+        bail!("there is no operation in it");
     }
     if is_edn_map(first) {
         return Ok(Format::JepsenEdn);
     }
     if !first.starts_with('{') {
-        return Err(format!("{}. {SUPPORTED}", describe_unsupported(text)));
+        bail!("{}. {SUPPORTED}", describe_unsupported(text));
     }
     match (is_json_event(first), element) {
         (Some(true), _) | (None, Some(_)) => Ok(Format::JepsenJson),
         // If the first line is malformed, the reader reports where.
         (_, None) => Ok(Format::Operations),
-        (Some(false), Some(_)) => Err(format!(
+        (Some(false), Some(_)) => Err(anyhow!(
             "this is a JSON array, but not of Jepsen events; `jq -c '.[]'` prints one element per line. \
              {SUPPORTED}"
         )),

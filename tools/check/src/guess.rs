@@ -51,7 +51,7 @@ impl ModelGuess {
         model == self.model()
             || match model {
                 Kind::Kv => !(self.transfer || self.cas || self.non_string),
-                Kind::Register => !(self.transfer || self.cas || self.append),
+                Kind::Register | Kind::Versioned => !(self.transfer || self.cas || self.append),
                 Kind::Cas => !(self.transfer || self.append),
                 Kind::Bank => !(self.cas || self.append || self.write),
             }

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use anyhow::{Context, Result, anyhow, bail};
 use runner::output::note;
 use serde_json::value::RawValue;
 
@@ -29,9 +30,9 @@ pub(crate) struct Options {
 }
 
 /// Returns the client operations of a history, in the order of their invocations.
-pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<Line>, String> {
+pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<Line>> {
     let mut history = History::new(options);
-    let add = |line, event| history.add(line, event).map_err(|why| format!("line {line}: {why}"));
+    let add = |line, event| history.add(line, event).with_context(|| format!("line {line}"));
     if format == Format::JepsenEdn {
         edn::for_each_value(text, add)?;
     } else {
@@ -44,20 +45,20 @@ pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<L
 /// of JSON values or one array.
 fn for_each_json_value(
     text: &str,
-    mut each: impl FnMut(usize, Json) -> Result<(), String>,
-) -> Result<(), String> {
+    mut each: impl FnMut(usize, Json) -> Result<()>,
+) -> Result<()> {
     let values: serde_json::Result<Vec<&RawValue>> = if text.trim_start().starts_with('[') {
         serde_json::from_str(text)
     } else {
         serde_json::Deserializer::from_str(text).into_iter().collect()
     };
     let (mut line, mut counted) = (1, 0);
-    for value in values.map_err(|error| format!("invalid JSON: {error}"))? {
+    for value in values.context("invalid JSON")? {
         // A raw value is a slice of the text.
         let offset = value.get().as_ptr().addr() - text.as_ptr().addr();
         line += text[counted..offset].matches('\n').count();
         counted = offset;
-        each(line, Json::read(value).map_err(|why| format!("line {line}: {why}"))?)?;
+        each(line, Json::read(value).with_context(|| format!("line {line}"))?)?;
     }
     Ok(())
 }
@@ -66,11 +67,9 @@ fn for_each_json_value(
 struct Event(BTreeMap<String, Json>);
 
 impl Event {
-    fn new(value: Json) -> Result<Self, String> {
+    fn new(value: Json) -> Result<Self> {
         let Json::Object(fields) = value else {
-            return Err(
-                "an event is a map with the fields `type`, `f`, `process` and `value`".to_owned()
-            );
+            bail!("an event is a map with the fields `type`, `f`, `process` and `value`");
         };
         Ok(Self(fields.into_iter().map(|(name, value)| (normalized(&name), value)).collect()))
     }
@@ -79,11 +78,11 @@ impl Event {
         self.0.remove(name)
     }
 
-    fn require(&mut self, name: &str) -> Result<Json, String> {
-        self.take(name).ok_or_else(|| format!("missing field `{name}`"))
+    fn require(&mut self, name: &str) -> Result<Json> {
+        self.take(name).ok_or_else(|| anyhow!("missing field `{name}`"))
     }
 
-    fn keyword(&mut self, name: &str) -> Result<String, String> {
+    fn keyword(&mut self, name: &str) -> Result<String> {
         Ok(normalized(&self.require(name)?.into_name()))
     }
 }
@@ -118,7 +117,7 @@ impl History {
         Self { options, calls, running, events: 0, last_index: None, has_key_field: false }
     }
 
-    fn add(&mut self, number: usize, event: Json) -> Result<(), String> {
+    fn add(&mut self, number: usize, event: Json) -> Result<()> {
         let position = self.events;
         self.events += 1;
         let mut event = Event::new(event)?;
@@ -127,7 +126,7 @@ impl History {
             if kind == "info" || normalized(&process.clone().into_name()) == "nemesis" {
                 return Ok(());
             }
-            return Err(format!("`process` is a whole number or `nemesis`, not {process}"));
+            bail!("`process` is a whole number or `nemesis`, not {process}");
         };
         self.check_order(event.take("index").and_then(|index| index.whole()))?;
         let outcome = match kind.as_str() {
@@ -135,24 +134,24 @@ impl History {
             "ok" => Outcome::Done,
             "fail" => Outcome::NotDone { said: false },
             "info" => Outcome::Unknown,
-            _ => return Err(format!("`type` is invoke, ok, fail or info, not `{kind}`")),
+            _ => bail!("`type` is invoke, ok, fail or info, not `{kind}`"),
         };
         let Some(index) = self.running.remove(&process) else {
             return match outcome {
                 // Clients may log such events at any time.
                 Outcome::Unknown => Ok(()),
                 _ => {
-                    Err(format!("process {process} completes an operation that it has not invoked"))
+                    Err(anyhow!("process {process} completes an operation that it has not invoked"))
                 }
             };
         };
         let Call { line, result } = &mut self.calls[index];
         let op = event.keyword("f")?;
         if op != line.op {
-            return Err(format!(
+            bail!(
                 "process {process} completes `{op}`, but invoked `{}` in line {}",
                 line.op, line.number
-            ));
+            );
         }
         let value = event.take("value").unwrap_or(Json::Null);
         *result = (outcome == Outcome::Done).then_some(value);
@@ -168,9 +167,9 @@ impl History {
     }
 
     /// Refuses a file that was reordered, because its verdict would mean nothing.
-    fn check_order(&mut self, index: Option<u64>) -> Result<(), String> {
+    fn check_order(&mut self, index: Option<u64>) -> Result<()> {
         match (std::mem::replace(&mut self.last_index, index), index) {
-            (Some(last), Some(index)) if index < last => Err(format!(
+            (Some(last), Some(index)) if index < last => Err(anyhow!(
                 "index {index} follows index {last}; the events must be in the order in which they happened"
             )),
             _ => Ok(()),
@@ -183,24 +182,22 @@ impl History {
         call: u64,
         process: usize,
         mut event: Event,
-    ) -> Result<(), String> {
+    ) -> Result<()> {
         if let Some(earlier) = self.running.insert(process, self.calls.len()) {
-            return Err(format!(
+            bail!(
                 "process {process} invokes an operation before it has completed the one in line {}",
                 self.calls[earlier].line.number
-            ));
+            );
         }
         let op = event.keyword("f")?;
         if op == "txn" {
-            return Err(
-                "no model supports transactions (`txn`); Elle checks such histories".to_owned()
-            );
+            bail!("no model supports transactions (`txn`); Elle checks such histories");
         }
         if !OPERATIONS.contains(&op.as_str()) {
-            return Err(format!(
+            bail!(
                 "no model supports the operation `{op}`, only {}",
                 OPERATIONS.join(", ")
-            ));
+            );
         }
         let key = event.take("key").map(Json::into_name);
         self.has_key_field |= key.is_some();
@@ -219,7 +216,7 @@ impl History {
         Ok(())
     }
 
-    fn finish(self) -> Result<Vec<Line>, String> {
+    fn finish(self) -> Result<Vec<Line>> {
         if self.calls.is_empty() {
             note("note: the history contains no client operations");
         }
@@ -236,7 +233,7 @@ impl History {
         });
         let finish = |call: Call| {
             let number = call.line.number;
-            call.into_line(independent).map_err(|why| format!("line {number}: {why}"))
+            call.into_line(independent).with_context(|| format!("line {number}"))
         };
         self.calls.into_iter().map(finish).collect()
     }
@@ -249,7 +246,7 @@ impl Call {
         pair.is_some_and(|[_, value]| self.line.op != "cas" || value.as_pair().is_some())
     }
 
-    fn into_line(self, independent: bool) -> Result<Line, String> {
+    fn into_line(self, independent: bool) -> Result<Line> {
         let Call { mut line, mut result } = self;
         let is_read = line.request() == "read";
         if independent {
@@ -261,9 +258,9 @@ impl Call {
                 .transpose()?
             {
                 Some((other, _)) if other != key => {
-                    return Err(format!(
+                    bail!(
                         "the invocation has the key {key}, but its completion has {other}"
-                    ));
+                    );
                 }
                 result => result.map(|(_, value)| value),
             };
@@ -277,9 +274,9 @@ impl Call {
     }
 }
 
-fn split_key(value: Json) -> Result<(Json, Json), String> {
+fn split_key(value: Json) -> Result<(Json, Json)> {
     match value.as_pair() {
         Some([key, value]) => Ok((key.clone(), value.clone())),
-        None => Err(format!("with independent keys, `value` is [key value], not {value}")),
+        None => Err(anyhow!("with independent keys, `value` is [key value], not {value}")),
     }
 }

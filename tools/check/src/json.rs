@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use anyhow::{Result, anyhow, bail};
 use serde::{
     Deserialize, Deserializer,
     de::{MapAccess, Visitor},
@@ -58,22 +59,21 @@ impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
 
 impl Json {
     /// Converts a raw value that serde has already validated as JSON.
-    pub(crate) fn read(raw: &RawValue) -> Result<Self, String> {
+    pub(crate) fn read(raw: &RawValue) -> Result<Self> {
         Json::read_at(raw.get(), 0)
     }
 
-    fn read_at(text: &str, depth: usize) -> Result<Self, String> {
+    fn read_at(text: &str, depth: usize) -> Result<Self> {
         if depth > DEPTH_MAX {
-            return Err(format!("a value is nested more than {DEPTH_MAX} times"));
+            bail!("a value is nested more than {DEPTH_MAX} times");
         }
-        let message = |error: serde_json::Error| error.to_string();
         Ok(match text.as_bytes()[0] {
             b'n' => Json::Null,
             b't' => Json::Flag(true),
             b'f' => Json::Flag(false),
-            b'"' => Json::Text(serde_json::from_str(text).map_err(message)?),
+            b'"' => Json::Text(serde_json::from_str(text)?),
             b'[' => {
-                let items: Vec<&RawValue> = serde_json::from_str(text).map_err(message)?;
+                let items: Vec<&RawValue> = serde_json::from_str(text)?;
                 Json::List(
                     items
                         .into_iter()
@@ -83,10 +83,10 @@ impl Json {
             }
             b'{' => {
                 let mut object = BTreeMap::new();
-                for (name, value) in serde_json::from_str::<Fields<'_>>(text).map_err(message)?.0 {
+                for (name, value) in serde_json::from_str::<Fields<'_>>(text)?.0 {
                     let value = Json::read_at(value.get(), depth + 1)?;
                     if object.insert(name.clone(), value).is_some() {
-                        return Err(format!("`{name}` is there twice"));
+                        bail!("`{name}` is there twice");
                     }
                 }
                 Json::Object(object)
@@ -118,7 +118,7 @@ impl Json {
 
 impl Number {
     /// Parses a number in the syntax of JSON.
-    pub(crate) fn read(text: &str) -> Result<Self, String> {
+    pub(crate) fn read(text: &str) -> Result<Self> {
         let (is_negative, rest) = text.strip_prefix('-').map_or((false, text), |rest| (true, rest));
         let (mantissa, exponent) = rest.split_once(['e', 'E']).unwrap_or((rest, "0"));
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
@@ -131,7 +131,7 @@ impl Number {
         let moved = digits.len() as i64 - trimmed.len() as i64 - fraction.len() as i64;
         let exponent =
             exponent.parse::<i64>().ok().and_then(|exponent| exponent.checked_add(moved));
-        let exponent = exponent.ok_or_else(|| format!("the exponent of {text} is too large"))?;
+        let exponent = exponent.ok_or_else(|| anyhow!("the exponent of {text} is too large"))?;
         Ok(Number { is_negative, digits: trimmed.to_owned(), exponent })
     }
 
@@ -196,7 +196,7 @@ impl fmt::Display for Json {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Json, String> {
+    fn read(text: &str) -> Result<Json> {
         Json::read(serde_json::from_str(text).expect("it is JSON"))
     }
 
@@ -241,7 +241,7 @@ mod tests {
 
     #[test]
     fn what_cannot_be_compared_is_refused() {
-        assert!(read(r#"{"a":1,"a":2}"#).expect_err("which one?").contains("`a` is there twice"));
+        assert!(read(r#"{"a":1,"a":2}"#).expect_err("it is ambiguous").to_string().contains("`a` is there twice"));
         assert!(read("1e99999999999999999999").is_err());
         assert!(read(&format!("{}{}", "[".repeat(101), "]".repeat(101))).is_ok());
         assert!(read(&format!("{}{}", "[".repeat(100_000), "]".repeat(100_000))).is_err());

@@ -2,6 +2,7 @@
 
 use std::{io, path::Path};
 
+use anyhow::{Context, Result, anyhow, bail};
 use serde_json::value::RawValue;
 
 use super::json::{Fields, Json};
@@ -50,36 +51,36 @@ pub(crate) fn text(path: &Path) -> io::Result<String> {
 }
 
 /// Parses all operations in a text, skipping blank lines.
-pub(crate) fn read(text: &str) -> impl Iterator<Item = Result<Line, String>> {
+pub(crate) fn read(text: &str) -> impl Iterator<Item = Result<Line>> {
     let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
     lines.map(|(number, line)| {
-        read_line(number, line).map_err(|complaint| format!("line {number}: {complaint}"))
+        read_line(number, line).with_context(|| format!("line {number}"))
     })
 }
 
-fn read_line(number: usize, text: &str) -> Result<Line, String> {
+fn read_line(number: usize, text: &str) -> Result<Line> {
     if !text.trim_start().starts_with('{') {
-        return Err("an operation is a JSON object in one line: {\"client\":1, …}".to_owned());
+        bail!("an operation is a JSON object in one line: {{\"client\":1, …}}");
     }
     let mut fields = serde_json::from_str::<Fields<'_>>(text).map_err(|error| {
         // The parser sees only one line, so its line number is meaningless.
-        error.to_string().replace(" at line 1 column ", ", at column ")
+        anyhow!(error.to_string().replace(" at line 1 column ", ", at column "))
     })?;
     let client = fields
         .whole("client")?
-        .ok_or("missing field `client`; `lab check --help` describes the formats")?;
-    let op = fields.text("op")?.ok_or("missing field `op`")?.trim().to_lowercase();
+        .context("missing field `client`; `lab check --help` describes the formats")?;
+    let op = fields.text("op")?.context("missing field `op`")?.trim().to_lowercase();
     let key = fields.text("key")?.unwrap_or_default();
     let value = fields.take("value")?.map(Json::read).transpose()?;
-    let call = fields.whole("call")?.ok_or("missing field `call`")?;
+    let call = fields.whole("call")?.context("missing field `call`")?;
     // A call without an answer needs an explicit `null`, so that a forgotten field is not mistaken
     // for one.
-    let returned = fields.take("return")?.ok_or("missing field `return`")?;
+    let returned = fields.take("return")?.context("missing field `return`")?;
     let ret = if returned.get() == "null" { None } else { Some(whole("return", returned)?) };
     match ret {
-        Some(u64::MAX) => return Err(format!("`return` is at most {}", u64::MAX - 1)),
+        Some(u64::MAX) => bail!("`return` is at most {}", u64::MAX - 1),
         Some(ret) if ret < call => {
-            return Err(format!("it returned at {ret}, before its call at {call}"));
+            bail!("it returned at {ret}, before its call at {call}");
         }
         _ => {}
     }
@@ -91,12 +92,12 @@ fn read_line(number: usize, text: &str) -> Result<Line, String> {
 }
 
 /// Determines the outcome from the fields `ok` and `type`. Without an answer, it is unknown.
-fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome, String> {
+fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome> {
     let done = match fields.take("ok")?.map(RawValue::get) {
         None | Some("null") => None,
         Some("true") => Some(true),
         Some("false") => Some(false),
-        Some(other) => return Err(format!("`ok` is true or false, not {other}")),
+        Some(other) => bail!("`ok` is true or false, not {other}"),
     };
     let named = fields.jepsen_type()?;
     let said = done.map(|done| if done { Outcome::Done } else { Outcome::NotDone { said: true } });
@@ -104,7 +105,7 @@ fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome, String>
         _ if !has_answer => Ok(Outcome::Unknown),
         (Some(Outcome::Done), Some(Outcome::NotDone { .. }))
         | (Some(Outcome::NotDone { .. }), Some(Outcome::Done)) => {
-            Err("`ok` and `type` contradict each other".to_owned())
+            Err(anyhow!("`ok` and `type` contradict each other"))
         }
         (_, Some(Outcome::Unknown)) => Ok(Outcome::Unknown),
         (said, named) => Ok(said.or(named).unwrap_or(Outcome::Done)),
@@ -114,7 +115,7 @@ fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome, String>
 impl<'a> Fields<'a> {
     /// Removes and returns the field with this name. If there is no exact match, case is ignored,
     /// because Go writes `Client`.
-    fn take(&mut self, name: &str) -> Result<Option<&'a RawValue>, String> {
+    fn take(&mut self, name: &str) -> Result<Option<&'a RawValue>> {
         let places = |is_it: &dyn Fn(&str) -> bool| -> Vec<usize> {
             (0..self.0.len()).filter(|&place| is_it(&self.0[place].0)).collect()
         };
@@ -125,25 +126,25 @@ impl<'a> Fields<'a> {
         match found[..] {
             [] => Ok(None),
             [place] => Ok(Some(self.0.remove(place).1)),
-            _ => Err(format!("`{name}` is there twice")),
+            _ => Err(anyhow!("`{name}` is there twice")),
         }
     }
 
-    fn whole<T: TryFrom<i128>>(&mut self, name: &str) -> Result<Option<T>, String> {
+    fn whole<T: TryFrom<i128>>(&mut self, name: &str) -> Result<Option<T>> {
         self.take(name)?.map(|value| whole(name, value)).transpose()
     }
 
-    fn text(&mut self, name: &str) -> Result<Option<String>, String> {
+    fn text(&mut self, name: &str) -> Result<Option<String>> {
         let text = |value: &RawValue| {
             serde_json::from_str(value.get())
-                .map_err(|_| format!("`{name}` is a text, not {value}"))
+                .map_err(|_| anyhow!("`{name}` is a text, not {value}"))
         };
         self.take(name)?.map(text).transpose()
     }
 
     /// Returns the outcome that the field `type` states in Jepsen's terms. With any other value,
     /// `type` is treated as an ordinary extra field.
-    fn jepsen_type(&self) -> Result<Option<Outcome>, String> {
+    fn jepsen_type(&self) -> Result<Option<Outcome>> {
         let Some((_, value)) = self.0.iter().find(|(name, _)| name.eq_ignore_ascii_case("type"))
         else {
             return Ok(None);
@@ -154,20 +155,17 @@ impl<'a> Fields<'a> {
             "fail" => Some(Outcome::NotDone { said: false }),
             "info" => Some(Outcome::Unknown),
             "invoke" => {
-                return Err(
-                    "an operation and its answer are one line here, with `call` and `return`"
-                        .to_owned(),
-                );
+                bail!("an operation and its answer are one line here, with `call` and `return`");
             }
             _ => None,
         })
     }
 }
 
-fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T, String> {
+fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T> {
     let number = Json::read(value)?.whole();
     number.ok_or_else(|| {
-        format!("`{name}` is a whole number from 0 to {}, not {value}", u64::MAX - 1)
+        anyhow!("`{name}` is a whole number from 0 to {}, not {value}", u64::MAX - 1)
     })
 }
 
@@ -175,7 +173,7 @@ fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T, String> {
 mod tests {
     use super::*;
 
-    fn line(text: &str) -> Result<Line, String> {
+    fn line(text: &str) -> Result<Line> {
         read_line(7, text)
     }
 
@@ -208,7 +206,7 @@ mod tests {
             (r#"{"type":"invoke","client":1,"op":"get","call":3,"return":5}"#, "are one line here"),
             ("[]", "a JSON object in one line"),
         ] {
-            let complaint = line(text).expect_err(text);
+            let complaint = line(text).expect_err(text).to_string();
             assert!(complaint.contains(words), "{text}: {complaint}");
         }
         let fine = line(r#"{"client":1,"op":"get","call":3,"return":null,"node":"n1"}"#)

@@ -8,7 +8,7 @@
 //! | `jepsen`, `edn` | read Jepsen and Maelstrom histories |
 //! | `json` | compares values exactly |
 //! | `guess` | chooses a model from the operations |
-//! | `models`, `bank` | translate operations for a model |
+//! | `models`, `bank`, `versioned` | translate operations for a model |
 //! | `answer` | prints the verdict and writes the page |
 //!
 //! This is a separate program, so that a student who tests a lab need not compile it. Start reading
@@ -24,9 +24,11 @@ mod jepsen;
 mod json;
 mod lines;
 mod models;
+mod versioned;
 
 use std::{io, process::ExitCode};
 
+use anyhow::{Error, Result, anyhow, bail};
 use runner::{
     exit::USAGE,
     output::{complain, note},
@@ -41,10 +43,11 @@ use self::{
     json::Json,
     lines::Line,
     models::{Cas, Kv, Register},
+    versioned::Versioned,
 };
 
 /// The exit code. The outer error describes invalid input, and the inner one failed output.
-type Checked = Result<io::Result<u8>, String>;
+type Checked = Result<io::Result<u8>>;
 
 fn main() -> ExitCode {
     decide(&cli::parse()).into()
@@ -61,7 +64,7 @@ fn decide(question: &Question) -> u8 {
     match check_file(question) {
         Ok(written) => written.unwrap_or_else(|error| complain(&error)),
         Err(complaint) => {
-            note(&format!("error: {}: {complaint}", question.history.display()));
+            note(&format!("error: {}: {complaint:#}", question.history.display()));
             USAGE
         }
     }
@@ -69,10 +72,13 @@ fn decide(question: &Question) -> u8 {
 
 fn check_file(question: &Question) -> Checked {
     let text = lines::text(&question.history)
-        .map_err(|error| format::describe_unreadable(&question.history, &error))?;
+        .map_err(|error| anyhow!(format::describe_unreadable(&question.history, &error)))?;
     let format = format::detect(&text)?;
     if format == Format::Operations {
         return check_operations(question, &text);
+    }
+    if question.model == Some(Kind::Versioned) {
+        bail!("`--model versioned` needs our own format; see `lab check --help`");
     }
     let options = jepsen::Options {
         independent: question.independent,
@@ -89,9 +95,7 @@ fn check_file(question: &Question) -> Checked {
 /// if the model does not fit.
 fn check_operations(question: &Question, text: &str) -> Checked {
     if question.independent == Some(true) {
-        return Err(
-            "--independent applies to Jepsen histories; this format has the field `key`".to_owned()
-        );
+        bail!("--independent applies to Jepsen histories; this format has the field `key`");
     }
     let model = question.model.unwrap_or(Kind::Kv);
     check(model, question, lines::read(text)).or_else(|why| {
@@ -111,20 +115,21 @@ fn announce(model: Kind) -> Kind {
 }
 
 /// Adds the model that fits the operations to an error, if the model in use does not fit them.
-fn suggest(error: String, used: Kind, guess: ModelGuess) -> String {
-    if guess.allows(used) { error } else { format!("{error}; try `--model {}`", guess.model()) }
+fn suggest(error: Error, used: Kind, guess: ModelGuess) -> Error {
+    if guess.allows(used) { error } else { anyhow!("{error:#}; try `--model {}`", guess.model()) }
 }
 
 fn check(
     model: Kind,
     question: &Question,
-    lines: impl Iterator<Item = Result<Line, String>>,
+    lines: impl Iterator<Item = Result<Line>>,
 ) -> Checked {
     let initial = question.initial.as_ref().filter(|initial| **initial != Json::Null);
     match (model, initial) {
         (Kind::Kv, None) => answer::of(&mut Kv, question, lines),
-        (Kind::Kv, Some(_)) => {
-            Err("--initial applies to the models register, cas and bank".to_owned())
+        (Kind::Versioned, None) => answer::of(&mut Versioned, question, lines),
+        (Kind::Kv | Kind::Versioned, Some(_)) => {
+            Err(anyhow!("--initial applies to the models register, cas and bank"))
         }
         (Kind::Register, None) => answer::of(&mut Register, question, lines),
         // `Register` is faster, but its keys always start empty.

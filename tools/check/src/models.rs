@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use anyhow::{Result, anyhow, bail};
 use linearizability::{
     Model, Operation, PENDING,
     kv::{Input, KvModel, Op},
@@ -42,7 +43,7 @@ const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register hel
 
 /// An operation of a model, `None` for a line to skip, or an error message.
 pub(crate) type Parsed<M> =
-    Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>, String>;
+    Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>>;
 
 pub(crate) type In<W> = <<W as Words>::Model as Model>::Input;
 pub(crate) type Out<W> = <<W as Words>::Model as Model>::Output;
@@ -58,8 +59,8 @@ pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, 
     }
 }
 
-pub(crate) fn unknown_op(line: &Line, known: &str) -> String {
-    format!("there is no op `{}` here: {known}", line.op)
+pub(crate) fn unknown_op(line: &Line, known: &str) -> anyhow::Error {
+    anyhow!("there is no op `{}` here: {known}", line.op)
 }
 
 impl Line {
@@ -74,14 +75,13 @@ impl Line {
 
     /// Returns whether the line constrains nothing. A failed operation changes nothing, and a read
     /// without an answer has seen nothing.
-    pub(crate) fn says_nothing(&self) -> Result<bool, String> {
+    pub(crate) fn says_nothing(&self) -> Result<bool> {
         let is_read = self.request() == "read";
         let has_seen = !matches!(&self.value, None | Some(Json::Null))
             && self.value != Some(Json::Text(String::new()));
         match self.outcome {
             Outcome::NotDone { .. } if is_read && has_seen => {
-                Err("a read that was not done has seen no `value`; one that was done is `ok`: true"
-                    .to_owned())
+                Err(anyhow!("a read that was not done has seen no `value`; one that was done is `ok`: true"))
             }
             Outcome::NotDone { .. } => Ok(true),
             Outcome::Unknown => Ok(is_read),
@@ -89,8 +89,8 @@ impl Line {
         }
     }
 
-    fn written(&self) -> Result<&Json, String> {
-        self.value.as_ref().ok_or_else(|| "missing field `value`".to_owned())
+    pub(crate) fn written(&self) -> Result<&Json> {
+        self.value.as_ref().ok_or_else(|| anyhow!("missing field `value`"))
     }
 
     /// Returns the value that a read saw, which is `null` if nothing had been written.
@@ -122,7 +122,7 @@ impl Words for Kv {
         let text = match if op == Op::Get { line.seen() } else { line.written()? } {
             Json::Text(text) => text.clone(),
             Json::Null if op == Op::Get => String::new(),
-            other => return Err(format!("`value` is a text, not {other}")),
+            other => bail!("`value` is a text, not {other}"),
         };
         Ok(Some(kv(line, op, text)))
     }
@@ -186,9 +186,9 @@ impl Cas {
     }
 
     /// Returns the request and the answer of a compare-and-set.
-    fn compare_and_set(&mut self, line: &Line) -> Result<(RegisterInput, RegisterOutput), String> {
+    fn compare_and_set(&mut self, line: &Line) -> Result<(RegisterInput, RegisterOutput)> {
         let Some([old, new]) = line.written()?.as_pair() else {
-            return Err(format!("the `value` of a cas is [old, new], not {}", line.written()?));
+            bail!("the `value` of a cas is [old, new], not {}", line.written()?);
         };
         let output = match line.outcome {
             Outcome::Unknown => RegisterOutput::Unknown,

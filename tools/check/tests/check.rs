@@ -41,6 +41,35 @@ fn a_linearizable_history_is_reported() {
     contains(&printed, &["linearizable: 5 operations on 2 keys"]);
 }
 
+/// A put that returned `ErrMaybe` may have taken effect, but one that returned `ErrVersion` has not.
+#[test]
+fn versioned_puts_are_checked() {
+    let history = |second_put: &str, read: &str| {
+        format!(
+            r#"{{"client":1,"op":"get","key":"k","result":"ErrNoKey","call":0,"return":1}}
+{{"client":1,"op":"put","key":"k","value":"a","version":0,"call":1,"return":2}}
+{{"client":1,"op":"put","key":"k","value":"b","call":3,{second_put}}}
+{{"client":2,"op":"get","key":"k",{read},"call":5,"return":6}}"#
+        )
+    };
+    let (old, new) = (r#""value":"a","version":1"#, r#""value":"b","Version":2"#);
+    for (second_put, read, status, message) in [
+        (r#""version":1,"result":"ErrMaybe","return":4"#, new, 0, "4 operations"),
+        (r#""version":0,"result":"ErrVersion","return":4"#, old, 0, "4 operations"),
+        (r#""version":1,"return":null"#, old, 0, "4 operations"),
+        (r#""version":1,"return":null"#, new, 0, "4 operations"),
+        (r#""version":1,"result":"ErrVersion","return":4"#, new, 1, "line 3"),
+        (r#""version":0,"result":"OK","return":4"#, new, 1, "line 3"),
+        (r#""version":1,"return":4"#, r#""value":"b","version":1"#, 1, "line 4"),
+        (r#""return":4"#, new, 2, "line 3: missing field `version`"),
+        (r#""version":1,"result":"Fine","return":4"#, new, 2, "`result` must be OK"),
+    ] {
+        let (code, stdout, stderr, _) = check(history(second_put, read), &["--model=versioned"]);
+        assert_eq!(code, Some(status), "{second_put}, {read}: {stdout}{stderr}");
+        contains(&(stdout + &stderr), &[message]);
+    }
+}
+
 /// Goal: a wrong answer exits with status 1 and its line is named. The page shows it, including
 /// fields that the command does not know.
 #[test]

@@ -11,7 +11,7 @@ use std::{
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum, builder::PossibleValuesParser};
 use help::{DEBUGGING, DOCTOR, EXIT_CODES, HINTS, LOGS, PATTERNS, SCENARIOS, VIEW_HELP, WHY};
 use protocol::{Clock, TestCase};
-use runner::{select::{Unmatched, filter_by_name, select}, usage};
+use runner::{select::{Unmatched, filter_by_name, select}, usage::{self, InvalidSeconds}};
 use trace::TOPICS;
 
 use crate::subcommands;
@@ -325,12 +325,12 @@ pub(super) fn parse() -> Command {
         .command
 }
 
-fn window(text: &str) -> Result<f64, String> {
-    let seconds: f64 = text.parse().map_err(|_| "not a number of seconds".to_owned())?;
+fn window(text: &str) -> Result<f64, InvalidSeconds> {
+    let seconds: f64 = text.parse().map_err(|_| InvalidSeconds::NotANumber)?;
     if seconds >= 0.0 && seconds.is_finite() {
         Ok(seconds)
     } else {
-        Err("must be 0 or above".to_owned())
+        Err(InvalidSeconds::OutOfRange("0 or above"))
     }
 }
 

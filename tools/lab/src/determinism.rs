@@ -58,7 +58,7 @@ fn keep(
     notes: &mut Vec<String>,
 ) -> Option<PathBuf> {
     let kept = session.traces.reserve(job, suffix).unwrap_or_else(|lost| {
-        notes.push(lost);
+        notes.push(lost.to_string());
         None
     })?;
     let copied = fs::copy(file, &kept);

@@ -3,6 +3,7 @@
 use std::{
     fmt,
     fs::{self, OpenOptions},
+    io,
     num::{NonZeroU64, NonZeroUsize},
     path::{Path, PathBuf},
     thread,
@@ -125,7 +126,7 @@ impl Plan {
             format: if question.figure2 { Format::Figure2 } else { question.format },
             beyond: Vec::new(),
         };
-        plan.check().map_err(Refusal::Usage)?;
+        plan.check()?;
         plan.beyond = beyond::tests(&plan);
         Ok(plan)
     }
@@ -208,45 +209,43 @@ impl Plan {
         }
     }
 
-    fn check(&self) -> Result<(), String> {
+    fn check(&self) -> Result<(), Refusal> {
+        let refuse = |reason: &str| Err(Refusal::Usage(reason.to_owned()));
         if self.check_determinism && self.clock == Clock::Real {
-            return Err(
-                "--check-determinism needs the virtual clock: on the real one no two runs are alike".into()
+            return refuse(
+                "--check-determinism needs the virtual clock, because runs in real time always differ",
             );
         }
         if let Some(file) = self.schedule {
             if self.clock_of_all() == Clock::Real {
-                return Err(
-                    "--schedule needs the virtual clock: on the real one nobody decides what happens".into(),
+                return refuse(
+                    "--schedule needs the virtual clock, because a run in real time cannot be controlled",
                 );
             }
-            check_schedule(file)?;
+            if let Err(error) = Schedule::open(file) {
+                return refuse(&format!("the schedule {} cannot be read: {error}", file.display()));
+            }
         }
         match &self.trace {
-            Some(_) if self.len() > 1 => Err(format!(
+            Some(_) if self.len() > 1 => refuse(&format!(
                 "--trace writes one run into one file, but this would be {} runs; \
-                 name one test (make: TEST=TestName) and leave out --runs",
+                 name one test (with make: TEST=TestName) and leave out --runs",
                 self.len()
             )),
-            Some(file) => check_writable(file),
+            Some(file) => check_writable(file).or_else(|error| refuse(&error.to_string())),
             None => Ok(()),
         }
     }
 }
 
-/// Checks that the schedule can be read, as the run will later read it.
-fn check_schedule(file: &Path) -> Result<(), String> {
-    let opened = Schedule::open(file).map(drop);
-    opened.map_err(|error| format!("the schedule {} cannot be read: {error}", file.display()))
-}
-
 /// Checks that `file` can be opened for writing, as the run will later open it, without changing
 /// its contents.
-fn check_writable(file: &Path) -> Result<(), String> {
+fn check_writable(file: &Path) -> io::Result<()> {
     may_replace(file, TRACE)?;
     let existed = file.exists();
-    let opened = OpenOptions::new().append(true).create(true).open(file);
-    opened.map_err(|error| format!("cannot write the trace to {}: {error}", file.display()))?;
+    OpenOptions::new().append(true).create(true).open(file).map_err(|error| {
+        io::Error::other(format!("cannot write the trace to {}: {error}", file.display()))
+    })?;
     if !existed {
         // Remove the new file, so that nothing is left if the run never writes it.
         fs::remove_file(file).ok();

@@ -97,7 +97,7 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
         Ok(Some(file)) => file,
         Ok(None) => return,
         // The verdict is valid without a trace.
-        Err(lost) => return outcome.notes.push(lost),
+        Err(lost) => return outcome.notes.push(lost.to_string()),
     };
     let Ended { record, output } = session.run(job, TraceMode::File(file.clone()), None).await;
     let again = record.failure;
@@ -122,7 +122,7 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
     }
     // The history page links to the view, so the view must exist.
     if let Some(Err(lost)) = view::with_history(&file) {
-        outcome.notes.push(lost);
+        outcome.notes.push(lost.to_string());
     }
     outcome.trace = file.exists().then_some(file);
 }

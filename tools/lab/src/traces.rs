@@ -1,7 +1,7 @@
 //! Allocates the trace files of failed runs.
 
 use std::{
-    fs,
+    fs, io,
     path::PathBuf,
     sync::atomic::{AtomicUsize, Ordering},
 };
@@ -30,18 +30,18 @@ impl Traces {
     /// Fails if the file cannot be created, for example because the folder belongs to another user
     /// or the disk is full.
     #[allow(deprecated, reason = "the successor of `fetch_update` needs Rust 1.95")]
-    pub(super) fn reserve(&self, job: &Job, suffix: &str) -> Result<Option<PathBuf>, String> {
+    pub(super) fn reserve(&self, job: &Job, suffix: &str) -> io::Result<Option<PathBuf>> {
         let take = |left: usize| left.checked_sub(1);
         if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() {
             return Ok(None);
         }
         let file =
             self.folder.join(trace::file_name(job.case.part, job.case.name, job.seed, suffix));
-        may_replace(&file, TRACE).map_err(|why| format!("its events could not be kept: {why}"))?;
+        may_replace(&file, TRACE).map_err(|error| io::Error::other(format!("its events could not be kept: {error}")))?;
         // Truncate the file, so that an earlier trace is not mistaken for this run's.
         let made = fs::create_dir_all(&self.folder).and_then(|()| fs::File::create(&file));
         made.map_err(|error| {
-            format!("its events could not be kept in {}: {error}", file.display())
+            io::Error::other(format!("its events could not be kept in {}: {error}", file.display()))
         })?;
         Ok(Some(file))
     }

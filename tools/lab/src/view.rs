@@ -28,15 +28,15 @@ pub(super) fn view(question: &cli::View) -> io::Result<u8> {
 
 /// Writes the diagram of `trace` to `page`, unless that would overwrite an unrelated file.
 /// `history` is the path of its clients' history page, if there is one.
-pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> Result<(), String> {
+pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Result<()> {
     let history = history.map(|history| seen_from(page, history));
     may_replace(page, VIEW_PAGE)?;
-    let text = trace::diagram::page(trace, history).map_err(|error| error.to_string())?;
-    fs::write(page, text).map_err(|error| format!("{} cannot be written: {error}", page.display()))
+    let text = trace::diagram::page(trace, history)?;
+    fs::write(page, text).map_err(|error| io::Error::other(format!("{} cannot be written: {error}", page.display())))
 }
 
 /// Writes the view next to this trace's history page. Returns `None` if there is no history page.
-pub(super) fn with_history(file: &Path) -> Option<Result<(), String>> {
+pub(super) fn with_history(file: &Path) -> Option<io::Result<()>> {
     if !history_page(file).exists() {
         return None;
     }
@@ -45,15 +45,15 @@ pub(super) fn with_history(file: &Path) -> Option<Result<(), String>> {
     Some(draw(&trace, &view_page(file), Some(&history)))
 }
 
-fn write(question: &cli::View) -> Result<u8, String> {
+fn write(question: &cli::View) -> io::Result<u8> {
     let file = &smallest(question);
     let page = question.out.clone().unwrap_or_else(|| view_page(file));
-    let trace = Trace::read(file).map_err(|refusal| format!("{}: {refusal}", file.display()))?;
+    let trace = Trace::read(file).map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
     if same_file(file, &page) {
-        return Err(format!(
-            "the page would overwrite the trace {}; name it with --out FILE.html",
+        return Err(io::Error::other(format!(
+            "the page would overwrite the trace {}; choose another file with --out FILE.html",
             file.display()
-        ));
+        )));
     }
     note_broken(file, &trace);
     draw(&trace, &page, history_of(file, &trace).as_deref())?;

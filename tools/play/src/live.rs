@@ -76,7 +76,7 @@ impl Live {
                     }
                     None => "the new program does not have this test".to_owned(),
                 },
-                Err(errors) => errors,
+                Err(build::CompileErrors(errors)) => errors,
             };
             self.announce(&file, false, errors);
         }

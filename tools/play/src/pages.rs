@@ -72,7 +72,7 @@ pub(crate) async fn save(
     faults_max: usize,
     file: &Path,
 ) -> io::Result<()> {
-    may_replace(file, MARK).map_err(io::Error::other)?;
+    may_replace(file, MARK)?;
     let answer = program.run(&first.order).await?;
     if let Some((line, why)) = &answer.error {
         return Err(io::Error::other(format!("line {line} of the schedule: {why}")));

@@ -90,20 +90,24 @@ pub async fn for_debugger(
     folder_of(command).await
 }
 
+/// Cargo's output for a build that failed.
+#[derive(Debug)]
+pub struct CompileErrors(pub String);
+
 /// Like [`build`], but prints nothing. If the build fails, Cargo's errors are returned instead.
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn quietly(root: &Path, programs: &[&str]) -> io::Result<Result<PathBuf, String>> {
+pub async fn quietly(root: &Path, programs: &[&str]) -> io::Result<Result<PathBuf, CompileErrors>> {
     let mut command = cargo(root, &arguments(programs));
     let output = command.arg(JSON_MESSAGES).output().await?;
-    let said = || String::from_utf8_lossy(&output.stderr).into_owned();
+    let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
     Ok(if output.status.success() {
         last_executable(&output.stdout)
             .and_then(|program| Some(program.parent()?.to_owned()))
-            .ok_or_else(said)
+            .ok_or_else(errors)
     } else {
-        Err(said())
+        Err(errors())
     })
 }
 

@@ -1,7 +1,7 @@
 //! Protects files that users name for output. A file is overwritten only if it is an earlier
 //! result.
 
-use std::{fs::File, io::Read, path::Path};
+use std::{fs::File, io::{self, Read}, path::Path};
 
 /// What the first line of a trace begins with.
 pub const TRACE: &str = "{\"trace\":";
@@ -18,9 +18,9 @@ const TOP_BYTES: u64 = 1024;
 /// empty, is not a regular file (`/dev/null`), or has `mark` near its start.
 ///
 /// # Errors
-/// Returns a sentence that names the file and says why it may not be overwritten.
-pub fn may_replace(file: &Path, mark: &str) -> Result<(), String> {
-    let cannot = |error| format!("{} cannot be looked at: {error}", file.display());
+/// Fails if the file has other contents or cannot be read. The message names the file.
+pub fn may_replace(file: &Path, mark: &str) -> io::Result<()> {
+    let cannot = |error| io::Error::other(format!("cannot read {}: {error}", file.display()));
     let is_regular = match file.metadata() {
         // If something is wrong with the path, the code that writes the file will report it.
         Err(_) => return Ok(()),
@@ -34,10 +34,12 @@ pub fn may_replace(file: &Path, mark: &str) -> Result<(), String> {
     if top.is_empty() || top.windows(mark.len()).any(|part| part == mark.as_bytes()) {
         return Ok(());
     }
-    Err(format!(
-        "{} is there already, and is no earlier result: it is not overwritten; name another file",
+    let message = format!(
+        "{} already exists and is not an earlier result, so it is not overwritten; choose another \
+         file",
         file.display()
-    ))
+    );
+    Err(io::Error::new(io::ErrorKind::AlreadyExists, message))
 }
 
 #[cfg(test)]
@@ -48,8 +50,8 @@ mod tests {
     fn only_earlier_results_are_replaced() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let file = folder.path().join("file");
-        assert_eq!(may_replace(&file, TRACE), Ok(()));
-        assert_eq!(may_replace(Path::new("/dev/null"), TRACE), Ok(()));
+        assert!(may_replace(&file, TRACE).is_ok());
+        assert!(may_replace(Path::new("/dev/null"), TRACE).is_ok());
         for (text, is_free) in
             [("", true), ("{\"trace\":1,", true), ("my notes", false), (VIEW_PAGE, false)]
         {

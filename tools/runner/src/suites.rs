@@ -166,7 +166,7 @@ pub fn in_folder(folder: &Path) -> Vec<Suite> {
     let asked: Vec<_> = programs(folder).into_iter().map(|place| (ask(&place), place)).collect();
     let answered = asked.into_iter().filter_map(|(asked, place)| {
         let suite = asked.and_then(|question| question.answer(&place));
-        suite.inspect_err(|error| complain(&place, error)).ok()
+        suite.inspect_err(|error| complain(&place, &error.to_string())).ok()
     });
     answered.collect()
 }
@@ -205,26 +205,26 @@ struct Question {
     child: std::process::Child,
 }
 
-fn ask(place: &Path) -> Result<Question, String> {
-    let image = Image::open(place).map_err(|error| error.to_string())?;
+fn ask(place: &Path) -> io::Result<Question> {
+    let image = Image::open(place)?;
     let mut command = Command::new(&image.path);
     command.arg(LIST_ARGUMENT).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // Disable backtraces, because any error output is joined into one line.
     command.env("RUST_BACKTRACE", "0");
-    let child = command.spawn().map_err(|error| error.to_string())?;
-    Ok(Question { image, child })
+    Ok(Question { image, child: command.spawn()? })
 }
 
 impl Question {
-    fn answer(self, place: &Path) -> Result<Suite, String> {
-        let output = self.child.wait_with_output().map_err(|error| error.to_string())?;
+    fn answer(self, place: &Path) -> io::Result<Suite> {
+        let output = self.child.wait_with_output()?;
         if !output.status.success() {
-            let said = String::from_utf8_lossy(&output.stderr);
-            let said: Vec<&str> =
-                said.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-            return Err(format!("{}: {}", output.status, said.join(" ")));
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            let lines: Vec<&str> =
+                stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+            return Err(io::Error::other(format!("{}: {}", output.status, lines.join(" "))));
         }
-        let listing = Listing::from_json(&String::from_utf8_lossy(&output.stdout))?;
+        let listing = Listing::from_json(&String::from_utf8_lossy(&output.stdout));
+        let listing = listing.map_err(io::Error::other)?;
         Ok(Suite { name: name(place), listing, place: place.to_owned(), image: self.image })
     }
 }

@@ -1,6 +1,6 @@
 //! Parses command lines, and shows the correct usage after a mistake.
 
-use std::{env, time::Duration};
+use std::{env, error::Error, fmt, time::Duration};
 
 use clap::{
     Command, FromArgMatches,
@@ -55,16 +55,36 @@ fn wrong_value(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::ValueValidation | ErrorKind::InvalidValue)
 }
 
+/// Why an option's value is not a valid number of seconds.
+#[derive(Debug)]
+pub enum InvalidSeconds {
+    /// The value is not a number.
+    NotANumber,
+    /// The value is outside the range that this text describes.
+    OutOfRange(&'static str),
+}
+
+impl fmt::Display for InvalidSeconds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotANumber => f.write_str("not a number of seconds"),
+            Self::OutOfRange(range) => write!(f, "must be {range}"),
+        }
+    }
+}
+
+impl Error for InvalidSeconds {}
+
 /// Parses an option's number of seconds.
 ///
 /// # Errors
-/// Returns a message that says which values are valid.
-pub fn seconds(text: &str) -> Result<Duration, String> {
-    let seconds: f64 = text.parse().map_err(|_| "not a number of seconds".to_owned())?;
+/// Fails unless the text is a positive number of at most a million.
+pub fn seconds(text: &str) -> Result<Duration, InvalidSeconds> {
+    let seconds: f64 = text.parse().map_err(|_| InvalidSeconds::NotANumber)?;
     // The upper limit, about eleven days, keeps later sums of times from overflowing.
     if seconds > 0.0 && seconds <= 1e6 {
         Ok(Duration::from_secs_f64(seconds))
     } else {
-        Err("must be above 0 and at most 1000000".to_owned())
+        Err(InvalidSeconds::OutOfRange("above 0 and at most 1000000"))
     }
 }

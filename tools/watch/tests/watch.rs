@@ -40,6 +40,9 @@ if [ "$1" = hint ]; then exec "$REAL_LAB" "$@"; fi
 if [ "$1" = explore ]; then exec "$REAL_LAB" explore TestWorldCounter --jobs=1; fi
 for test; do :; done
 if [ "$test" = 2A/TestFixtureSkipped2A ]; then exec "$REAL_LAB" "$@"; fi
+if [ "$(cat raft/src/rules.rs)" = warned ] && [ "$test" != labgob/TestGOB ]; then
+    printf '%s  %s: a rule is broken\n    make test-labgob SEED=1\nwall 0.1 s\n' "$WARNED_RUN" "$test"
+fi
 if [ "$(cat raft/src/rules.rs)" = red ] && [ "$test" = labgob/TestCapital ]; then
     echo '--- FAIL: TestCapital'; exit 1
 fi
@@ -83,6 +86,7 @@ impl Watched {
             .current_dir(root.join("raft"))
             .env("CARGO", root.join("cargo"))
             .env("REAL_LAB", test_support::lab())
+            .env("WARNED_RUN", runner::words::WARNED_RUN)
             .env("SUITES", test_support::folder())
             .env_remove("LAB_SEED")
             .env_remove("LAB_CLOCK")
@@ -171,6 +175,16 @@ fn what_failed_comes_first_until_it_is_fixed() {
         assert!(line.starts_with(&format!("ok    labgob/{name} (seed ")), "{third}");
     }
     assert!(third.contains("all green: 3 of 3"), "{third}");
+    assert_eq!(watched.end(), Some(130));
+}
+
+#[test]
+fn warnings_of_passing_tests_are_shown() {
+    let watched = Watched::begin("labgob", "warned");
+    let printed = watched.waiting(1);
+    let first = "  labgob/TestCapital: a rule is broken\n    make test-labgob SEED=1\nok  ";
+    let summary = "--- 3 of 3 tests passed, 2 with a warning\n";
+    test_support::contains(&printed, &[first, "), with a warning\n", summary]);
     assert_eq!(watched.end(), Some(130));
 }
 

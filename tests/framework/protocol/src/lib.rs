@@ -29,7 +29,7 @@ pub mod shell;
 pub use case::{Kind, TestCase};
 pub use course::{self, package};
 pub use line::Line;
-pub use listing::Listing;
+pub use listing::{Listing, ListingError};
 pub use run::{
     Clock, Failure, FailureKind, Message, Play, RunRecord, RunSpec, SearchOrder, Searched, Section,
     Sentence, Start, TraceMode,

@@ -1,5 +1,7 @@
 //! The list of tests that a suite prints.
 
+use std::{error::Error, fmt};
+
 use serde::{Deserialize, Serialize};
 
 use crate::{Kind, TestCase};
@@ -17,6 +19,26 @@ pub struct Listing {
     /// The suite's tests, in the course's order.
     pub tests: Vec<TestCase>,
 }
+
+/// Why a suite's output is not a usable [`Listing`].
+#[derive(Debug)]
+pub enum ListingError {
+    /// The output is not a listing.
+    Malformed(serde_json::Error),
+    /// The suite uses this other version of the protocol.
+    Version(u32),
+}
+
+impl fmt::Display for ListingError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Malformed(error) => write!(f, "it printed no list of tests: {error}"),
+            Self::Version(other) => write!(f, "it uses version {other} of the protocol, not {VERSION}"),
+        }
+    }
+}
+
+impl Error for ListingError {}
 
 /// A `Listing` with owned strings, for deserialization.
 #[derive(Deserialize)]
@@ -53,14 +75,10 @@ impl Listing {
     ///
     /// # Errors
     /// Fails if the text is not a listing or has a different protocol version.
-    pub fn from_json(text: &str) -> Result<Listing, String> {
-        let answer: Answer =
-            serde_json::from_str(text).map_err(|error| format!("no list of tests: {error}"))?;
+    pub fn from_json(text: &str) -> Result<Listing, ListingError> {
+        let answer: Answer = serde_json::from_str(text).map_err(ListingError::Malformed)?;
         if answer.protocol != VERSION {
-            return Err(format!(
-                "it speaks version {} of the protocol, not {VERSION}",
-                answer.protocol
-            ));
+            return Err(ListingError::Version(answer.protocol));
         }
         Ok(Listing::new(answer.seedable, answer.tests.into_iter().map(Test::keep).collect()))
     }
@@ -98,7 +116,7 @@ mod tests {
             early: false,
         };
         let listing = Listing::new(true, vec![case]);
-        assert_eq!(Listing::from_json(&listing.to_json()), Ok(listing));
+        assert_eq!(Listing::from_json(&listing.to_json()).ok(), Some(listing));
         assert_eq!(case.function_name(), "x");
         let virtual_case = TestCase { real_clock: false, ..case };
         assert_eq!(
@@ -109,8 +127,8 @@ mod tests {
 
     #[test]
     fn rubbish_and_other_versions_are_refused() {
-        assert!(Listing::from_json("PASS").is_err_and(|why| why.starts_with("no list of tests")));
+        assert!(matches!(Listing::from_json("PASS"), Err(ListingError::Malformed(_))));
         let other = Listing::new(true, Vec::new()).to_json().replace(":1,", ":2,");
-        assert!(Listing::from_json(&other).is_err_and(|why| why.contains("version 2")));
+        assert!(matches!(Listing::from_json(&other), Err(ListingError::Version(2))));
     }
 }

@@ -1,7 +1,7 @@
 //! A short trial that runs, in the normal way, tests that do not depend on the student's code.
 
 use std::{
-    env,
+    env, io,
     process::{Command, Stdio},
     time::Instant,
 };
@@ -31,7 +31,7 @@ fn ground() -> Finding {
     };
     match lab_test(trial) {
         Ok(()) => Finding::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
-        Err(what) => Finding::missing("a test run", what, fix),
+        Err(error) => Finding::missing("a test run", error.to_string(), fix),
     }
 }
 
@@ -44,21 +44,21 @@ fn determinism() -> Finding {
     }
     match lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
         Ok(()) => Finding::ok("determinism", "the same seed twice gives the same events"),
-        Err(what) => Finding::missing("determinism", what, "make test-sim CHECK=1 SEED=1"),
+        Err(error) => Finding::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1"),
     }
 }
 
 /// Runs `lab test` in a separate process, as a user would.
-fn lab_test(arguments: &[&str]) -> Result<(), String> {
-    let program = env::current_exe().map_err(|error| format!("lab cannot find itself: {error}"))?;
+fn lab_test(arguments: &[&str]) -> io::Result<()> {
+    let program = env::current_exe()?;
     let mut command = Command::new(program);
     command.arg("test").args(arguments).stdin(Stdio::null());
     for name in ["LAB_RUNS", "LAB_SEED", "LAB_CLOCK", "LAB_JOBS", "LAB_TIME_LIMIT"] {
         command.env_remove(name);
     }
-    let output = command.output().map_err(|error| format!("lab cannot start itself: {error}"))?;
+    let output = command.output().map_err(|error| io::Error::other(format!("cannot start lab: {error}")))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let failed =
         || text.lines().find(|line| line.starts_with("--- FAIL")).unwrap_or("no result").to_owned();
-    if output.status.success() { Ok(()) } else { Err(failed()) }
+    if output.status.success() { Ok(()) } else { Err(io::Error::other(failed())) }
 }

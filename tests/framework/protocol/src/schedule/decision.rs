@@ -1,6 +1,6 @@
 //! A single decision of a schedule, and its syntax in a file.
 
-use std::{fmt, time::Duration};
+use std::{error::Error, fmt, time::Duration};
 
 /// What happens to a message, or to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -100,8 +100,8 @@ impl Decision {
     /// Parses a line.
     ///
     /// # Errors
-    /// Returns a message that says what is wrong and what was expected.
-    pub fn read(line: &str) -> Result<Self, String> {
+    /// Fails if the subject is missing, or the verb or its duration is invalid.
+    pub fn read(line: &str) -> Result<Self, DecisionError> {
         // A client's call may contain a colon.
         if let Some((about, text)) = line.split_once(": calls ") {
             let text = text.trim().to_owned();
@@ -111,22 +111,49 @@ impl Decision {
             });
         }
         let (about, what) =
-            line.rsplit_once(": ").ok_or("a decision is `what it is about: what happens`")?;
+            line.rsplit_once(": ").ok_or(DecisionError::NoSubject)?;
         let (about, what) = (about.trim(), what.trim().to_ascii_lowercase());
         if about.is_empty() {
-            return Err("it does not say what it is about".to_owned());
+            return Err(DecisionError::NoSubject);
         }
         let known = WORDS.iter().find(|(verb, words)| {
             if verb.has_time() { what.starts_with(words) } else { what == **words }
         });
         let Some((verb, words)) = known else {
-            let all: Vec<String> = WORDS.iter().map(|(verb, _)| example(*verb)).collect();
-            return Err(format!("`{what}` cannot happen; there are: {}", all.join(", ")));
+            return Err(DecisionError::UnknownVerb(what));
         };
         let time = if verb.has_time() { time(&what[words.len()..])? } else { Duration::ZERO };
         Ok(Decision::new(about, *verb, time))
     }
 }
+
+/// Why a line is not a valid [`Decision`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DecisionError {
+    /// The line does not start with a subject and a colon.
+    NoSubject,
+    /// The text after the colon is not a known verb.
+    UnknownVerb(String),
+    /// This text is not a duration.
+    InvalidTime(String),
+}
+
+impl fmt::Display for DecisionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoSubject => {
+                f.write_str("expected a subject and an action, such as `0 at 900 ms: crash`")
+            }
+            Self::UnknownVerb(verb) => {
+                let all: Vec<String> = WORDS.iter().map(|(verb, _)| example(*verb)).collect();
+                write!(f, "unknown action `{verb}`; the actions are {}", all.join(", "))
+            }
+            Self::InvalidTime(text) => write!(f, "`{text}` is not a duration such as 40 ms or 1.5 s"),
+        }
+    }
+}
+
+impl Error for DecisionError {}
 
 fn example(verb: Verb) -> String {
     if verb == Verb::Calls {
@@ -138,8 +165,8 @@ fn example(verb: Verb) -> String {
     }
 }
 
-fn time(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("`{text}` is no time: 40 ms is one, or 1.5 s");
+fn time(text: &str) -> Result<Duration, DecisionError> {
+    let wrong = || DecisionError::InvalidTime(text.to_owned());
     let text = text.trim();
     let milliseconds = text.strip_suffix("ms").map(|number| (number, 1e3));
     let (number, unit) =
@@ -201,14 +228,14 @@ mod tests {
 
     #[test]
     fn errors_are_explained() {
-        let why = |line: &str| Decision::read(line).expect_err("it is wrong");
-        assert!(why("nonsense").contains("what it is about: what happens"));
+        let why = |line: &str| Decision::read(line).expect_err("it is wrong").to_string();
+        assert!(why("nonsense").contains("expected a subject and an action"));
         assert!(
             why("x: explodes")
                 .contains("`explodes` cannot happen; there are: `lost`, `takes 40 ms`")
         );
         for time in ["soon", "5", "5 weeks", "-1 ms", "nan s", "1e9 s"] {
-            assert!(why(&format!("x: waits {time}")).contains("is no time"), "{time}");
+            assert!(why(&format!("x: waits {time}")).contains("is not a duration"), "{time}");
         }
     }
 }

@@ -98,7 +98,7 @@ impl Schedule {
                 }
                 line => {
                     schedule.add(
-                        Decision::read(line).map_err(|why| ParseError { line: index + 1, why })?,
+                        Decision::read(line).map_err(|error| ParseError { line: index + 1, why: error.to_string() })?,
                     );
                 }
             }

@@ -1,0 +1,86 @@
+//! Translates lines into operations of the model with versioned puts.
+
+use anyhow::{Context, Result, bail};
+use linearizability::versioned::{Input, Output, VersionedModel};
+
+use super::{
+    json::Json,
+    lines::{Line, Outcome},
+    models::{Parsed, Words, operation, unknown_op},
+};
+
+/// Keys with a string value and a version.
+pub(crate) struct Versioned;
+
+impl Words for Versioned {
+    type Model = VersionedModel;
+
+    fn model(&self) -> VersionedModel {
+        VersionedModel
+    }
+
+    fn operation(&mut self, line: &Line) -> Parsed<VersionedModel> {
+        let translate = match line.request() {
+            "read" => get,
+            "write" => put,
+            _ => return Err(unknown_op(line, "get, put")),
+        };
+        if line.says_nothing()? {
+            return Ok(None);
+        }
+        let (input, output) = translate(line)?;
+        Ok(Some(operation(line, input, output)))
+    }
+}
+
+fn get(line: &Line) -> Result<(Input, Output)> {
+    let output = match (result(line)?, &line.value) {
+        (None, None | Some(Json::Null)) | (Some(Output::NoKey), _) => Output::NoKey,
+        (None, _) => Output::Found(value(line)?, version(line)?),
+        _ => bail!("the `result` of a get must be OK or ErrNoKey"),
+    };
+    Ok((Input::Get { key: line.key.clone() }, output))
+}
+
+fn put(line: &Line) -> Result<(Input, Output)> {
+    let input = Input::Put { key: line.key.clone(), value: value(line)?, version: version(line)? };
+    let output = match line.outcome {
+        Outcome::Unknown => Output::Maybe,
+        _ => result(line)?.unwrap_or(Output::Written),
+    };
+    Ok((input, output))
+}
+
+/// Returns the error that the field `result` names, or `None` for success.
+fn result(line: &Line) -> Result<Option<Output>> {
+    let Some(result) = extra_field(line, "result")? else { return Ok(None) };
+    Ok(match result.clone().into_name().trim().to_lowercase().as_str() {
+        "ok" | "null" => None,
+        "errnokey" => Some(Output::NoKey),
+        "errversion" => Some(Output::WrongVersion),
+        "errmaybe" => Some(Output::Maybe),
+        _ => bail!("`result` must be OK, ErrNoKey, ErrVersion or ErrMaybe, not {result}"),
+    })
+}
+
+fn value(line: &Line) -> Result<String> {
+    match line.written()? {
+        Json::Text(text) => Ok(text.clone()),
+        other => bail!("`value` must be a string, not {other}"),
+    }
+}
+
+fn version(line: &Line) -> Result<u64> {
+    let version = extra_field(line, "version")?.context("missing field `version`")?;
+    version.whole().with_context(|| format!("`version` must be an integer from 0, not {version}"))
+}
+
+/// Returns a field that the other models ignore.
+fn extra_field(line: &Line, name: &str) -> Result<Option<Json>> {
+    let mut fields = line.further.iter().filter(|(field, _)| field.eq_ignore_ascii_case(name));
+    match (fields.next(), fields.next()) {
+        (None, _) => Ok(None),
+        (Some((_, text)), None) => Json::read(serde_json::from_str(text)?).map(Some),
+        _ => bail!("`{name}` is there twice"),
+    }
+}
