@@ -10,58 +10,58 @@ use runner::{
 };
 
 use super::{
-    Checked,
-    cli::Question,
+    CheckResult,
+    cli::CheckArgs,
     lines::Line,
-    models::{In, Out, Words},
+    models::{In, Out, Translator},
 };
 
 /// The operations, with the line number and the extra fields of each.
 type History<W> = (Vec<Operation<In<W>, Out<W>>>, (Vec<usize>, Vec<String>));
 
 /// Checks the operations, and prints the verdict.
-pub(crate) fn of<W: Words>(
-    words: &mut W,
-    question: &Question,
+pub(crate) fn of<W: Translator>(
+    translator: &mut W,
+    args: &CheckArgs,
     lines: impl Iterator<Item = Result<Line>>,
-) -> Checked {
-    let (history, (lines, notes)) = history(words, lines, question.out.is_some())?;
-    let model = words.model();
+) -> CheckResult {
+    let (history, (lines, notes)) = history(translator, lines, args.out.is_some())?;
+    let model = translator.model();
     let budget = Budget {
-        wall: Duration::from_secs(question.seconds),
-        memory: question.memory << 20,
+        wall: Duration::from_secs(args.seconds),
+        memory: args.memory << 20,
         ..Budget::default()
     };
     let report = check(&model, &history, &budget);
-    Ok(print::<W>(&model, question, &history, (&lines, notes), &report))
+    Ok(print::<W>(&model, args, &history, (&lines, notes), &report))
 }
 
 /// Converts lines to operations. Notes are kept only for the page, because they take as much memory
 /// as everything else.
-fn history<W: Words>(
-    words: &mut W,
+fn history<W: Translator>(
+    translator: &mut W,
     lines: impl Iterator<Item = Result<Line>>,
     with_notes: bool,
 ) -> Result<History<W>> {
     let (mut history, mut numbers, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for line in lines {
         let line = line?;
-        let parsed = words
+        let parsed = translator
             .operation(&line)
             .with_context(|| format!("line {}", line.number))?;
         if let Some(operation) = parsed {
             history.push(operation);
             numbers.push(line.number);
-            notes.extend(with_notes.then(|| note(&line.further)));
+            notes.extend(with_notes.then(|| note(&line.extra_fields)));
         }
     }
     Ok((history, (numbers, notes)))
 }
 
 /// Prints the verdict, writes the page, and returns the exit code.
-fn print<W: Words>(
+fn print<W: Translator>(
     model: &W::Model,
-    question: &Question,
+    args: &CheckArgs,
     history: &[Operation<In<W>, Out<W>>],
     (lines, notes): (&[usize], Vec<String>),
     report: &Report,
@@ -85,10 +85,10 @@ fn print<W: Words>(
             HARNESS_FAULT
         }
     };
-    if let Some(page) = &question.out {
-        let caption = Caption::titled(&question.history.display().to_string());
+    if let Some(page) = &args.out {
+        let caption = Caption::titled(&args.history.display().to_string());
         let history: Vec<_> = history.iter().cloned().zip(notes).map(with_note).collect();
-        write_html(page, &Noted(model), &history, report, &[], &caption)?;
+        write_html(page, &Annotated(model), &history, report, &[], &caption)?;
         line(&format!("page: {}", page.display()))?;
     }
     Ok(code)
@@ -96,7 +96,7 @@ fn print<W: Words>(
 
 /// Explains why a history is not linearizable, by naming the operation that fits into no order and
 /// how many earlier operations can be explained.
-fn reason<W: Words>(
+fn reason<W: Translator>(
     model: &W::Model,
     history: &[Operation<In<W>, Out<W>>],
     lines: &[usize],
@@ -122,18 +122,18 @@ fn reason<W: Words>(
 }
 
 /// Wraps a model so that each operation carries a note with the extra fields of its line.
-struct Noted<'a, M>(&'a M);
+struct Annotated<'a, M>(&'a M);
 
 fn with_note<I, O>((operation, note): (Operation<I, O>, String)) -> Operation<(I, String), O> {
     let Operation { client, input, output, call, ret } = operation;
     Operation { client, input: (input, note), output, call, ret }
 }
 
-fn note(further: &[(String, String)]) -> String {
-    further.iter().map(|(name, value)| format!(" {name}={value}")).collect()
+fn note(extra_fields: &[(String, String)]) -> String {
+    extra_fields.iter().map(|(name, value)| format!(" {name}={value}")).collect()
 }
 
-impl<M: Model> Model for Noted<'_, M> {
+impl<M: Model> Model for Annotated<'_, M> {
     type State = M::State;
     type Input = (M::Input, String);
     type Output = M::Output;

@@ -8,7 +8,7 @@ use linearizability::bank::{BankInput, BankModel, BankOutput};
 use super::{
     json::Json,
     lines::Line,
-    models::{Parsed, Words, operation, unknown_op},
+    models::{Parsed, Translator, operation, unknown_op},
 };
 
 const BALANCES: &str = "{\"account\":balance, …}, in whole numbers of 64 bits";
@@ -24,7 +24,7 @@ pub(crate) struct Bank {
     initial: Option<Vec<i64>>,
 }
 
-impl Words for Bank {
+impl Translator for Bank {
     type Model = BankModel;
 
     fn model(&self) -> BankModel {
@@ -41,13 +41,13 @@ impl Words for Bank {
 
     fn operation(&mut self, line: &Line) -> Parsed<BankModel> {
         if !line.key.is_empty() {
-            bail!("a bank has no keys: one file is one bank");
+            bail!("a bank has no keys, because one file describes one bank");
         }
         let request = line.request();
         if !["read", "transfer"].contains(&request) {
             return Err(unknown_op(line, "read, transfer"));
         }
-        if line.says_nothing()? {
+        if line.is_irrelevant()? {
             return Ok(None);
         }
         let (input, output) =

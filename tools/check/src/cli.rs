@@ -9,7 +9,7 @@ use runner::usage;
 use super::json::Json;
 
 #[derive(Parser)]
-#[command(name = "lab", bin_name = "lab", version, about = "Was a recorded history linearizable?")]
+#[command(name = "lab", bin_name = "lab", version, about = "Checks whether a recorded history is linearizable")]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -19,42 +19,42 @@ struct Cli {
 enum Command {
     /// Decide whether a recorded history is linearizable
     #[command(after_help = FORMAT)]
-    Check(Question),
+    Check(CheckArgs),
 }
 
 /// `lab check`.
 #[derive(Args)]
-pub(crate) struct Question {
+pub(crate) struct CheckArgs {
     /// The history, in one of the formats below; `-` reads standard input
     pub(crate) history: PathBuf,
     /// How the store should behave [default: chosen from the operations]
     #[arg(long, value_enum, ignore_case = true)]
-    pub(crate) model: Option<Kind>,
+    pub(crate) model: Option<ModelKind>,
     /// The value that every register starts with, or a bank's opening balances [default: null]
     #[arg(long, value_name = "JSON", value_parser = parse_json, allow_negative_numbers = true)]
     pub(crate) initial: Option<Json>,
     /// Whether the values of a Jepsen history are pairs [key value] [default: detected]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) independent: Option<bool>,
-    /// Write a page that shows the history, and what fits into no order
+    /// Write an HTML page that shows the history and marks the operation that no order explains
     #[arg(long, value_name = "PAGE.html")]
     pub(crate) out: Option<PathBuf>,
-    /// Give up after so many seconds
+    /// Give up after this many seconds
     #[arg(long, value_name = "S", default_value_t = 60)]
     pub(crate) seconds: u64,
-    /// Give up when the search remembers more than this
+    /// Give up when the search uses more memory than this
     #[arg(long, value_name = "MB", default_value_t = 400)]
     pub(crate) memory: usize,
 }
 
-/// What the store should be.
+/// The behaviour that the store should have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Kind {
-    /// Keys with texts: get, put, append; a missing key is the empty text
+pub(crate) enum ModelKind {
+    /// Keys with string values: get, put, append; a missing key reads as the empty string
     Kv,
     /// Keys with one value each: read, write
     Register,
-    /// The same, with compare-and-set
+    /// Like register, with compare-and-set
     Cas,
     /// Accounts: transfers between two of them, and reads of all balances
     Bank,
@@ -62,7 +62,7 @@ pub(crate) enum Kind {
     Versioned,
 }
 
-impl fmt::Display for Kind {
+impl fmt::Display for ModelKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.to_possible_value().expect("no model is hidden").get_name())
     }
@@ -74,10 +74,10 @@ fn parse_json(text: &str) -> Result<Json> {
 
 /// Parses the command line, or prints clap's message and exits with status 0 for help or 2 for bad
 /// usage.
-pub(crate) fn parse() -> Question {
+pub(crate) fn parse() -> CheckArgs {
     let command = Cli::command().mut_subcommand("check", usage::without_empty_variables);
-    let Command::Check(question) = usage::parse::<Cli>(command).command;
-    question
+    let Command::Check(args) = usage::parse::<Cli>(command).command;
+    args
 }
 
 const FORMAT: &str = r#"The format of the history is detected. In our own format, each line is one operation,

@@ -94,7 +94,7 @@ fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
     let number = |text: String| Number::read(&text).map(Json::Number);
     Ok(match value {
         Edn::Nil => Json::Null,
-        Edn::Bool(flag) => Json::Flag(*flag),
+        Edn::Bool(flag) => Json::Bool(*flag),
         Edn::Key(text) | Edn::Symbol(text) | Edn::Str(text) => Json::Text(text.to_string()),
         Edn::Int(integer) => number(integer.to_string())?,
         Edn::BigInt(integer) => number(integer.to_string())?,
@@ -109,7 +109,7 @@ fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
             let mut object = BTreeMap::new();
             for (key, value) in entries {
                 if object.insert(convert(key)?.into_name(), convert(value)?).is_some() {
-                    bail!("`{key}` is there twice");
+                    bail!("`{key}` appears twice");
                 }
             }
             Json::Object(object)

@@ -28,7 +28,7 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
     let element = start.strip_prefix(['[', '(']).map(edn::skip_blanks);
     let first = element.unwrap_or(start);
     if start.is_empty() || first.starts_with([']', ')']) {
-        bail!("there is no operation in it");
+        bail!("the history contains no operations");
     }
     if is_edn_map(first) {
         return Ok(Format::JepsenEdn);

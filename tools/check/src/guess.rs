@@ -1,6 +1,6 @@
 //! Chooses a model from the operations of a history.
 
-use super::{cli::Kind, json::Json, lines::Line};
+use super::{cli::ModelKind, json::Json, lines::Line};
 
 /// The kinds of operations and values seen so far.
 #[derive(Clone, Copy, Default)]
@@ -34,26 +34,26 @@ impl ModelGuess {
     }
 
     /// Returns the model that fits best.
-    pub(crate) fn model(self) -> Kind {
+    pub(crate) fn model(self) -> ModelKind {
         if self.cas {
-            Kind::Cas
+            ModelKind::Cas
         } else if self.append || (self.kv_name && !self.non_string) {
-            Kind::Kv
+            ModelKind::Kv
         } else if self.transfer || (self.map_read && !self.write) {
-            Kind::Bank
+            ModelKind::Bank
         } else {
-            Kind::Register
+            ModelKind::Register
         }
     }
 
     /// Returns whether `model` supports the operations, or no other model does either.
-    pub(crate) fn allows(self, model: Kind) -> bool {
+    pub(crate) fn allows(self, model: ModelKind) -> bool {
         model == self.model()
             || match model {
-                Kind::Kv => !(self.transfer || self.cas || self.non_string),
-                Kind::Register | Kind::Versioned => !(self.transfer || self.cas || self.append),
-                Kind::Cas => !(self.transfer || self.append),
-                Kind::Bank => !(self.cas || self.append || self.write),
+                ModelKind::Kv => !(self.transfer || self.cas || self.non_string),
+                ModelKind::Register | ModelKind::Versioned => !(self.transfer || self.cas || self.append),
+                ModelKind::Cas => !(self.transfer || self.append),
+                ModelKind::Bank => !(self.cas || self.append || self.write),
             }
     }
 }

@@ -126,13 +126,13 @@ impl History {
             if kind == "info" || normalized(&process.clone().into_name()) == "nemesis" {
                 return Ok(());
             }
-            bail!("`process` is a whole number or `nemesis`, not {process}");
+            bail!("`process` must be a whole number or `nemesis`, not {process}");
         };
         self.check_order(event.take("index").and_then(|index| index.whole()))?;
         let outcome = match kind.as_str() {
             "invoke" => return self.invoke(number, position, process, event),
             "ok" => Outcome::Done,
-            "fail" => Outcome::NotDone { said: false },
+            "fail" => Outcome::NotDone { by_ok_field: false },
             "info" => Outcome::Unknown,
             _ => bail!("`type` is invoke, ok, fail or info, not `{kind}`"),
         };
@@ -160,7 +160,7 @@ impl History {
         line.ret = (outcome != Outcome::Unknown).then_some(position);
         if self.options.keep_extra_fields {
             event.take("key");
-            line.further =
+            line.extra_fields =
                 event.0.into_iter().map(|(name, value)| (name, value.to_string())).collect();
         }
         Ok(())
@@ -210,7 +210,7 @@ impl History {
             outcome: Outcome::Unknown,
             call,
             ret: None,
-            further: Vec::new(),
+            extra_fields: Vec::new(),
         };
         self.calls.push(Call { line, result: None });
         Ok(())

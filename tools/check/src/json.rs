@@ -16,7 +16,7 @@ pub(crate) const DEPTH_MAX: usize = 100;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Json {
     Null,
-    Flag(bool),
+    Bool(bool),
     Number(Number),
     Text(String),
     List(Vec<Json>),
@@ -69,8 +69,8 @@ impl Json {
         }
         Ok(match text.as_bytes()[0] {
             b'n' => Json::Null,
-            b't' => Json::Flag(true),
-            b'f' => Json::Flag(false),
+            b't' => Json::Bool(true),
+            b'f' => Json::Bool(false),
             b'"' => Json::Text(serde_json::from_str(text)?),
             b'[' => {
                 let items: Vec<&RawValue> = serde_json::from_str(text)?;
@@ -86,7 +86,7 @@ impl Json {
                 for (name, value) in serde_json::from_str::<Fields<'_>>(text)?.0 {
                     let value = Json::read_at(value.get(), depth + 1)?;
                     if object.insert(name.clone(), value).is_some() {
-                        bail!("`{name}` is there twice");
+                        bail!("`{name}` appears twice");
                     }
                 }
                 Json::Object(object)
@@ -176,9 +176,9 @@ impl fmt::Display for Json {
         let text = |text: &String| serde_json::Value::from(text.as_str()).to_string();
         match self {
             Json::Null => f.write_str("null"),
-            Json::Flag(flag) => write!(f, "{flag}"),
+            Json::Bool(flag) => write!(f, "{flag}"),
             Json::Number(number) => write!(f, "{number}"),
-            Json::Text(words) => f.write_str(&text(words)),
+            Json::Text(string) => f.write_str(&text(string)),
             Json::List(items) => {
                 let items: Vec<_> = items.iter().map(ToString::to_string).collect();
                 write!(f, "[{}]", items.join(","))
@@ -241,7 +241,7 @@ mod tests {
 
     #[test]
     fn what_cannot_be_compared_is_refused() {
-        assert!(read(r#"{"a":1,"a":2}"#).expect_err("it is ambiguous").to_string().contains("`a` is there twice"));
+        assert!(read(r#"{"a":1,"a":2}"#).expect_err("it is ambiguous").to_string().contains("`a` appears twice"));
         assert!(read("1e99999999999999999999").is_err());
         assert!(read(&format!("{}{}", "[".repeat(101), "]".repeat(101))).is_ok());
         assert!(read(&format!("{}{}", "[".repeat(100_000), "]".repeat(100_000))).is_err());

@@ -26,7 +26,7 @@ pub(crate) struct Line {
     /// The return time, if the client received an answer with a definite outcome.
     pub(crate) ret: Option<u64>,
     /// The unknown fields, with their unparsed values.
-    pub(crate) further: Vec<(String, String)>,
+    pub(crate) extra_fields: Vec<(String, String)>,
 }
 
 /// What the client knows about its operation's outcome. Jepsen's names are in parentheses.
@@ -34,9 +34,9 @@ pub(crate) struct Line {
 pub(crate) enum Outcome {
     /// The operation took effect (`ok`).
     Done,
-    /// The operation certainly did not take effect (`fail`). `said` is true if the field `ok`
+    /// The operation certainly did not take effect (`fail`). `by_ok_field` is true if the field `ok`
     /// states this, which for a compare-and-set means that the register held another value.
-    NotDone { said: bool },
+    NotDone { by_ok_field: bool },
     /// The outcome is unknown (`info`).
     Unknown,
 }
@@ -60,7 +60,7 @@ pub(crate) fn read(text: &str) -> impl Iterator<Item = Result<Line>> {
 
 fn read_line(number: usize, text: &str) -> Result<Line> {
     if !text.trim_start().starts_with('{') {
-        bail!("an operation is a JSON object in one line: {{\"client\":1, …}}");
+        bail!("each line must be a JSON object: {{\"client\":1, …}}");
     }
     let mut fields = serde_json::from_str::<Fields<'_>>(text).map_err(|error| {
         // The parser sees only one line, so its line number is meaningless.
@@ -78,7 +78,7 @@ fn read_line(number: usize, text: &str) -> Result<Line> {
     let returned = fields.take("return")?.context("missing field `return`")?;
     let ret = if returned.get() == "null" { None } else { Some(whole("return", returned)?) };
     match ret {
-        Some(u64::MAX) => bail!("`return` is at most {}", u64::MAX - 1),
+        Some(u64::MAX) => bail!("`return` must be at most {}", u64::MAX - 1),
         Some(ret) if ret < call => {
             bail!("it returned at {ret}, before its call at {call}");
         }
@@ -86,9 +86,9 @@ fn read_line(number: usize, text: &str) -> Result<Line> {
     }
     let outcome = outcome(&mut fields, ret.is_some())?;
     let ret = ret.filter(|_| outcome != Outcome::Unknown);
-    let further =
+    let extra_fields =
         fields.0.into_iter().map(|(name, value)| (name, value.get().to_owned())).collect();
-    Ok(Line { number, client, op, key, value, outcome, call, ret, further })
+    Ok(Line { number, client, op, key, value, outcome, call, ret, extra_fields })
 }
 
 /// Determines the outcome from the fields `ok` and `type`. Without an answer, it is unknown.
@@ -97,18 +97,18 @@ fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome> {
         None | Some("null") => None,
         Some("true") => Some(true),
         Some("false") => Some(false),
-        Some(other) => bail!("`ok` is true or false, not {other}"),
+        Some(other) => bail!("`ok` must be true or false, not {other}"),
     };
     let named = fields.jepsen_type()?;
-    let said = done.map(|done| if done { Outcome::Done } else { Outcome::NotDone { said: true } });
-    match (said, named) {
+    let from_ok = done.map(|done| if done { Outcome::Done } else { Outcome::NotDone { by_ok_field: true } });
+    match (from_ok, named) {
         _ if !has_answer => Ok(Outcome::Unknown),
         (Some(Outcome::Done), Some(Outcome::NotDone { .. }))
         | (Some(Outcome::NotDone { .. }), Some(Outcome::Done)) => {
             Err(anyhow!("`ok` and `type` contradict each other"))
         }
         (_, Some(Outcome::Unknown)) => Ok(Outcome::Unknown),
-        (said, named) => Ok(said.or(named).unwrap_or(Outcome::Done)),
+        (from_ok, named) => Ok(from_ok.or(named).unwrap_or(Outcome::Done)),
     }
 }
 
@@ -126,7 +126,7 @@ impl<'a> Fields<'a> {
         match found[..] {
             [] => Ok(None),
             [place] => Ok(Some(self.0.remove(place).1)),
-            _ => Err(anyhow!("`{name}` is there twice")),
+            _ => Err(anyhow!("`{name}` appears twice")),
         }
     }
 
@@ -137,7 +137,7 @@ impl<'a> Fields<'a> {
     fn text(&mut self, name: &str) -> Result<Option<String>> {
         let text = |value: &RawValue| {
             serde_json::from_str(value.get())
-                .map_err(|_| anyhow!("`{name}` is a text, not {value}"))
+                .map_err(|_| anyhow!("`{name}` must be a string, not {value}"))
         };
         self.take(name)?.map(text).transpose()
     }
@@ -152,10 +152,10 @@ impl<'a> Fields<'a> {
         let word = value.get().trim_matches(['"', ':', ' ']).to_lowercase();
         Ok(match word.as_str() {
             "ok" => Some(Outcome::Done),
-            "fail" => Some(Outcome::NotDone { said: false }),
+            "fail" => Some(Outcome::NotDone { by_ok_field: false }),
             "info" => Some(Outcome::Unknown),
             "invoke" => {
-                bail!("an operation and its answer are one line here, with `call` and `return`");
+                bail!("in this format, an operation and its answer share one line, with `call` and `return`");
             }
             _ => None,
         })
@@ -165,7 +165,7 @@ impl<'a> Fields<'a> {
 fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T> {
     let number = Json::read(value)?.whole();
     number.ok_or_else(|| {
-        anyhow!("`{name}` is a whole number from 0 to {}, not {value}", u64::MAX - 1)
+        anyhow!("`{name}` must be a whole number from 0 to {}, not {value}", u64::MAX - 1)
     })
 }
 
@@ -181,38 +181,38 @@ mod tests {
     /// each.
     #[test]
     fn errors_are_named() {
-        for (text, words) in [
+        for (text, expected) in [
             (r#"{"client":1"#, "EOF while parsing an object, at column 11"),
             (r#"{"client":1,"op":"get","return":3}"#, "missing field `call`"),
             (r#"{"client":1,"op":"get","call":3}"#, "missing field `return`"),
             (
                 r#"{"client":-1,"op":"get","call":3,"return":4}"#,
-                "`client` is a whole number from 0",
+                "`client` must be a whole number from 0",
             ),
-            (r#"{"client":1,"op":"get","call":3.5,"return":4}"#, "`call` is a whole number from 0"),
+            (r#"{"client":1,"op":"get","call":3.5,"return":4}"#, "`call` must be a whole number from 0"),
             (
                 r#"{"client":1,"op":"get","call":3,"return":2}"#,
                 "returned at 2, before its call at 3",
             ),
-            (r#"{"client":1,"op":"get","call":3,"call":4,"return":5}"#, "`call` is there twice"),
+            (r#"{"client":1,"op":"get","call":3,"call":4,"return":5}"#, "`call` appears twice"),
             (
                 r#"{"client":1,"op":"get","call":3,"return":5,"ok":"no"}"#,
-                "`ok` is true or false, not \"no\"",
+                "`ok` must be true or false, not \"no\"",
             ),
             (
                 r#"{"client":1,"op":"get","call":3,"return":5,"ok":true,"type":"fail"}"#,
                 "contradict",
             ),
-            (r#"{"type":"invoke","client":1,"op":"get","call":3,"return":5}"#, "are one line here"),
-            ("[]", "a JSON object in one line"),
+            (r#"{"type":"invoke","client":1,"op":"get","call":3,"return":5}"#, "share one line"),
+            ("[]", "must be a JSON object"),
         ] {
-            let complaint = line(text).expect_err(text).to_string();
-            assert!(complaint.contains(words), "{text}: {complaint}");
+            let error = line(text).expect_err(text).to_string();
+            assert!(error.contains(expected), "{text}: {error}");
         }
         let fine = line(r#"{"client":1,"op":"get","call":3,"return":null,"node":"n1"}"#)
             .expect("a fine line");
         let node = ("node".to_owned(), "\"n1\"".to_owned());
-        assert_eq!((fine.number, fine.ret, &fine.further[..]), (7, None, &[node][..]));
+        assert_eq!((fine.number, fine.ret, &fine.extra_fields[..]), (7, None, &[node][..]));
     }
 
     /// Goal: outcomes are read correctly, both in our notation and in Jepsen's.
@@ -221,9 +221,9 @@ mod tests {
         for (fields, outcome) in [
             (r#""return":5"#, Outcome::Done),
             (r#""return":5,"ok":true"#, Outcome::Done),
-            (r#""return":5,"ok":false"#, Outcome::NotDone { said: true }),
-            (r#""return":5,"type":"fail""#, Outcome::NotDone { said: false }),
-            (r#""return":5,"type":" Fail ""#, Outcome::NotDone { said: false }),
+            (r#""return":5,"ok":false"#, Outcome::NotDone { by_ok_field: true }),
+            (r#""return":5,"type":"fail""#, Outcome::NotDone { by_ok_field: false }),
+            (r#""return":5,"type":" Fail ""#, Outcome::NotDone { by_ok_field: false }),
             (r#""return":5,"type":":ok""#, Outcome::Done),
             (r#""return":5,"type":"info""#, Outcome::Unknown),
             (r#""return":5,"type":"urgent""#, Outcome::Done),

@@ -16,7 +16,7 @@ use super::{
 };
 
 /// Translates lines for one kind of store.
-pub(crate) trait Words {
+pub(crate) trait Translator {
     type Model: Model;
 
     /// Returns the model against which the history is checked.
@@ -45,8 +45,8 @@ const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register hel
 pub(crate) type Parsed<M> =
     Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>>;
 
-pub(crate) type In<W> = <<W as Words>::Model as Model>::Input;
-pub(crate) type Out<W> = <<W as Words>::Model as Model>::Output;
+pub(crate) type In<W> = <<W as Translator>::Model as Model>::Input;
+pub(crate) type Out<W> = <<W as Translator>::Model as Model>::Output;
 
 /// Builds an operation from the client and times of a line, with this input and output.
 pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, O> {
@@ -60,7 +60,7 @@ pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, 
 }
 
 pub(crate) fn unknown_op(line: &Line, known: &str) -> anyhow::Error {
-    anyhow!("there is no op `{}` here: {known}", line.op)
+    anyhow!("this model has no op `{}`, only {known}", line.op)
 }
 
 impl Line {
@@ -75,13 +75,13 @@ impl Line {
 
     /// Returns whether the line constrains nothing. A failed operation changes nothing, and a read
     /// without an answer has seen nothing.
-    pub(crate) fn says_nothing(&self) -> Result<bool> {
+    pub(crate) fn is_irrelevant(&self) -> Result<bool> {
         let is_read = self.request() == "read";
         let has_seen = !matches!(&self.value, None | Some(Json::Null))
             && self.value != Some(Json::Text(String::new()));
         match self.outcome {
             Outcome::NotDone { .. } if is_read && has_seen => {
-                Err(anyhow!("a read that was not done has seen no `value`; one that was done is `ok`: true"))
+                Err(anyhow!("a failed read cannot have a `value`; if the read succeeded, set `ok` to true"))
             }
             Outcome::NotDone { .. } => Ok(true),
             Outcome::Unknown => Ok(is_read),
@@ -102,7 +102,7 @@ impl Line {
 /// Keys with string values.
 pub(crate) struct Kv;
 
-impl Words for Kv {
+impl Translator for Kv {
     type Model = KvModel;
 
     fn model(&self) -> KvModel {
@@ -116,13 +116,13 @@ impl Words for Kv {
             "append" => Op::Append,
             _ => return Err(unknown_op(line, "get, put, append")),
         };
-        if line.says_nothing()? {
+        if line.is_irrelevant()? {
             return Ok(None);
         }
         let text = match if op == Op::Get { line.seen() } else { line.written()? } {
             Json::Text(text) => text.clone(),
             Json::Null if op == Op::Get => String::new(),
-            other => bail!("`value` is a text, not {other}"),
+            other => bail!("`value` must be a string, not {other}"),
         };
         Ok(Some(kv(line, op, text)))
     }
@@ -138,7 +138,7 @@ fn kv(line: &Line, op: Op, text: String) -> Operation<Input, String> {
 /// written.
 pub(crate) struct Register;
 
-impl Words for Register {
+impl Translator for Register {
     type Model = KvModel;
 
     fn model(&self) -> KvModel {
@@ -151,7 +151,7 @@ impl Words for Register {
             "write" => Op::Put,
             _ => return Err(unknown_op(line, "read, write")),
         };
-        if line.says_nothing()? {
+        if line.is_irrelevant()? {
             return Ok(None);
         }
         let text = match if op == Op::Get { line.seen() } else { line.written()? } {
@@ -199,7 +199,7 @@ impl Cas {
     }
 }
 
-impl Words for Cas {
+impl Translator for Cas {
     type Model = CasModel;
 
     fn model(&self) -> CasModel {
@@ -210,10 +210,10 @@ impl Words for Cas {
     }
 
     fn operation(&mut self, line: &Line) -> Parsed<CasModel> {
-        let is_refused = line.outcome == Outcome::NotDone { said: true };
+        let is_refused = line.outcome == Outcome::NotDone { by_ok_field: true };
         let (what, output) = match line.request() {
             "cas" if is_refused => self.compare_and_set(line)?,
-            "read" | "write" | "cas" if line.says_nothing()? => return Ok(None),
+            "read" | "write" | "cas" if line.is_irrelevant()? => return Ok(None),
             "read" => (RegisterInput::Read, RegisterOutput::Value(Some(self.number(line.seen())))),
             "write" => {
                 (RegisterInput::Write(self.number(line.written()?)), RegisterOutput::Done(true))

@@ -6,13 +6,13 @@ use linearizability::versioned::{Input, Output, VersionedModel};
 use super::{
     json::Json,
     lines::{Line, Outcome},
-    models::{Parsed, Words, operation, unknown_op},
+    models::{Parsed, Translator, operation, unknown_op},
 };
 
 /// Keys with a string value and a version.
 pub(crate) struct Versioned;
 
-impl Words for Versioned {
+impl Translator for Versioned {
     type Model = VersionedModel;
 
     fn model(&self) -> VersionedModel {
@@ -25,7 +25,7 @@ impl Words for Versioned {
             "write" => put,
             _ => return Err(unknown_op(line, "get, put")),
         };
-        if line.says_nothing()? {
+        if line.is_irrelevant()? {
             return Ok(None);
         }
         let (input, output) = translate(line)?;
@@ -77,10 +77,10 @@ fn version(line: &Line) -> Result<u64> {
 
 /// Returns a field that the other models ignore.
 fn extra_field(line: &Line, name: &str) -> Result<Option<Json>> {
-    let mut fields = line.further.iter().filter(|(field, _)| field.eq_ignore_ascii_case(name));
+    let mut fields = line.extra_fields.iter().filter(|(field, _)| field.eq_ignore_ascii_case(name));
     match (fields.next(), fields.next()) {
         (None, _) => Ok(None),
         (Some((_, text)), None) => Json::read(serde_json::from_str(text)?).map(Some),
-        _ => bail!("`{name}` is there twice"),
+        _ => bail!("`{name}` appears twice"),
     }
 }

@@ -99,7 +99,7 @@ fn malformed_lines_are_named() {
         ),
         (
             r#"{"client":3,"op":"add","key":"k","value":"","call":9,"return":10}"#,
-            ["line 3: ", "no op `add` here"],
+            ["line 3: ", "no op `add`, only"],
         ),
         (
             r#"{"client":3,"op":"put","key":"k","value":5,"call":9,"return":10}"#,
@@ -119,7 +119,7 @@ fn malformed_lines_are_named() {
     contains(&complaints, &["queue", "kv, register, cas, bank"]);
     let (code, _, complaints, _) = check("\n", &[]);
     assert_eq!(code, Some(2), "an export that has failed is no pass");
-    contains(&complaints, &["there is no operation in it"]);
+    contains(&complaints, &["the history contains no operations"]);
     let absent = Lab::new().run(&["check", "absent.jsonl"]);
     assert_eq!(absent.status.code(), Some(2));
     contains(&String::from_utf8_lossy(&absent.stderr), &["absent.jsonl", "No such file"]);

@@ -225,7 +225,7 @@ fn an_invalid_history_is_refused_with_its_line() {
             "line 2: process 0 completes `read`, but invoked `write`",
         ),
         (edn("0 invoke write 7 | 0 done write 7"), "line 2: `type` is invoke, ok, fail or info"),
-        (edn("\"c1\" invoke write 7"), "line 1: `process` is a whole number or `nemesis`"),
+        (edn("\"c1\" invoke write 7"), "line 1: `process` must be a whole number or `nemesis`"),
         (
             edn("0 invoke write 7 :index 5 | 1 invoke write 7 :index 2"),
             "line 2: index 2 follows index 5",
@@ -244,7 +244,7 @@ fn an_invalid_history_is_refused_with_its_line() {
             edn(&format!("0 invoke write \"{}\"", "x".repeat(4_000_000))),
             "larger than the limit of 4 MB",
         ),
-        ("[]".to_owned(), "there is no operation in it"),
+        ("[]".to_owned(), "the history contains no operations"),
     ] {
         check(history, &[], 2, &[message]);
     }

@@ -21,7 +21,7 @@ pub(crate) async fn attempt(session: &Session, job: &Job, live: Option<&Live>) -
     match &session.plan.trace {
         Some(file) => outcome.trace = Some(file.clone()),
         None if hangs > 1 => {
-            let note = "events: not kept, because this test has hung before; the line below does the run again and keeps them";
+            let note = "events: not kept, because this test has hung before; the replay command below records them";
             outcome.notes.push(note.to_owned());
         }
         None => replay::trace_failure(session, job, &mut outcome).await,

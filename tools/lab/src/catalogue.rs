@@ -9,12 +9,12 @@ use serde::Serialize;
 use super::{cli, plan::Refusal};
 
 /// Lists the tests. A closed pipe, as in `lab list | head`, is not an error.
-pub(super) fn list(question: &cli::List) -> io::Result<u8> {
-    let cases = match question.choice.select(&suites::cases(), question.choice.extra) {
+pub(super) fn list(args: &cli::List) -> io::Result<u8> {
+    let cases = match args.choice.select(&suites::cases(), args.choice.extra) {
         Ok(cases) => cases,
         Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).print()),
     };
-    let text = match question.format {
+    let text = match args.format {
         cli::Format::Jsonl => lines(&cases),
         _ => table(&cases),
     };

@@ -23,34 +23,34 @@ struct Cli {
     command: Command,
 }
 
-/// What to do.
+/// A subcommand of `lab`.
 #[derive(Subcommand)]
 pub(super) enum Command {
-    /// List tests: part, official name, Rust function, title
+    /// List tests with their part, official name, Rust function and title
     #[command(after_help = PATTERNS)]
     List(List),
-    /// Show a trace: a column per server, the first wrong event, or where two traces part
+    /// Print a trace with a column per server, find its first wrong event, or compare two traces
     #[command(after_help = LOGS)]
     Logs(Logs),
-    /// Run tests, each run in a process of its own
+    /// Run tests, each in its own process
     #[command(after_help = format!("{PATTERNS}\n{EXIT_CODES}"))]
     Test(Test),
-    /// Draw a trace as a space-time diagram: one HTML file that opens from disk
+    /// Draw a trace as a space-time diagram in a single HTML file
     #[command(after_help = VIEW_HELP)]
     View(View),
-    /// Say why a server does not lead at a moment of a run, or has not committed an entry
+    /// Explain why a server is not the leader at some time, or has not committed an entry
     #[command(after_help = WHY)]
     Why(Why),
-    /// Explain an official test in three steps: what it checks, what is usually broken, where it says so
+    /// Explain what an official test checks, what is usually broken, and what to read
     #[command(after_help = HINTS)]
     Hint(Hint),
-    /// Open one run of one test in a debugger: the same run, event for event
+    /// Replay one run of a test in a debugger
     #[command(after_help = DEBUGGING)]
     Debug(Debug),
-    /// Check what this machine has and lacks, and say which command helps
+    /// Check this machine, and show how to install what is missing
     #[command(after_help = DOCTOR)]
     Doctor,
-    /// Play a question of the lectures, and keep it as a trace and a page to look at
+    /// Act out a question from the lectures, and save the run as a trace and a diagram
     #[command(after_help = SCENARIOS)]
     Scenario(Scenario),
 }
@@ -58,22 +58,22 @@ pub(super) enum Command {
 /// How results are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Format {
-    /// For people; a single pass is written as the course's own tests write it
+    /// Text for people; a single pass looks like the output of the course's tests
     Text,
-    /// For programs: one JSON object per line
+    /// One JSON object per line, for programs
     Jsonl,
     /// Figure 2 of the paper: see [`Test::figure2`]
     #[value(skip)]
     Figure2,
 }
 
-/// Which tests.
+/// The options that select tests.
 #[derive(Args)]
 pub(super) struct Choice {
-    /// Parts, names or regular expressions, see below
+    /// Parts, test names or regular expressions; see below
     #[arg(value_name = "PATTERN")]
     pub(super) patterns: Vec<String>,
-    /// Parts include their extra tests, which are not the course's
+    /// Also select the extra tests of each part, which the course does not have
     #[arg(long)]
     pub(super) extra: bool,
     /// Keep only the tests whose names match REGEX, as `go test -run` does
@@ -97,7 +97,7 @@ impl Choice {
 pub(super) struct List {
     #[command(flatten)]
     pub(super) choice: Choice,
-    /// How to write the list
+    /// Output format
     #[arg(long, value_enum, ignore_case = true, default_value_t = Format::Text)]
     pub(super) format: Format,
 }
@@ -105,7 +105,8 @@ pub(super) struct List {
 /// `lab hint`.
 #[derive(Args)]
 pub(super) struct Hint {
-    /// A test, by its name (4A/TestBasic if the name is there twice), or anything `lab test` takes
+    /// A test's name (with its part if the name is ambiguous: 4A/TestBasic), or any pattern of `lab
+    /// test`
     #[arg(value_name = "PATTERN", required = true)]
     pub(super) patterns: Vec<String>,
     /// How much to show
@@ -122,10 +123,10 @@ pub(super) enum Level {
     /// Which rule is usually broken when it fails
     #[value(name = "2")]
     Two,
-    /// Which section or page says what must hold
+    /// Which section or page states the requirement
     #[value(name = "3")]
     Three,
-    /// All of it
+    /// All three levels
     All,
 }
 
@@ -154,22 +155,24 @@ impl Level {
 pub(super) struct Test {
     #[command(flatten)]
     pub(super) choice: Choice,
-    /// Runs per test, with seeds S, S+1, …; a test that has hung twice is not run again
+    /// Runs per test, with consecutive seeds; a test that has hung twice is not run again
     #[arg(long, value_name = "N", default_value = "1", env = "LAB_RUNS", hide_env = true)]
     pub(super) runs: NonZeroU64,
     /// First seed [default: a random one, which is printed]
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(super) seed: Option<u64>,
-    /// Runs at the same time; if several, tests on threads run in addition to them, for they mostly wait [default: the number of cores]
+    /// Number of parallel runs; the tests on real threads mostly wait, and do not count [default:
+    /// the number of cores]
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// The clock the tests live by
+    /// Whether to run in virtual or in real time
     #[arg(long, value_parser = usage::clock(), default_value = "virtual", env = "LAB_CLOCK", hide_env = true)]
     pub(super) clock: Clock,
-    /// Seconds that a run may take: of processor time [default: 60], or on the real clock of wall time [default: 200]
+    /// Time limit per run: CPU time on the virtual clock [default: 60], wall time on the real clock
+    /// [default: 200]
     #[arg(long, value_name = "SECS", value_parser = usage::seconds, env = "LAB_TIME_LIMIT", hide_env = true)]
     pub(super) timeout: Option<Duration>,
-    /// Do every run twice and compare all events (virtual clock only)
+    /// Execute every run twice and compare all events (virtual clock only)
     #[arg(long, conflicts_with = "trace")]
     pub(super) check_determinism: bool,
     /// Fail official tests on warnings too, as extra tests do; implied by --figure2 and --schedule
@@ -178,13 +181,14 @@ pub(super) struct Test {
     /// Write all events of the run to FILE, as JSON lines; only for a single run of a single test
     #[arg(long, value_name = "FILE")]
     pub(super) trace: Option<PathBuf>,
-    /// Follow the schedule in FILE instead of chance, as `lab explore` and `lab shrink` write them; what it does not list is fault-free; at most 64 MB
+    /// Take faults from the schedule in FILE (at most 64 MB) instead of choosing them at random;
+    /// `lab explore` and `lab shrink` write such files
     #[arg(long, value_name = "FILE")]
     pub(super) schedule: Option<PathBuf>,
-    /// How to write the results
+    /// Output format
     #[arg(long, value_enum, ignore_case = true, default_value_t = Format::Text)]
     pub(super) format: Format,
-    /// Show Figure 2 of the paper instead: which rules the servers kept, which they broke, and which no run tested
+    /// List the rules of the paper's Figure 2 that the servers obeyed, violated or never exercised
     #[arg(long, conflicts_with = "format")]
     pub(super) figure2: bool,
 }
@@ -192,7 +196,7 @@ pub(super) struct Test {
 /// `lab logs`.
 #[derive(Args)]
 pub(super) struct Logs {
-    /// What `lab test --trace FILE` has written, or a failing run; at most 256 MB
+    /// A trace from `lab test --trace FILE` or from a failed run; at most 256 MB
     pub(super) file: PathBuf,
     /// Only these topics: TIMER VOTE LEADER TERM LOG COMMIT APPLY PERSIST SNAP NET CRASH CLIENT SHARD TEST NOTE
     #[arg(long, value_name = "TOPIC", value_delimiter = ',', value_parser = PossibleValuesParser::new(TOPICS), ignore_case = true, hide_possible_values = true)]
@@ -200,46 +204,48 @@ pub(super) struct Logs {
     /// Only these servers, by their names in the trace
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub(super) server: Vec<String>,
-    /// Only what concerns this index of the log
+    /// Only events about this log index
     #[arg(long, value_name = "N")]
     pub(super) index: Option<u64>,
-    /// Only what concerns this term
+    /// Only events about this term
     #[arg(long, value_name = "N")]
     pub(super) term: Option<u64>,
-    /// One key: who called, who answered, whose its shard was, and where its contents went; all groups together
+    /// Follow one key across all groups: its calls, their answers, and the moves of its shard
     #[arg(long, value_name = "KEY", conflicts_with_all = ["first_bad", "diff"], group = "subject")]
     pub(super) key: Option<String>,
-    /// One shard of Lab 4B: its groups, the messages with its contents, and its steps
+    /// Follow one shard: the groups that own it, and the messages and steps that move it
     #[arg(long, value_name = "N", conflicts_with_all = ["first_bad", "diff"], group = "subject")]
     pub(super) shard: Option<u64>,
-    /// One client, by its name or number: its calls in their order, and whom it asked in vain
+    /// Follow one client, by name or number: its calls, and the servers that it tried without
+    /// success
     #[arg(long, value_name = "NAME", conflicts_with_all = ["first_bad", "diff"], group = "subject")]
     pub(super) client: Option<String>,
-    /// Only what happens around this second
+    /// Only events near this time
     #[arg(long, value_name = "SECONDS")]
     pub(super) around: Option<f64>,
-    /// How far around
+    /// How many seconds before and after --around to show
     #[arg(long, value_name = "SECONDS", default_value = "0.1", value_parser = window)]
     pub(super) window: f64,
-    /// Messages too: every send, deliver, reply, return and drop
+    /// Also show messages: every send, delivery, reply, return and drop
     #[arg(long)]
     pub(super) messages: bool,
     /// Show the first event that breaks an invariant, or else where the test failed, and what led to it
     #[arg(long, conflicts_with = "diff")]
     pub(super) first_bad: bool,
-    /// Only what is wrong with the key or shard that the failure is about: for `lab shrink` and `lab explore`
+    /// Show only what is wrong with the key or shard of the failure (used by `lab shrink` and `lab
+    /// explore`)
     #[arg(long, hide = true)]
     pub(super) cause: bool,
-    /// Show where the trace parts from this one
+    /// Show where the trace first differs from this other trace
     #[arg(long, value_name = "FILE")]
     pub(super) diff: Option<PathBuf>,
-    /// Characters per line [default: as the terminal has; 160 where there is none]
+    /// Characters per line [default: the terminal's width, or 160 without a terminal]
     #[arg(long, value_name = "N")]
     pub(super) width: Option<usize>,
     /// One line per event instead of columns
     #[arg(long)]
     pub(super) list: bool,
-    /// Show what only repeats too: heartbeats, failed elections, the start of the servers
+    /// Also show repetitive events: heartbeats, failed elections and server startup
     #[arg(long)]
     pub(super) unfolded: bool,
 }
@@ -247,13 +253,13 @@ pub(super) struct Logs {
 /// `lab view`.
 #[derive(Args)]
 pub(super) struct View {
-    /// The trace, written by `lab test --trace FILE` or by a failing run
+    /// A trace from `lab test --trace FILE` or from a failed run
     #[arg(value_name = "FILE")]
     pub(super) file: PathBuf,
     /// Where to write the page [default: FILE with the extension .html]
     #[arg(long, value_name = "FILE.html")]
     pub(super) out: Option<PathBuf>,
-    /// Show FILE itself, even if `lab shrink` has found its smallest cause since
+    /// Show FILE itself, even if `lab shrink` has since saved a smaller run
     #[arg(long)]
     pub(super) whole: bool,
 }
@@ -264,13 +270,13 @@ pub(super) struct Why {
     /// The server, by its name in the trace
     #[arg(long, value_name = "NAME")]
     pub(super) server: String,
-    /// What it is not, or what an entry is not there
+    /// The question: why is the server not the leader, or why is an entry not committed
     #[arg(long, value_enum, ignore_case = true, default_value_t = Role::Leader)]
     pub(super) not: Role,
-    /// Which entry is not committed; the first one ever is 1
+    /// The log index of the entry, starting at 1
     #[arg(long, value_name = "N", required_if_eq("not", "committed"))]
     pub(super) index: Option<NonZeroU64>,
-    /// When, on the clock of the run [default: at its end]
+    /// The time in the run [default: its end]
     #[arg(long, value_name = "SECONDS", value_parser = window)]
     pub(super) at: Option<f64>,
     /// Run this test, with --seed
@@ -279,29 +285,30 @@ pub(super) struct Why {
     /// The seed of that run
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(super) seed: Option<u64>,
-    /// A trace to read instead
+    /// Read this trace instead of running a test
     pub(super) file: Option<PathBuf>,
 }
 
-/// What a server may be asked about.
+/// The questions that `lab why` answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Role {
-    /// It leads its term
+    /// Why is the server not the leader?
     Leader,
-    /// It knows that the entry at --index is committed
+    /// Why does the server not know that the entry at --index is committed?
     Committed,
 }
 
 /// `lab debug`.
 #[derive(Args)]
 pub(super) struct Debug {
-    /// A test, by its name (4A/TestBasic if the name is there twice)
+    /// A test's name, with its part if the name is ambiguous: 4A/TestBasic
     #[arg(value_name = "TEST", required_unless_present = "build_only")]
     pub(super) test: Option<String>,
     /// Seed of the run
     #[arg(long, value_name = "S", default_value = "1", env = "LAB_SEED", hide_env = true)]
     pub(super) seed: u64,
-    /// Build it, or all suites without a TEST, and print the command that a debugger is to run
+    /// Only build the test (all suites if TEST is omitted), and print the command to run in a
+    /// debugger
     #[arg(long)]
     pub(super) build_only: bool,
 }
@@ -309,12 +316,13 @@ pub(super) struct Debug {
 /// `lab scenario`.
 #[derive(Args)]
 pub(super) struct Scenario {
-    /// Which one; without a name, all are listed
+    /// The scenario; without a name, all scenarios are listed
     pub(super) name: Option<String>,
-    /// Another seed than that of the documentation
+    /// Seed of the run [default: the seed that the documentation uses]
     #[arg(long, value_name = "S")]
     pub(super) seed: Option<u64>,
-    /// Where to write: FILE with the extensions .jsonl and .html [default: target/lab/scenario-NAME]
+    /// Write the trace to FILE.jsonl and the diagram to FILE.html [default:
+    /// target/lab/scenario-NAME]
     #[arg(long, value_name = "FILE")]
     pub(super) out: Option<PathBuf>,
 }

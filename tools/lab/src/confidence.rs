@@ -45,7 +45,7 @@ fn at_most(failed: u64, runs: u64, rate: f64) -> f64 {
 pub(super) fn sentence(failed: u64, runs: u64) -> String {
     let found = format!("{} of {} failed", grouped(failed), grouped(runs));
     if failed >= runs {
-        return format!("{found}: nothing is excluded");
+        return format!("{found}: the failure rate may be as high as 100 %");
     }
     format!(
         "{found}: failure rate below {} with 95 % confidence",
@@ -101,7 +101,7 @@ mod tests {
     fn what_always_fails_excludes_nothing() {
         assert_eq!(rate_below(0, 0), 1.0);
         assert_eq!(rate_below(7, 7), 1.0);
-        assert_eq!(sentence(7, 7), "7 of 7 failed: nothing is excluded");
+        assert_eq!(sentence(7, 7), "7 of 7 failed: the failure rate may be as high as 100 %");
     }
 
     #[test]

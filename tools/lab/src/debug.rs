@@ -29,19 +29,19 @@ use super::{cli, hints, plan::Refusal};
 const TARGET: &str = "debugger";
 /// The functions that get breakpoints. A failing run calls the first, and every panic calls the
 /// second.
-const STOPS: [&str; 2] = ["simulator::context::Sim::note_failure", "rust_panic"];
+const BREAKPOINTS: [&str; 2] = ["simulator::context::Sim::note_failure", "rust_panic"];
 
 /// Replaces this process with the debugger. Returns only if no debugger is started.
-pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
+pub(super) fn debug(args: &cli::Debug) -> io::Result<u8> {
     let Some(root) = workspace::find() else {
-        note("error: there is no workspace here or above: nothing to build");
+        note("error: the current folder is not inside a workspace of the labs");
         return Ok(USAGE);
     };
     let wanted =
-        question.test.as_deref().map_or_else(|| suites::all_crates().collect(), suites::of_pattern);
+        args.test.as_deref().map_or_else(|| suites::all_crates().collect(), suites::of_pattern);
     let Some(folder) = build(&root, &build::programs(wanted))? else { return Ok(BUILD_FAILED) };
     let built = suites::in_folder(&folder);
-    let Some(test) = &question.test else {
+    let Some(test) = &args.test else {
         for suite in &built {
             line(&format!("{} debug TEST SEED", shell::path(&folder.join(&suite.name))))?;
         }
@@ -54,46 +54,46 @@ pub(super) fn debug(question: &cli::Debug) -> io::Result<u8> {
     let [case] = cases[..] else {
         let names = cases.iter().map(hints::pattern).collect::<Vec<_>>().join(", ");
         return Ok(Refusal::Usage(format!(
-            "one test is debugged at a time, and `{test}` means {names}"
+            "only one test can be debugged at a time, but `{test}` matches {names}"
         ))
         .print());
     };
     let suite = built.iter().find(|suite| suite.listing.tests.contains(&case));
     let program = folder.join(suite.map_or("", |suite| &suite.name));
-    if question.build_only {
+    if args.build_only {
         let (part, name) = (case.part, case.name);
-        return line(&format!("{} debug '{part}/{name}' {}", shell::path(&program), question.seed))
+        return line(&format!("{} debug '{part}/{name}' {}", shell::path(&program), args.seed))
             .map(|()| PASSED);
     }
-    open(&program, &case, question.seed, &root)
+    open(&program, &case, args.seed, &root)
 }
 
 /// Builds the programs and returns their folder, or `None` if the build fails.
 fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
     let directories = build::directories(root)?;
-    let own = directories.target_dir.join(TARGET);
-    if !own.exists() {
-        note("--- the first build for a debugger, which takes a minute or two");
+    let debug_target_dir = directories.target_dir.join(TARGET);
+    if !debug_target_dir.exists() {
+        note("--- building for a debugger, which takes a minute or two the first time");
     }
-    let building = build::for_debugger(root, programs, &directories.build_dir, &own);
+    let building = build::for_debugger(root, programs, &directories.build_dir, &debug_target_dir);
     Builder::new_current_thread().enable_all().build()?.block_on(building)
 }
 
 fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u8> {
     let Some((debugger, is_lldb)) = debugger() else {
-        note("error: no debugger: neither rust-gdb nor rust-lldb can be started");
-        note("  fix: sudo apt-get install -y gdb, or the like; or DEBUGGER=program");
+        note("error: no debugger was found: neither gdb nor lldb can be started");
+        note("  fix: sudo apt-get install -y gdb (or name another debugger with DEBUGGER=program)");
         return Ok(HARNESS_FAULT);
     };
     note(&format!(
-        "--- {debugger}: `run` begins; it stops where the test fails or panics, and before that wherever you say"
+        "--- {debugger}: type `run` to start; it stops at your breakpoints, and where the test fails or panics"
     ));
     let mut command = Command::new(&debugger);
     command.current_dir(root);
     if is_lldb {
         command
             .args(
-                STOPS
+                BREAKPOINTS
                     .iter()
                     .flat_map(|stop| ["-o".to_owned(), format!("breakpoint set --name {stop}")]),
             )
@@ -107,7 +107,7 @@ fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u
             "set print thread-events off",
         ]);
         command
-            .args(STOPS.iter().flat_map(|stop| ["-ex".to_owned(), format!("break {stop}")]))
+            .args(BREAKPOINTS.iter().flat_map(|stop| ["-ex".to_owned(), format!("break {stop}")]))
             .arg("--args");
     }
     command.arg(program).args([

@@ -74,7 +74,7 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     if hung(first) || hung(second) {
         // How far a run gets before the guard ends it depends on the machine.
         return (hung(first) != hung(second))
-            .then(|| "the guard ended one of them, but not the other".to_owned());
+            .then(|| "one of them was stopped for taking too long, but the other was not".to_owned());
     }
     if first.failure != second.failure {
         return Some(format!("one {}, the other {}", ending(first), ending(second)));

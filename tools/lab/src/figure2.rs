@@ -47,7 +47,7 @@ struct Run {
 /// What all runs together showed about a rule.
 enum State<'a> {
     /// The rule was obeyed this many times.
-    Kept(u32),
+    Obeyed(u32),
     Broken(&'a Run),
     Suspected(&'a Run),
     Untested,
@@ -59,7 +59,7 @@ impl Row {
             (Some(run), _) if run.is_guess => State::Suspected(run),
             (Some(run), _) => State::Broken(run),
             (None, 0) => State::Untested,
-            (None, times) => State::Kept(times),
+            (None, times) => State::Obeyed(times),
         }
     }
 }
@@ -119,7 +119,7 @@ impl<W: Write> Reporter for Figure2<W> {
         if let Some(replay) = &self.unexplained {
             writeln!(
                 self.out,
-                "a run has failed for a reason that this list does not show: {replay}"
+                "a run failed for a reason that this list does not show: {replay}"
             )?;
         }
         self.out.write_all(save_page(&self.rows).as_bytes())?;
@@ -133,7 +133,7 @@ fn table(rows: &[Row]) -> String {
     let details = |run: &Run| format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay);
     for row in rows {
         let (times, details) = match row.state() {
-            State::Kept(times) => (times.to_string(), String::new()),
+            State::Obeyed(times) => (times.to_string(), String::new()),
             State::Untested => ("untested".to_owned(), String::new()),
             State::Broken(run) => ("BROKEN".to_owned(), details(run)),
             State::Suspected(run) => ("SUSPECT".to_owned(), details(run)),
@@ -150,7 +150,7 @@ fn table(rows: &[Row]) -> String {
 
 fn count(rows: &[Row]) -> String {
     let broken = rows.iter().filter(|row| matches!(row.state(), State::Broken(_))).count();
-    let kept = rows.iter().filter(|row| matches!(row.state(), State::Kept(_))).count();
+    let kept = rows.iter().filter(|row| matches!(row.state(), State::Obeyed(_))).count();
     let suspected = rows.iter().filter(|row| matches!(row.state(), State::Suspected(_))).count();
     let untested = rows.len() - kept - broken - suspected;
     let suspected = if suspected > 0 { format!(", {suspected} suspected") } else { String::new() };

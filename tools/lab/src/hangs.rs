@@ -31,7 +31,7 @@ impl Hangs {
     }
 
     /// Returns whether this run should be left out because its test has hung too often.
-    pub(crate) fn give_up(&self, job: &Job) -> bool {
+    pub(crate) fn should_skip(&self, job: &Job) -> bool {
         self.lock().get(&(job.case.part, job.case.name)).is_some_and(|count| *count >= HANGS_MAX)
     }
 
@@ -52,6 +52,6 @@ fn is_hang(record: &RunRecord) -> bool {
 /// Returns the closing line for a test whose runs were left out.
 pub(super) fn left_out(part: &str, name: &str, runs: u64) -> String {
     format!(
-        "left out: {runs} runs of {part}/{name}, which has hung or was too slow {HANGS_MAX} times\n"
+        "left out: {runs} runs of {part}/{name}, because it hung or was too slow {HANGS_MAX} times\n"
     )
 }

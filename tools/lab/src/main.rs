@@ -63,24 +63,24 @@ use runner::output::complain;
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
-    subcommands::take_over_if_installed();
-    subcommands::take_over_if_meant();
+    subcommands::exec_workspace_lab();
+    subcommands::exec_external_subcommand();
     let code = match cli::parse() {
-        cli::Command::List(question) => catalogue::list(&question),
-        cli::Command::Logs(question) => logs::show(&question),
-        cli::Command::Test(question) => test(question),
-        cli::Command::View(question) => view::view(&question),
-        cli::Command::Why(question) => why::show(&question),
-        cli::Command::Hint(question) => hints::show(&question),
-        cli::Command::Debug(question) => debug::debug(&question),
+        cli::Command::List(args) => catalogue::list(&args),
+        cli::Command::Logs(args) => logs::show(&args),
+        cli::Command::Test(args) => test(args),
+        cli::Command::View(args) => view::view(&args),
+        cli::Command::Why(args) => why::show(&args),
+        cli::Command::Hint(args) => hints::show(&args),
+        cli::Command::Debug(args) => debug::debug(&args),
         cli::Command::Doctor => doctor::examine(),
-        cli::Command::Scenario(question) => scenario::show(&question),
+        cli::Command::Scenario(args) => scenario::show(&args),
     };
     code.unwrap_or_else(|error| complain(&error)).into()
 }
 
-fn test(question: cli::Test) -> io::Result<u8> {
-    match plan::Plan::new(question) {
+fn test(args: cli::Test) -> io::Result<u8> {
+    match plan::Plan::new(args) {
         Ok(plan) => workers::run(plan),
         Err(refusal) => Ok(refusal.print()),
     }

@@ -104,26 +104,26 @@ pub(super) struct Job {
 
 impl Plan {
     /// Builds the plan from the command line.
-    pub(super) fn new(question: cli::Test) -> Result<Self, Refusal> {
+    pub(super) fn new(args: cli::Test) -> Result<Self, Refusal> {
         // No pattern means all tests, so `--extra` is implied.
-        let extra = question.choice.extra || question.choice.patterns.is_empty();
+        let extra = args.choice.extra || args.choice.patterns.is_empty();
         let all = suites::cases();
-        let cases = question.choice.select(&all, extra).map_err(Refusal::Unmatched)?;
-        let repeated = question.runs.get() > 1 || question.check_determinism;
+        let cases = args.choice.select(&all, extra).map_err(Refusal::Unmatched)?;
+        let repeated = args.runs.get() > 1 || args.check_determinism;
         let cases = if repeated { without_threaded(cases) } else { cases };
         let mut plan = Self {
             whole: whole(&all, &cases),
             cases: by_package(cases),
-            runs: question.runs,
-            seed: question.seed.unwrap_or_else(seed::random),
-            clock: question.clock,
-            jobs: question.jobs.unwrap_or_else(cores),
-            timeout: question.timeout,
-            trace: question.trace,
-            check_determinism: question.check_determinism,
-            strict: question.strict || question.figure2 || question.schedule.is_some(),
-            schedule: question.schedule.map(|file| &*file.leak()),
-            format: if question.figure2 { Format::Figure2 } else { question.format },
+            runs: args.runs,
+            seed: args.seed.unwrap_or_else(seed::random),
+            clock: args.clock,
+            jobs: args.jobs.unwrap_or_else(cores),
+            timeout: args.timeout,
+            trace: args.trace,
+            check_determinism: args.check_determinism,
+            strict: args.strict || args.figure2 || args.schedule.is_some(),
+            schedule: args.schedule.map(|file| &*file.leak()),
+            format: if args.figure2 { Format::Figure2 } else { args.format },
             beyond: Vec::new(),
         };
         plan.check()?;
@@ -163,13 +163,13 @@ impl Plan {
     }
 
     /// Returns whether the user requested this run.
-    pub(super) fn is_asked(&self, job: &Job) -> bool {
+    pub(super) fn is_requested(&self, job: &Job) -> bool {
         job.index < self.len()
     }
 
     /// Returns whether this run is exempt from the limit on parallel runs. It mostly waits, so the
     /// others need not wait for it.
-    pub(super) fn is_additional(&self, job: &Job) -> bool {
+    pub(super) fn ignores_job_limit(&self, job: &Job) -> bool {
         self.jobs > NonZeroUsize::MIN
             && self.runs == NonZeroU64::MIN
             && job.case.kind == Kind::Threaded

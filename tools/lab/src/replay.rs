@@ -26,11 +26,11 @@ pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
 /// Returns the command that opens the run in a debugger, if that helps to find where it is stuck
 /// and the run would be the same there.
 pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
-    let stands =
+    let is_stuck =
         matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
     let same = clock == Clock::Virtual && job.schedule.is_none() && other_solutions().is_empty();
     let (part, name) = (job.case.part, job.case.name);
-    (stands && same && !is_to_be_written(failure))
+    (is_stuck && same && !is_to_be_written(failure))
         .then(|| format!("make debug TEST={part}/{name} SEED={}", job.seed))
 }
 
@@ -50,8 +50,8 @@ pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String
 /// Returns the command that tries all faults during a shard move. In Lab 4B it finds most causes in
 /// seconds, and with fewer steps than a shrunk run of a whole test.
 pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
-    let is_meant = job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
-    (is_meant && job.case.kind != Kind::World)
+    let is_relevant = job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
+    (is_relevant && job.case.kind != Kind::World)
         .then(|| format!("make explore-4B{}", other_solutions()))
 }
 
@@ -72,9 +72,9 @@ pub(super) fn shrink(job: &Job, clock: Clock, failure: &Failure) -> Option<Strin
 pub(super) fn shrinks(job: &Job, clock: Clock, failure: &Failure) -> bool {
     let has_network = course::lab_of(job.case.part).programs.is_empty()
         && !["labgob", "labrpc"].contains(&job.case.part);
-    let by_chance = clock == Clock::Virtual && job.schedule.is_none();
+    let has_random_faults = clock == Clock::Virtual && job.schedule.is_none();
     let is_quick = !failure.kind.is_fault() && !is_hang(failure) && !is_to_be_written(failure);
-    has_network && by_chance && is_quick
+    has_network && has_random_faults && is_quick
 }
 
 /// Returns the command that explains the test, if it is one of the course's.
@@ -107,14 +107,14 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
         .lines()
         .find_map(|line| line.strip_prefix(trace::NOT_WHOLE).map(str::to_owned));
     outcome.notes.extend(
-        lost.map(|why| format!("its events are not all kept, the last ones are missing: {why}")),
+        lost.map(|why| format!("the trace is incomplete, because its last events could not be written: {why}")),
     );
     if let Some(difference) = difference(failure, again.as_ref()) {
         // Whether the guard fires depends on the machine. Nothing else may differ.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
         outcome
             .notes
-            .push(format!("NOT DETERMINISTIC: done again with the same seed, {difference}"));
+            .push(format!("NOT DETERMINISTIC: when it was repeated with the same seed, {difference}"));
         outcome.notes.extend(outcome.fault.then(|| determinism::USUAL_CAUSES.to_owned()));
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
         // A traced run knows more source locations.

@@ -14,7 +14,7 @@ const SECONDS: &str = "30";
 /// Returns the output of `lab shrink`. Returns an empty string if it finds nothing, if its program
 /// is not built, or if the user interrupts it.
 pub(super) async fn cause(job: &Job, jobs: usize, signals: &mut Signals) -> io::Result<String> {
-    let program = subcommands::place("lab-search")?;
+    let program = subcommands::program_path("lab-search")?;
     if !program.is_file() {
         return Ok(String::new());
     }

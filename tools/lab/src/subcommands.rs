@@ -26,40 +26,40 @@ const PROGRAMS: [(&str, &str); 14] = [
 ];
 
 /// Returns the expected path of a program next to this one.
-pub(crate) fn place(program: &str) -> io::Result<PathBuf> {
+pub(crate) fn program_path(program: &str) -> io::Result<PathBuf> {
     Ok(env::current_exe()?.with_file_name(program))
 }
 
 /// Returns the part of `lab --help` that lists the available subcommands.
 pub(crate) fn help() -> String {
-    let is_there = |program: &str| place(program).is_ok_and(|program| program.is_file());
-    let words: Vec<&str> = PROGRAMS
+    let is_built = |program: &str| program_path(program).is_ok_and(|program| program.is_file());
+    let subcommands: Vec<&str> = PROGRAMS
         .into_iter()
-        .filter(|(_, program)| is_there(program))
-        .map(|(word, _)| word)
+        .filter(|(_, program)| is_built(program))
+        .map(|(subcommand, _)| subcommand)
         .collect();
-    if words.is_empty() {
+    if subcommands.is_empty() {
         return String::new();
     }
-    format!("Programs of their own, with --help of their own: lab {}\n\n", words.join(", lab "))
+    format!("More commands, each with its own --help: lab {}\n\n", subcommands.join(", lab "))
 }
 
 /// Replaces an installed `lab`, which has no tests next to it, with the one that `make` has built
 /// in the current workspace.
-pub(crate) fn take_over_if_installed() {
-    let Some(built) = built_here() else { return };
+pub(crate) fn exec_workspace_lab() {
+    let Some(built) = workspace_lab() else { return };
     let error = Command::new(&built).args(env::args_os().skip(1)).exec();
     note(&format!("error: {} cannot be started: {error}", built.display()));
     std::process::exit(USAGE.into());
 }
 
-fn built_here() -> Option<PathBuf> {
+fn workspace_lab() -> Option<PathBuf> {
     let program = env::current_exe().ok()?;
     let folder = program.parent()?;
     // A program that cargo has built has a dependency list next to it, even before the first suite
     // is built.
-    let is_ours = |name: OsString| name == "lab.d" || name.to_string_lossy().ends_with("-suite");
-    let has_suites = fs::read_dir(folder).ok()?.flatten().any(|entry| is_ours(entry.file_name()));
+    let is_build_artifact = |name: OsString| name == "lab.d" || name.to_string_lossy().ends_with("-suite");
+    let has_suites = fs::read_dir(folder).ok()?.flatten().any(|entry| is_build_artifact(entry.file_name()));
     // The caller may have specified another folder for the suites.
     if has_suites || suites::folder().ok()? != folder {
         return None;
@@ -79,18 +79,18 @@ fn built_here() -> Option<PathBuf> {
 
 /// Replaces this process with another program, if the first argument is one of that program's
 /// subcommands.
-pub(crate) fn take_over_if_meant() {
-    let word = env::args_os().nth(1).unwrap_or_default();
-    let Some((word, program)) = PROGRAMS.into_iter().find(|(known, _)| word == *known) else {
+pub(crate) fn exec_external_subcommand() {
+    let subcommand = env::args_os().nth(1).unwrap_or_default();
+    let Some((subcommand, program)) = PROGRAMS.into_iter().find(|(known, _)| subcommand == *known) else {
         return;
     };
-    let error = match place(program) {
+    let error = match program_path(program) {
         Ok(program) => Command::new(program).args(env::args_os().skip(1)).exec(),
         Err(error) => error,
     };
     note(&format!(
-        "error: `lab {word}` is a program of its own, {program}, which cannot be started: {error}"
+        "error: `lab {subcommand}` needs the program {program}, which cannot be started: {error}"
     ));
-    note(&format!("  it is built by: cargo build --workspace --bin {program}"));
+    note(&format!("  to build it: cargo build --workspace --bin {program}"));
     std::process::exit(USAGE.into());
 }

@@ -46,7 +46,7 @@ impl Row {
         let mut text = self.seeds.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
         let more = self.failed.saturating_sub(self.seeds.len() as u64);
         if more > 0 {
-            write!(text, " … and {more} more").expect("a String takes everything");
+            write!(text, " … and {more} more").expect("writing to a String cannot fail");
         }
         text
     }
@@ -124,7 +124,7 @@ impl Table {
 fn aligned(row: &[String; 7], widths: &[usize; 7]) -> String {
     let mut line = format!("{:1$}", row[0], widths[0]);
     for column in 1..6 {
-        write!(line, "  {:>1$}", row[column], widths[column]).expect("a String takes everything");
+        write!(line, "  {:>1$}", row[column], widths[column]).expect("writing to a String cannot fail");
     }
     format!("{}\n", format!("{line}  {}", row[6]).trim_end())
 }

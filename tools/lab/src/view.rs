@@ -19,9 +19,9 @@ use super::cli;
 const BROKEN_MAX: usize = 5;
 
 /// `lab view FILE [--out FILE.html]`.
-pub(super) fn view(question: &cli::View) -> io::Result<u8> {
-    Ok(write(question).unwrap_or_else(|complaint| {
-        output::note(&format!("error: {complaint}"));
+pub(super) fn view(args: &cli::View) -> io::Result<u8> {
+    Ok(write(args).unwrap_or_else(|error| {
+        output::note(&format!("error: {error}"));
         USAGE
     }))
 }
@@ -29,7 +29,7 @@ pub(super) fn view(question: &cli::View) -> io::Result<u8> {
 /// Writes the diagram of `trace` to `page`, unless that would overwrite an unrelated file.
 /// `history` is the path of its clients' history page, if there is one.
 pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Result<()> {
-    let history = history.map(|history| seen_from(page, history));
+    let history = history.map(|history| link_path(page, history));
     may_replace(page, VIEW_PAGE)?;
     let text = trace::diagram::page(trace, history)?;
     fs::write(page, text).map_err(|error| io::Error::other(format!("{} cannot be written: {error}", page.display())))
@@ -45,9 +45,9 @@ pub(super) fn with_history(file: &Path) -> Option<io::Result<()>> {
     Some(draw(&trace, &view_page(file), Some(&history)))
 }
 
-fn write(question: &cli::View) -> io::Result<u8> {
-    let file = &smallest(question);
-    let page = question.out.clone().unwrap_or_else(|| view_page(file));
+fn write(args: &cli::View) -> io::Result<u8> {
+    let file = &trace_to_show(args);
+    let page = args.out.clone().unwrap_or_else(|| view_page(file));
     let trace = Trace::read(file).map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
     if same_file(file, &page) {
         return Err(io::Error::other(format!(
@@ -62,29 +62,29 @@ fn write(question: &cli::View) -> io::Result<u8> {
 }
 
 /// Returns the trace to show, which is the shrunk trace if the run has since been shrunk.
-fn smallest(question: &cli::View) -> PathBuf {
-    let (whole, small) = (&question.file, trace::shrunk(&question.file));
+fn trace_to_show(args: &cli::View) -> PathBuf {
+    let (whole, small) = (&args.file, trace::shrunk(&args.file));
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
-    if question.whole
+    if args.whole
         || written(&small).is_none_or(|small| written(whole).is_none_or(|whole| small < whole))
     {
         return whole.clone();
     }
     output::note(&format!("this run has been shrunk, and the page shows {}", small.display()));
-    output::note("  all of it: make view FILE=… ARGS=--whole");
+    output::note("  to see the original run: make view FILE=… ARGS=--whole");
     small
 }
 
 /// Returns this trace's history page, ignoring a page that an earlier run has left there.
 fn history_of(file: &Path, trace: &Trace) -> Option<PathBuf> {
     let page = history_page(file);
-    let is_its_own =
+    let is_from_this_run =
         trace.events.iter().any(|event| matches!(event.what(), What::NotLinearizable { .. }));
-    (is_its_own && page.exists()).then_some(page)
+    (is_from_this_run && page.exists()).then_some(page)
 }
 
 /// Returns the path with which `page` can link to `other`.
-fn seen_from(page: &Path, other: &Path) -> String {
+fn link_path(page: &Path, other: &Path) -> String {
     let folder = |path: &Path| {
         path.parent().map(|parent| parent.join(".").canonicalize().unwrap_or_default())
     };
@@ -109,7 +109,7 @@ fn note_broken(file: &Path, trace: &Trace) {
     }
     if let count @ 1.. = trace.broken.len() {
         output::note(&format!(
-            "note: left out because they are broken: {count} lines; the rest is shown"
+            "note: {count} damaged lines are skipped; the rest of the trace is shown"
         ));
     }
 }

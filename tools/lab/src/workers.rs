@@ -44,13 +44,13 @@ pub(super) fn run(plan: Plan) -> io::Result<u8> {
         if let Some(source) = suite.stale() {
             let (name, source) = (&suite.name, source.display());
             note(&format!(
-                "warning: {name} is older than {source}; to test what you see: cargo build --workspace --bin {name}"
+                "warning: {name} is older than {source}; to rebuild it: cargo build --workspace --bin {name}"
             ));
         }
     }
     let threads = plan.jobs.get().min(THREADS_MAX);
     let runtime = Builder::new_multi_thread().worker_threads(threads).enable_all().build()?;
-    runtime.block_on(conduct(plan))
+    runtime.block_on(run_plan(plan))
 }
 
 /// Returns a warning about a limitation of this machine, if there is one.
@@ -67,7 +67,7 @@ fn warning(plan: &Plan) -> Option<&'static str> {
     }
 }
 
-async fn conduct(plan: Plan) -> io::Result<u8> {
+async fn run_plan(plan: Plan) -> io::Result<u8> {
     // Install the handlers before the first run, so that `collect` handles Ctrl-C and the runs are
     // ended too.
     let mut signals = Signals::new()?;
@@ -100,10 +100,10 @@ fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bo
     let workers = (plan.jobs.get() as u64).min(plan.len());
     let mut all: JoinSet<()> = (0..workers).map(|_| worker().work(Arc::clone(&next))).collect();
     if plan.runs == NonZeroU64::MIN {
-        let additional = (0..plan.len())
+        let unlimited = (0..plan.len())
             .filter_map(|index| plan.job(index))
-            .filter(|job| plan.is_additional(job));
-        for job in additional {
+            .filter(|job| plan.ignores_job_limit(job));
+        for job in unlimited {
             let worker = worker();
             all.spawn(async move {
                 worker.run(job).await;
@@ -124,7 +124,7 @@ impl Worker {
     /// Executes runs one after another, until none is left or the receiver is gone.
     async fn work(self, next: Arc<AtomicU64>) {
         while let Some(job) = self.session.plan.job(next.fetch_add(1, Ordering::Relaxed)) {
-            if !self.session.plan.is_additional(&job) && !self.run(job).await {
+            if !self.session.plan.ignores_job_limit(&job) && !self.run(job).await {
                 break;
             }
         }
@@ -132,10 +132,10 @@ impl Worker {
 
     /// Executes this run, and returns whether the receiver is still there.
     async fn run(&self, job: Job) -> bool {
-        let event = if self.session.hangs.give_up(&job) {
+        let event = if self.session.hangs.should_skip(&job) {
             Event::LeftOut(job)
         } else {
-            let steps = self.steps && self.session.plan.is_asked(&job);
+            let steps = self.steps && self.session.plan.is_requested(&job);
             let live = steps.then(|| live(job.index, self.events.clone()));
             Event::Finished(job, Box::new(attempt(&self.session, &job, live.as_deref()).await))
         };
@@ -163,14 +163,14 @@ async fn collect(
     totals: &mut Totals,
 ) -> io::Result<Beyond> {
     let mut beyond = Beyond::default();
-    let mut latest = None;
+    let mut extra_deadline = None;
     while !totals.are_complete()
         || (matches!(totals.code(), PASSED | FAILED) && !totals.is_unwritten)
     {
-        if totals.are_complete() && latest.is_none() {
-            latest = Some(Instant::now() + beyond::time_max(totals.code() == PASSED));
+        if totals.are_complete() && extra_deadline.is_none() {
+            extra_deadline = Some(Instant::now() + beyond::time_max(totals.code() == PASSED));
         }
-        if latest.is_some_and(|latest| latest <= Instant::now())
+        if extra_deadline.is_some_and(|extra_deadline| extra_deadline <= Instant::now())
             && beyond.has_all(plan.beyond.len())
         {
             break;
@@ -188,7 +188,7 @@ async fn collect(
                     totals.leave_out(&job);
                     reporter.left_out(totals);
                 }
-                Some(Event::Finished(job, outcome)) if plan.is_asked(&job) => {
+                Some(Event::Finished(job, outcome)) if plan.is_requested(&job) => {
                     totals.add(&job, &outcome);
                     reporter.finished(&job, *outcome, totals)?;
                 }

@@ -48,7 +48,7 @@ fn a_test_of_ours_prints_its_goal() {
     contains(
         &printed,
         &[
-            "3A TestHealedGetStrict3A (ours",
+            "3A TestHealedGetStrict3A (an extra test",
             "Goal: an operation that was stuck",
             "fn healed_get_3a",
         ],
@@ -96,7 +96,7 @@ fn every_test_of_ours_says_its_goal() {
         contains(
             &printed,
             &[&format!(
-                "{} {} (ours, not the course's: it has only this hint)",
+                "{} {} (an extra test, which has only this one hint)",
                 case.part, case.name
             )],
         );

@@ -37,14 +37,14 @@ pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
         }
         faults.offer_servers(millisecond(tick[0]));
     }
-    let mut all = [thinned(faults.messages), thinned(faults.acts)].concat();
+    let mut all = [sampled(faults.messages), sampled(faults.server_faults)].concat();
     all.sort();
     all
 }
 
 /// Reduces too many faults to an evenly spaced sample of each kind that fits the limit. Each fault
 /// is given with its kind.
-fn thinned(found: Vec<(String, Fault)>) -> Vec<Fault> {
+fn sampled(found: Vec<(String, Fault)>) -> Vec<Fault> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     found.iter().for_each(|(kind, _)| *counts.entry(kind.clone()).or_default() += 1);
     let fits =
@@ -74,9 +74,9 @@ struct Server {
 
 #[derive(Default)]
 struct Faults<'a> {
-    /// The message faults, each with its kind. `acts` holds the server faults in the same way.
+    /// The message faults, each with its kind. `server_faults` holds the server faults in the same way.
     messages: Vec<(String, Fault)>,
-    acts: Vec<(String, Fault)>,
+    server_faults: Vec<(String, Fault)>,
     command: Option<char>,
     servers: BTreeMap<&'a str, Server>,
     /// The kinds that have been offered since a server last changed, each with its time interval.
@@ -103,19 +103,19 @@ impl<'a> Faults<'a> {
             (message.name(), format!("{} from {} to {}", message.method, message.from, message.to));
         // Only delivered messages can be lost. Duplicates matter only for clients' requests, which
         // must be applied once.
-        let acts = if message.from.starts_with("client ") { 3 } else { 2 };
-        let (about, kind, at_ms, acts) = match event.name() {
-            "deliver" => (name, kind, sent_ms, acts),
+        let actions = if message.from.starts_with("client ") { 3 } else { 2 };
+        let (about, kind, at_ms, actions) = match event.name() {
+            "deliver" => (name, kind, sent_ms, actions),
             "reply" => {
                 (format!("reply to {name}"), format!("reply to {kind}"), millisecond(event), 2)
             }
             _ => return,
         };
         if self.offered.insert((kind.clone(), at_ms / AGAIN_AFTER)) {
-            for act in &["lost", "waits 1000 ms", "again after 400 ms"][..acts] {
+            for action in &["lost", "waits 1000 ms", "again after 400 ms"][..actions] {
                 self.messages.push((
-                    format!("{kind}{act}"),
-                    Fault { at_ms, line: format!("{about}: {act}") },
+                    format!("{kind}{action}"),
+                    Fault { at_ms, line: format!("{about}: {action}") },
                 ));
             }
         }
@@ -129,18 +129,18 @@ impl<'a> Faults<'a> {
         }
         let at_ms = now + 1;
         for (name, server) in &self.servers {
-            let acts: &[&str] = match server {
+            let actions: &[&str] = match server {
                 Server { is_down: true, .. } => &["restart"],
                 Server { is_cut: true, .. } => &["crash", "reconnect"],
                 _ => &["crash", "cut"],
             };
-            for act in acts {
-                let line = format!("{name} at {at_ms} ms: {act}");
-                self.acts.push((format!("{name}{act}"), Fault { at_ms, line }));
+            for action in actions {
+                let line = format!("{name} at {at_ms} ms: {action}");
+                self.server_faults.push((format!("{name}{action}"), Fault { at_ms, line }));
             }
             if let Some(command) = self.command.filter(|_| server.leads) {
                 let line = format!("client at {at_ms} ms: calls start {command} on {name}");
-                self.acts.push(("calls".to_owned(), Fault { at_ms, line }));
+                self.server_faults.push(("calls".to_owned(), Fault { at_ms, line }));
             }
         }
     }

@@ -7,10 +7,10 @@ use bytes::Bytes;
 use futures::{FutureExt, Stream, StreamExt, channel::mpsc, future, stream};
 use hyper::body::Frame;
 use protocol::Start;
-use search::{Search, Wanted, cores};
+use search::{Search, SearchOptions, cores};
 use serde::Serialize;
 
-use crate::program::{Order, Program, message_of};
+use crate::program::{RunRequest, Program, message_of};
 
 /// The maximum number of faults that the search adds to the schedule.
 const FAULTS_MAX: usize = 2;
@@ -20,7 +20,7 @@ const TIME: Duration = Duration::from_secs(10);
 /// A status update for the page, sent as one line.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
-enum News {
+enum SearchUpdate {
     /// A description of what has been tried so far.
     Tried(String),
     /// The search found faults that cause a failure. Holds their schedule lines and the failure
@@ -35,32 +35,32 @@ enum News {
 /// Searches from the requested time onward. Dropping the stream stops the search.
 pub(crate) fn from_here(
     program: Arc<Program>,
-    order: Order,
+    order: RunRequest,
 ) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send {
     let (sender, receiver) = mpsc::unbounded();
     let work = async move {
         // Errors can be ignored, because a page that stops listening drops this future too.
-        let send = |news| drop(sender.unbounded_send(news));
-        let last = search(&program, &order, |text| send(News::Tried(text))).await;
-        send(last.unwrap_or_else(|error| News::Failed(error.to_string())));
+        let send = |update| drop(sender.unbounded_send(update));
+        let last = search(&program, &order, |text| send(SearchUpdate::Tried(text))).await;
+        send(last.unwrap_or_else(|error| SearchUpdate::Failed(error.to_string())));
     };
     // The future yields no items itself, so all updates arrive through the channel, in order.
     let work = work.into_stream().filter_map(|()| future::ready(None));
-    stream::select(receiver, work).map(|news| {
-        let line = serde_json::to_string(&news).expect("plain data always encodes") + "\n";
+    stream::select(receiver, work).map(|update| {
+        let line = serde_json::to_string(&update).expect("plain data always encodes") + "\n";
         Ok(Frame::data(line.into()))
     })
 }
 
 async fn search(
     program: &Program,
-    order: &Order,
+    order: &RunRequest,
     send: impl Fn(String) + Send,
-) -> io::Result<News> {
+) -> io::Result<SearchUpdate> {
     let folder = tempfile::tempdir()?;
     let schedule = folder.path().join("schedule");
-    fs::write(&schedule, program.whole(order))?;
-    let wanted = Wanted {
+    fs::write(&schedule, program.full_schedule(order))?;
+    let options = SearchOptions {
         faults: FAULTS_MAX,
         seed: order.seed,
         time: TIME,
@@ -68,11 +68,11 @@ async fn search(
         jobs: cores(),
         start: Some(Start { schedule, at_ms: order.at_ms }),
     };
-    let mut search = Search::new(&wanted, [(program.case, &program.suite)]);
+    let mut search = Search::new(&options, [(program.case, &program.suite)]);
     Ok(match search.all_levels(send).await? {
         Some((_, found)) => {
-            News::Found { schedule: found.schedule, failure: message_of(found.failure) }
+            SearchUpdate::Found { schedule: found.schedule, failure: message_of(found.failure) }
         }
-        None => News::Nothing(search.sentence()),
+        None => SearchUpdate::Nothing(search.sentence()),
     })
 }

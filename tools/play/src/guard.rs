@@ -29,13 +29,13 @@ impl Guard {
     }
 
     /// Returns the part of the path after the secret, or `None` if the request is rejected.
-    pub(crate) fn asked<'a>(&self, path: &'a str, headers: &HeaderMap) -> Option<&'a str> {
+    pub(crate) fn route<'a>(&self, path: &'a str, headers: &HeaderMap) -> Option<&'a str> {
         let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
-        let is_here = text(header::HOST) == Some(&self.host);
-        let is_ours = text(header::ORIGIN)
+        let is_our_host = text(header::HOST) == Some(&self.host);
+        let is_our_origin = text(header::ORIGIN)
             .is_none_or(|origin| origin.strip_prefix("http://") == Some(&self.host));
-        let asked = path.strip_prefix('/')?.strip_prefix(&*self.secret)?.strip_prefix('/')?;
-        (is_here && is_ours).then_some(asked)
+        let route = path.strip_prefix('/')?.strip_prefix(&*self.secret)?.strip_prefix('/')?;
+        (is_our_host && is_our_origin).then_some(route)
     }
 }
 
@@ -46,26 +46,26 @@ mod tests {
     #[test]
     fn only_our_own_page_is_answered() {
         let guard = Guard { host: "127.0.0.1:7".to_owned(), secret: "abc".to_owned() };
-        let asked = |path: &'static str, host: &str, origin: Option<&str>| {
+        let route = |path: &'static str, host: &str, origin: Option<&str>| {
             let mut headers = HeaderMap::new();
             headers.insert(header::HOST, host.parse().expect("a header"));
             if let Some(origin) = origin {
                 headers.insert(header::ORIGIN, origin.parse().expect("a header"));
             }
-            guard.asked(path, &headers)
+            guard.route(path, &headers)
         };
-        assert_eq!(asked("/abc/", "127.0.0.1:7", None), Some(""));
-        assert_eq!(asked("/abc/run", "127.0.0.1:7", Some("http://127.0.0.1:7")), Some("run"));
+        assert_eq!(route("/abc/", "127.0.0.1:7", None), Some(""));
+        assert_eq!(route("/abc/run", "127.0.0.1:7", Some("http://127.0.0.1:7")), Some("run"));
         for path in ["/", "/abc", "/abd/run", "/run", "//abc/run"] {
-            assert_eq!(asked(path, "127.0.0.1:7", None), None, "{path}");
+            assert_eq!(route(path, "127.0.0.1:7", None), None, "{path}");
         }
         assert_eq!(
-            asked("/abc/run", "evil.example:7", None),
+            route("/abc/run", "evil.example:7", None),
             None,
             "another name for this machine"
         );
         for origin in ["http://evil.example", "http://127.0.0.1:8", "null", "https://127.0.0.1:7"] {
-            assert_eq!(asked("/abc/run", "127.0.0.1:7", Some(origin)), None, "{origin}");
+            assert_eq!(route("/abc/run", "127.0.0.1:7", Some(origin)), None, "{origin}");
         }
     }
 }

@@ -17,8 +17,8 @@ struct Names {
 
 /// Derives the names. For example, `leader dies` in part 2A becomes `TestMineLeaderDies2A` in the
 /// file `played_leader_dies_2a.rs`.
-fn names(wanted: &str, part: &str) -> Option<Names> {
-    let words: Vec<&str> = wanted
+fn names(title: &str, part: &str) -> Option<Names> {
+    let words: Vec<&str> = title
         .split(|c: char| !c.is_ascii_alphanumeric())
         .filter(|word| !word.is_empty())
         .collect();
@@ -37,29 +37,29 @@ pub(crate) fn as_test(
     case: &TestCase,
     seed: u64,
     schedule: &str,
-    wanted: &str,
+    title: &str,
 ) -> io::Result<String> {
-    let no = |why: String| io::Error::other(why);
-    let names = names(wanted, case.part)
-        .ok_or_else(|| no("a test has a name of letters and digits".to_owned()))?;
+    let error = |why: String| io::Error::other(why);
+    let names = names(title, case.part)
+        .ok_or_else(|| error("the name of the test must contain letters or digits".to_owned()))?;
     let list = root.join(SUITE);
     let file = list.with_file_name(format!("{}.rs", names.module));
     if file.exists() {
-        return Err(no(format!("{} is there already", file.display())));
+        return Err(error(format!("{} already exists", file.display())));
     }
     let text = fs::read_to_string(&list)?;
-    let listed = listed(&text, &names.module).ok_or_else(|| {
-        no(format!("{} is no list of tests any more that a line can be added to", list.display()))
+    let with_module = with_module(&text, &names.module).ok_or_else(|| {
+        error(format!("cannot add the test to {}, because its list of tests has changed too much", list.display()))
     })?;
     fs::write(file.with_extension("schedule"), schedule)?;
     fs::write(&file, source(case, seed, &names))?;
-    fs::write(&list, listed)?;
+    fs::write(&list, with_module)?;
     Ok(format!("make test-{} TEST={} SEED={seed}", case.part, names.test))
 }
 
 /// Returns the suite's source with one more module. The module is declared after the last one, and
 /// its tests are added just before the list is returned.
-fn listed(text: &str, module: &str) -> Option<String> {
+fn with_module(text: &str, module: &str) -> Option<String> {
     let (before, after) = text.rsplit_once("\nmod ")?;
     let (last, after) = after.split_once('\n')?;
     let (head, tail) = after.rsplit_once("\n    all\n}")?;
@@ -71,7 +71,7 @@ fn listed(text: &str, module: &str) -> Option<String> {
 fn source(case: &TestCase, seed: u64, Names { test, module }: &Names) -> String {
     let (suite, name) = (suites::of_part(case.part).replace('-', "_"), case.name);
     format!(
-        r#"//! Saved from `lab play`: {name} by the schedule next to this file, as it was seen with SEED={seed}.
+        r#"//! Saved from `lab play`: {name} with the schedule next to this file and SEED={seed}.
 
 use simulator::Case;
 
@@ -102,7 +102,7 @@ mod tests {
         let text =
             "mod a;\nmod b;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all\n}\n";
         let longer = "mod a;\nmod b;\nmod c;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all.extend(c::cases());\n    all\n}\n";
-        assert_eq!(listed(text, "c").as_deref(), Some(longer));
-        assert_eq!(listed("fn main() {}", "c"), None);
+        assert_eq!(with_module(text, "c").as_deref(), Some(longer));
+        assert_eq!(with_module("fn main() {}", "c"), None);
     }
 }

@@ -12,7 +12,7 @@ use crate::program::Program;
 
 /// The build status that the page receives.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct News {
+pub(crate) struct BuildStatus {
     /// A sequence number that increases with every update.
     pub(crate) number: u64,
     /// The file that was saved.
@@ -26,12 +26,12 @@ pub(crate) struct News {
 /// The most recently built program and the build status.
 pub(crate) struct Live {
     program: watch::Sender<Arc<Program>>,
-    news: watch::Sender<News>,
+    status: watch::Sender<BuildStatus>,
 }
 
 impl Live {
     pub(crate) fn new(program: Program) -> Self {
-        Live { program: watch::Sender::new(Arc::new(program)), news: watch::Sender::default() }
+        Live { program: watch::Sender::new(Arc::new(program)), status: watch::Sender::default() }
     }
 
     /// Returns the program to use for new runs.
@@ -40,9 +40,9 @@ impl Live {
     }
 
     /// Waits for an update with a sequence number above `number`.
-    pub(crate) async fn after(&self, number: u64) -> News {
-        let mut news = self.news.subscribe();
-        let latest = news.wait_for(|news| news.number > number).await;
+    pub(crate) async fn after(&self, number: u64) -> BuildStatus {
+        let mut status = self.status.subscribe();
+        let latest = status.wait_for(|status| status.number > number).await;
         latest.expect("the sender is here").clone()
     }
 
@@ -53,7 +53,7 @@ impl Live {
             return std::future::pending().await;
         };
         if let Err(error) = self.watch(&root).await {
-            note(&format!("note: the page will not follow your code: {error}"));
+            note(&format!("note: the page will not update when you save a file: {error}"));
         }
         std::future::pending::<()>().await;
     }
@@ -83,8 +83,8 @@ impl Live {
     }
 
     fn announce(&self, saved: &str, is_building: bool, errors: String) {
-        self.news.send_modify(|news| {
-            *news = News { number: news.number + 1, saved: saved.to_owned(), is_building, errors };
+        self.status.send_modify(|status| {
+            *status = BuildStatus { number: status.number + 1, saved: saved.to_owned(), is_building, errors };
         });
     }
 }

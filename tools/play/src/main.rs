@@ -51,8 +51,8 @@ fn main() -> ExitCode {
 }
 
 /// Serves the page until the user presses Ctrl-C.
-fn play(question: &cli::Play) -> io::Result<u8> {
-    let first = match program::First::new(question) {
+fn play(args: &cli::Play) -> io::Result<u8> {
+    let first = match program::InitialRun::new(args) {
         Ok(first) => first,
         Err(refusal) => {
             note(&format!("error: {}", refusal.why));
@@ -60,34 +60,34 @@ fn play(question: &cli::Play) -> io::Result<u8> {
         }
     };
     let Some(mut program) = program::Program::of(&first.case) else {
-        note(&format!("error: no program has {}", first.case.name));
+        note(&format!("error: no suite contains {}", first.case.name));
         return Ok(NOTHING_MATCHED);
     };
     Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut signals = Signals::new()?;
-        if first.is_by_chance {
-            program.begin_by_chance(first.order.seed).await?;
+        if first.has_random_faults {
+            program.record_random_decisions(first.order.seed).await?;
         }
-        if let Some(file) = &question.save {
-            let faults = question.faults.unwrap_or(u8::from(!first.is_by_chance));
+        if let Some(file) = &args.save {
+            let faults = args.faults.unwrap_or(u8::from(!first.has_random_faults));
             return tokio::select! {
                 code = signals.next() => Ok(code),
                 saved = pages::save(&program, &first, faults.into(), file) => saved.map(|()| PASSED),
             };
         }
-        let served = server::Served::bind(question.port, program, first).await?;
-        let address = served.address();
+        let server = server::Server::bind(args.port, program, first).await?;
+        let address = server.address();
         // Print only one line. A program that reads the address from a pipe may then close it, and
         // a second line would end the server.
         line(&address)?;
-        if !question.no_browser {
-            note("  in your browser; Ctrl-C ends");
+        if !args.no_browser {
+            note("  opening it in your browser; press Ctrl-C to quit");
             browser::open(&address);
         }
         tokio::select! {
             // Dropping the other branch ends the runs in progress.
             code = signals.next() => Ok(code),
-            () = served.serve() => Ok(0),
+            () = server.serve() => Ok(0),
         }
     })
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::program::{Answer, First};
+use crate::program::{Answer, InitialRun};
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
@@ -25,12 +25,12 @@ const SCRIPTS: &str = concat!(
 /// Returns the page with its first run embedded. For a page without a server, `runs` holds every
 /// run that can be requested. See `pages`.
 pub(crate) fn page(
-    first: &First,
+    first: &InitialRun,
     answer: &Answer,
     chance: usize,
     runs: &str,
 ) -> serde_json::Result<String> {
-    let First { case, order, outline, .. } = first;
+    let InitialRun { case, order, outline, .. } = first;
     let play = json!({
         "test": case.name, "part": case.part, "seed": order.seed.to_string(), "schedule": order.schedule, "answer": answer, "chance": chance,
         "outline": outline, "isSaved": !runs.is_empty(),

@@ -11,7 +11,7 @@
 //! | --- | --- |
 //! | `first` | the number of the first of its followers among all runs |
 //! | `lines` | what each follower has in its schedule in addition |
-//! | `runs` | the followers, as [`rest`] and [`columns`] make them |
+//! | `runs` | the followers, as [`difference`] and [`columns`] make them |
 //!
 //! The last line holds the interned contents of all runs: [`Said`].
 
@@ -33,7 +33,7 @@ use trace::{Trace, diagram::Said};
 use crate::{
     faults::{Fault, faults},
     page,
-    program::{Answer, First, Order, Program},
+    program::{Answer, InitialRun, RunRequest, Program},
     steps::Step,
 };
 
@@ -68,7 +68,7 @@ const MARK: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
 /// than such a page.
 pub(crate) async fn save(
     program: &Program,
-    first: &First,
+    first: &InitialRun,
     faults_max: usize,
     file: &Path,
 ) -> io::Result<()> {
@@ -77,9 +77,9 @@ pub(crate) async fn save(
     if let Some((line, why)) = &answer.error {
         return Err(io::Error::other(format!("line {line} of the schedule: {why}")));
     }
-    let order = Order { faults: faults_max, ..first.order.clone() };
+    let order = RunRequest { faults: faults_max, ..first.order.clone() };
     let runs = all_runs(program, &order, &first.outline).await?;
-    fs::write(file, page::page(first, &answer, program.decided_by_chance(), &runs)?)?;
+    fs::write(file, page::page(first, &answer, program.random_decision_count(), &runs)?)?;
     line(&file.display().to_string())
 }
 
@@ -90,33 +90,33 @@ pub(crate) async fn save(
 /// Fails if a run cannot be executed.
 pub(crate) async fn all_runs(
     program: &Program,
-    order: &Order,
+    order: &RunRequest,
     outline: &Step,
 ) -> io::Result<String> {
     let (mut page, mut said, mut count) = (String::new(), Said::default(), 1);
     let added = Added { lines: String::new(), from_ms: 0, left: order.faults, step: Some(outline) };
     let first = Run::new(program.traced(order).await?, order.schedule.clone(), added, &mut said)?;
     let mut waiting = VecDeque::from([Some(first)]);
-    while let Some(before) = waiting.pop_front() {
+    while let Some(parent) = waiting.pop_front() {
         // This run has no followers.
-        let Some(before) = before else {
+        let Some(parent) = parent else {
             page.push('\n');
             continue;
         };
-        let asked = before.followers(order.faults).into_iter().map(|added| {
-            let schedule = format!("{}{}", before.schedule, added.lines);
-            let order = Order { schedule, ..order.clone() };
+        let asked = parent.followers(order.faults).into_iter().map(|added| {
+            let schedule = format!("{}{}", parent.schedule, added.lines);
+            let order = RunRequest { schedule, ..order.clone() };
             async move { (program.traced(&order).await, order.schedule, added) }
         });
         let mut done = stream::iter(asked.collect::<Vec<_>>()).buffered(cores());
-        let (mut lines, mut rests) = (Vec::new(), Vec::new());
+        let (mut lines, mut differences) = (Vec::new(), Vec::new());
         while let Some((traced, schedule, added)) = done.next().await {
             let run = Run::new(traced?, schedule, added, &mut said)?;
             lines.push(run.added.lines.trim_end().to_owned());
-            rests.push(rest(&before.news, &run.news));
+            differences.push(difference(&parent.news, &run.news));
             waiting.push_back((!run.followers(0).is_empty()).then_some(run));
         }
-        page += &compressed(&json!({ "first": count, "lines": lines, "runs": columns(&rests) }))?;
+        page += &compressed(&json!({ "first": count, "lines": lines, "runs": columns(&differences) }))?;
         count += lines.len();
     }
     Ok(page + &compressed(&serde_json::to_value(said)?)?)
@@ -145,7 +145,7 @@ impl<'a> Run<'a> {
         let has_text = added.step.is_some_and(|step| !step.text.is_empty());
         if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| has_text) {
             return Err(io::Error::other(format!(
-                "the text is wrong: this never came about: {line}"
+                "a step with a description contains a line that had no effect: {line}"
             )));
         }
         Ok(Run { added, schedule, news, faults })
@@ -172,15 +172,15 @@ impl<'a> Run<'a> {
 
 /// Returns a run as a difference from its parent. Each list is stored as the lengths of the common
 /// prefix and suffix, followed by the items between them.
-fn rest(before: &Value, run: &Value) -> Value {
-    match (before, run) {
-        (Value::Object(before), Value::Object(fields)) => {
-            fields.iter().map(|(name, value)| (name.clone(), rest(&before[name], value))).collect()
+fn difference(parent: &Value, run: &Value) -> Value {
+    match (parent, run) {
+        (Value::Object(parent), Value::Object(fields)) => {
+            fields.iter().map(|(name, value)| (name.clone(), difference(&parent[name], value))).collect()
         }
-        (Value::Array(before), Value::Array(items)) => {
+        (Value::Array(parent), Value::Array(items)) => {
             let is_same = |(one, other): &(&Value, &Value)| one == other;
-            let first = before.iter().zip(items).take_while(is_same).count();
-            let last = before[first..]
+            let first = parent.iter().zip(items).take_while(is_same).count();
+            let last = parent[first..]
                 .iter()
                 .rev()
                 .zip(items[first..].iter().rev())

@@ -17,25 +17,25 @@ use trace::Trace;
 
 use crate::{
     cli,
-    reading::Reading,
+    reading::TraceReader,
     steps::{self, Step},
 };
 
 /// The prefix of a run's note that a line of its schedule had no effect.
-const NEVER: &str = "note: of the schedule, this never came about: ";
+const UNUSED_LINE_NOTE: &str = "note: of the schedule, this never came about: ";
 
 /// The size limit for a schedule, in bytes. It is ten times the size of all random decisions in the
 /// longest test.
 pub(crate) const SCHEDULE_BYTES_MAX: u64 = 16 << 20;
 
 /// The run that the page opens with.
-pub(crate) struct First {
+pub(crate) struct InitialRun {
     pub(crate) case: TestCase,
-    pub(crate) order: Order,
+    pub(crate) order: RunRequest,
     /// The schedule's description and the steps that can follow.
     pub(crate) outline: Step,
     /// Whether decisions that no schedule makes are random, as in a run of `lab test`.
-    pub(crate) is_by_chance: bool,
+    pub(crate) has_random_faults: bool,
 }
 
 /// Why no run can be opened.
@@ -46,7 +46,7 @@ pub(crate) struct Refusal {
 
 /// The page's request for one run.
 #[derive(Clone, Debug, Default, Deserialize)]
-pub(crate) struct Order {
+pub(crate) struct RunRequest {
     pub(crate) seed: u64,
     /// The schedule, in the file format.
     pub(crate) schedule: String,
@@ -78,18 +78,18 @@ pub(crate) struct Answer {
     pub(crate) data: String,
 }
 
-impl First {
+impl InitialRun {
     /// Finds the requested test and its initial schedule.
-    pub(crate) fn new(question: &cli::Play) -> Result<First, Refusal> {
+    pub(crate) fn new(args: &cli::Play) -> Result<InitialRun, Refusal> {
         let usage = |why: String| Refusal { why, code: USAGE };
         let all = suites::cases();
-        let stage = all
+        let playground = all
             .iter()
-            .find(|case| case.name == format!("TestPlay{}", question.test.to_uppercase()));
+            .find(|case| case.name == format!("TestPlay{}", args.test.to_uppercase()));
         let cases =
-            match stage {
-                Some(stage) => vec![*stage],
-                None => select(&all, std::slice::from_ref(&question.test), true).map_err(
+            match playground {
+                Some(playground) => vec![*playground],
+                None => select(&all, std::slice::from_ref(&args.test), true).map_err(
                     |unmatched| Refusal { why: unmatched.to_string(), code: NOTHING_MATCHED },
                 )?,
             };
@@ -97,8 +97,8 @@ impl First {
             let names: Vec<String> =
                 cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();
             return Err(usage(format!(
-                "one test is played at a time, and `{}` means {}",
-                question.test,
+                "only one test can be played at a time, but `{}` matches {}",
+                args.test,
                 names.join(", ")
             )));
         };
@@ -112,30 +112,30 @@ impl First {
         }
         if case.real_clock || case.kind == Kind::Threaded {
             return Err(usage(format!(
-                "{} runs on the real clock, where no run can be done again",
+                "{} runs in real time, so its runs cannot be replayed",
                 case.name
             )));
         }
-        let schedule = match &question.schedule {
+        let schedule = match &args.schedule {
             Some(file) => plain_text::read(file, SCHEDULE_BYTES_MAX)
                 .map_err(|error| usage(format!("{} cannot be read: {error}", file.display())))?,
-            None if stage.is_some() => beginning(case.part).to_owned(),
+            None if playground.is_some() => default_schedule(case.part).to_owned(),
             None => String::new(),
         };
         let outline = steps::read(&schedule);
         let schedule = outline.schedule.clone();
-        let is_by_chance = stage.is_none() && question.schedule.is_none();
-        Ok(First {
+        let has_random_faults = playground.is_none() && args.schedule.is_none();
+        Ok(InitialRun {
             case,
-            order: Order { seed: question.seed.unwrap_or(1), schedule, ..Order::default() },
+            order: RunRequest { seed: args.seed.unwrap_or(1), schedule, ..RunRequest::default() },
             outline,
-            is_by_chance,
+            has_random_faults,
         })
     }
 }
 
 /// Returns a part's default schedule of client calls.
-fn beginning(part: &str) -> &'static str {
+fn default_schedule(part: &str) -> &'static str {
     match part {
         "2A" => include_str!("schedules/2A.schedule"),
         "2B" | "2C" => include_str!("schedules/2B.schedule"),
@@ -154,7 +154,7 @@ pub(crate) fn message_of(Failure { kind, message, file, line, .. }: Failure) -> 
     if kind == FailureKind::Panic { format!("{file}:{line}: {message}") } else { message }
 }
 
-fn with(case: &TestCase, folder: &Path) -> Option<Suite> {
+fn suite_with(case: &TestCase, folder: &Path) -> Option<Suite> {
     suites::in_folder(folder).into_iter().find(|suite| suite.listing.tests.contains(case))
 }
 
@@ -164,78 +164,78 @@ pub(crate) struct Program {
     pub(crate) case: TestCase,
     /// The random decisions of the requested run, as a schedule. Every run follows them, and the
     /// user's decisions take precedence.
-    chance: String,
+    random_decisions: String,
 }
 
 impl Program {
     /// Finds the suite next to this executable that contains the test.
     pub(crate) fn of(case: &TestCase) -> Option<Program> {
         Some(Program {
-            suite: with(case, &suites::folder().ok()?)?,
+            suite: suite_with(case, &suites::folder().ok()?)?,
             case: *case,
-            chance: String::new(),
+            random_decisions: String::new(),
         })
     }
 
     /// Returns the same test in a newly built program.
     pub(crate) fn rebuilt(&self, folder: &Path) -> Option<Program> {
         Some(Program {
-            suite: with(&self.case, folder)?,
+            suite: suite_with(&self.case, folder)?,
             case: self.case,
-            chance: self.chance.clone(),
+            random_decisions: self.random_decisions.clone(),
         })
     }
 
     /// Executes a run with random decisions, and records them for all later runs.
-    pub(crate) async fn begin_by_chance(&mut self, seed: u64) -> io::Result<()> {
+    pub(crate) async fn record_random_decisions(&mut self, seed: u64) -> io::Result<()> {
         let folder = tempfile::tempdir()?;
-        let noted = folder.path().join("noted");
+        let recorded = folder.path().join("noted");
         let usual = order(&self.case, seed, Clock::Virtual, TraceMode::Off, None);
-        let spec = RunSpec { play: Play::Noted(noted.clone()), strict: true, ..usual };
+        let spec = RunSpec { play: Play::Noted(recorded.clone()), strict: true, ..usual };
         child::run(self.suite.command().into(), &spec, None).await;
-        self.chance = fs::read_to_string(noted)?;
+        self.random_decisions = fs::read_to_string(recorded)?;
         Ok(())
     }
 
     /// Returns the number of recorded random decisions.
-    pub(crate) fn decided_by_chance(&self) -> usize {
-        self.chance.lines().count()
+    pub(crate) fn random_decision_count(&self) -> usize {
+        self.random_decisions.lines().count()
     }
 
     /// Returns a run's full schedule. The requested decisions come first, so they override the
     /// random ones.
-    pub(crate) fn whole(&self, wanted: &Order) -> String {
-        format!("{}{}", wanted.schedule, self.chance)
+    pub(crate) fn full_schedule(&self, request: &RunRequest) -> String {
+        format!("{}{}", request.schedule, self.random_decisions)
     }
 
     /// Executes a run from its beginning, following the requested schedule.
-    pub(crate) async fn run(&self, wanted: &Order) -> io::Result<Answer> {
-        if let Err(error) = Schedule::read(&wanted.schedule) {
+    pub(crate) async fn run(&self, request: &RunRequest) -> io::Result<Answer> {
+        if let Err(error) = Schedule::read(&request.schedule) {
             return Ok(Answer { error: Some((error.line, error.why)), ..Answer::default() });
         }
-        let (answer, trace) = self.traced(wanted).await?;
+        let (answer, trace) = self.traced(request).await?;
         Ok(Answer { data: trace::diagram::json(&trace, None)?, ..answer })
     }
 
     /// Like `run` for a valid schedule, but returns the trace instead of filling in
     /// [`Answer::data`].
-    pub(crate) async fn traced(&self, wanted: &Order) -> io::Result<(Answer, Trace)> {
+    pub(crate) async fn traced(&self, request: &RunRequest) -> io::Result<(Answer, Trace)> {
         let (folder, begin) = (tempfile::tempdir()?, Instant::now());
         let schedule = folder.path().join("schedule");
-        fs::write(&schedule, self.whole(wanted))?;
-        let reading = Reading::begin(folder.path().join("trace"))?;
+        fs::write(&schedule, self.full_schedule(request))?;
+        let reading = TraceReader::begin(folder.path().join("trace"))?;
         let mode = TraceMode::Picture(reading.file.clone());
-        let usual = order(&self.case, wanted.seed, Clock::Virtual, mode, None);
+        let usual = order(&self.case, request.seed, Clock::Virtual, mode, None);
         let spec = RunSpec { play: Play::Schedule(schedule), strict: true, ..usual };
         let ended = child::run(self.suite.command().into(), &spec, None).await;
         let trace = reading.end().await?;
-        let said = ended.output.text();
+        let output = ended.output.text();
         let answer = Answer {
             failure: ended.record.failure.map(message_of),
-            never: said
+            never: output
                 .lines()
-                .filter_map(|line| line.strip_prefix(NEVER))
-                .filter(|line| wanted.schedule.contains(line))
+                .filter_map(|line| line.strip_prefix(UNUSED_LINE_NOTE))
+                .filter(|line| request.schedule.contains(line))
                 .map(str::to_owned)
                 .collect(),
             error: None,

@@ -11,7 +11,7 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use trace::{Refusal, Trace};
 
 /// A trace that is still being written.
-pub(crate) struct Reading {
+pub(crate) struct TraceReader {
     /// The named pipe to which the run writes.
     pub(crate) file: PathBuf,
     /// While this handle is open, the reader sees no end of file.
@@ -19,15 +19,15 @@ pub(crate) struct Reading {
     trace: JoinHandle<Result<Trace, Refusal>>,
 }
 
-impl Reading {
+impl TraceReader {
     /// Creates the named pipe, which must not exist yet.
-    pub(crate) fn begin(file: PathBuf) -> io::Result<Reading> {
+    pub(crate) fn begin(file: PathBuf) -> io::Result<TraceReader> {
         mkfifo(&file, Mode::S_IRWXU)?;
         // Open it for both reading and writing, because opening only one end blocks until the other
         // is opened.
         let open = File::options().read(true).write(true).open(&file)?;
         let text = BufReader::new(File::open(&file)?);
-        Ok(Reading { file, open, trace: spawn_blocking(|| Trace::hear(text)) })
+        Ok(TraceReader { file, open, trace: spawn_blocking(|| Trace::hear(text)) })
     }
 
     /// Returns the whole trace. Call this once the run is over.

@@ -22,7 +22,7 @@ use crate::{
     keep,
     live::Live,
     page, pages,
-    program::{First, Order, Program, SCHEDULE_BYTES_MAX},
+    program::{InitialRun, RunRequest, Program, SCHEDULE_BYTES_MAX},
     steps::Step,
 };
 
@@ -33,10 +33,10 @@ const BODY_MAX: usize = SCHEDULE_BYTES_MAX as usize + 4096;
 const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-type Answer = Response<UnsyncBoxBody<Bytes, Infallible>>;
+type HttpResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
 
 /// A server that is bound to its port.
-pub(crate) struct Served {
+pub(crate) struct Server {
     listener: TcpListener,
     shared: Arc<Shared>,
 }
@@ -44,15 +44,15 @@ pub(crate) struct Served {
 struct Shared {
     guard: Guard,
     live: Live,
-    first: First,
+    first: InitialRun,
 }
 
-impl Served {
+impl Server {
     /// Listens on this port of the loopback address. Port 0 picks a free port.
-    pub(crate) async fn bind(port: u16, program: Program, first: First) -> io::Result<Served> {
+    pub(crate) async fn bind(port: u16, program: Program, first: InitialRun) -> io::Result<Server> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
         let guard = Guard::new(listener.local_addr()?.port());
-        Ok(Served { listener, shared: Arc::new(Shared { guard, live: Live::new(program), first }) })
+        Ok(Server { listener, shared: Arc::new(Shared { guard, live: Live::new(program), first }) })
     }
 
     /// Returns the address of the page.
@@ -89,16 +89,16 @@ impl Served {
 }
 
 impl Shared {
-    async fn answer(&self, request: Request<Incoming>) -> Answer {
+    async fn answer(&self, request: Request<Incoming>) -> HttpResponse {
         let path = request.uri().path().to_owned();
-        let Some(asked) = self.guard.asked(&path, request.headers()) else {
+        let Some(route) = self.guard.route(&path, request.headers()) else {
             return response(
                 StatusCode::FORBIDDEN,
                 "text/plain",
-                "Only the page of `lab play` is answered here.",
+                "This server answers only requests from the page of `lab play`.",
             );
         };
-        let answered = match (request.method(), asked) {
+        let answered = match (request.method(), route) {
             (&Method::GET, "") => self.page().await,
             (&Method::POST, "run") => self.run(request).await,
             (&Method::POST, "find") => self.find(request).await,
@@ -109,7 +109,7 @@ impl Shared {
                 return response(
                     StatusCode::NOT_FOUND,
                     "text/plain",
-                    "There is no such thing here.",
+                    "Not found.",
                 );
             }
         };
@@ -118,17 +118,17 @@ impl Shared {
         })
     }
 
-    async fn page(&self) -> io::Result<Answer> {
+    async fn page(&self) -> io::Result<HttpResponse> {
         let answer = self.live.program().run(&self.first.order).await?;
         Ok(response(
             StatusCode::OK,
             "text/html; charset=utf-8",
-            page::page(&self.first, &answer, self.live.program().decided_by_chance(), "")?,
+            page::page(&self.first, &answer, self.live.program().random_decision_count(), "")?,
         ))
     }
 
     /// Waits for the next build status and returns it.
-    async fn code(&self, after: Option<&str>) -> io::Result<Answer> {
+    async fn code(&self, after: Option<&str>) -> io::Result<HttpResponse> {
         let number = after.and_then(|after| after.parse().ok()).unwrap_or(0);
         Ok(response(
             StatusCode::OK,
@@ -137,30 +137,30 @@ impl Shared {
         ))
     }
 
-    async fn keep(&self, request: Request<Incoming>) -> io::Result<Answer> {
+    async fn keep(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let order = read(request).await?;
         let root =
             workspace::find().ok_or_else(|| io::Error::other("there is no workspace here"))?;
-        let schedule = self.live.program().whole(&order);
+        let schedule = self.live.program().full_schedule(&order);
         let command = keep::as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
         Ok(response(StatusCode::OK, "text/plain", command))
     }
 
     /// Streams the search's updates, one per line. The page stops the search by closing the
     /// connection.
-    async fn find(&self, request: Request<Incoming>) -> io::Result<Answer> {
+    async fn find(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let news = find::from_here(self.live.program(), read(request).await?);
         Ok(answer(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
     }
 
     /// Returns all runs that a page without a server needs.
-    async fn all_runs(&self, request: Request<Incoming>) -> io::Result<Answer> {
+    async fn all_runs(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let runs =
             pages::all_runs(&self.live.program(), &read(request).await?, &Step::default()).await?;
         Ok(response(StatusCode::OK, "text/plain", runs))
     }
 
-    async fn run(&self, request: Request<Incoming>) -> io::Result<Answer> {
+    async fn run(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let order = read(request).await?;
         Ok(response(
             StatusCode::OK,
@@ -170,13 +170,13 @@ impl Shared {
     }
 }
 
-async fn read(request: Request<Incoming>) -> io::Result<Order> {
+async fn read(request: Request<Incoming>) -> io::Result<RunRequest> {
     let body =
         Limited::new(request.into_body(), BODY_MAX).collect().await.map_err(io::Error::other)?;
     Ok(serde_json::from_slice(&body.to_bytes())?)
 }
 
-fn response(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> Answer {
+fn response(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> HttpResponse {
     answer(status, kind, Full::new(text.into()))
 }
 
@@ -184,7 +184,7 @@ fn answer(
     status: StatusCode,
     kind: &str,
     body: impl Body<Data = Bytes, Error = Infallible> + Send + 'static,
-) -> Answer {
+) -> HttpResponse {
     Response::builder()
         .status(status)
         .header(header::CONTENT_TYPE, kind)

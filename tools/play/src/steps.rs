@@ -40,9 +40,9 @@ impl Step {
 pub(crate) fn read(file: &str) -> Step {
     let mut steps = vec![(0, Step::default())];
     for line in file.split_inclusive('\n') {
-        let said = line.strip_prefix('#').filter(|said| said.starts_with('>'));
-        let text = said.map(|said| said.trim_start_matches('>'));
-        let depth = said.zip(text).map(|(said, text)| said.len() - text.len());
+        let marked = line.strip_prefix('#').filter(|marked| marked.starts_with('>'));
+        let text = marked.map(|marked| marked.trim_start_matches('>'));
+        let depth = marked.zip(text).map(|(marked, text)| marked.len() - text.len());
         let (last_depth, last) = steps.last_mut().expect("it begins with one");
         match (depth, text) {
             (Some(depth), Some(text)) if depth == *last_depth && last.schedule.is_empty() => {

@@ -23,13 +23,13 @@ const SILENCE_MAX: Duration = Duration::from_secs(30);
 pub struct Bar {
     bar: ProgressBar,
     /// The unit, and when the last progress line was printed. `None` if no lines are printed.
-    said: Option<(String, Mutex<Instant>)>,
+    text: Option<(String, Mutex<Instant>)>,
 }
 
 impl Bar {
     /// Creates a bar that shows nothing, for short tasks.
     pub fn hidden() -> Self {
-        Self { bar: ProgressBar::hidden(), said: None }
+        Self { bar: ProgressBar::hidden(), text: None }
     }
 
     /// Creates a bar that counts up to `length` items of the given unit.
@@ -53,14 +53,14 @@ impl Bar {
         }));
         // Redraw every second, so that the elapsed time advances while one item takes minutes.
         bar.enable_steady_tick(Duration::from_secs(1));
-        let said = bar.is_hidden().then(|| (unit.to_owned(), Mutex::new(Instant::now())));
-        Self { bar, said }
+        let text = bar.is_hidden().then(|| (unit.to_owned(), Mutex::new(Instant::now())));
+        Self { bar, text }
     }
 
     /// Reports that `done` items are finished.
     pub fn show(&self, done: u64, message: String) {
         self.bar.set_position(done);
-        let Some((unit, last)) = &self.said else { return self.bar.set_message(message) };
+        let Some((unit, last)) = &self.text else { return self.bar.set_message(message) };
         let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
         if last.elapsed() >= SILENCE_MAX {
             *last = Instant::now();

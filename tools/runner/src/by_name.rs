@@ -73,7 +73,7 @@ pub fn compare(program: &str, here: &[(&str, &str)]) {
     let official = cases.iter().filter(|case| case.kind == Kind::Official);
     let there: Vec<(&str, String)> =
         official.map(|case| (case.part, case.name.to_owned())).collect();
-    assert_eq!(here, there, "what can be called by name, and what the program has");
+    assert_eq!(here, there, "the tests listed in `official!` (left) differ from the suite's (right)");
 }
 
 fn name(identifier: &str) -> String {
@@ -91,7 +91,7 @@ fn cases(program: &str) -> Vec<TestCase> {
 fn seed_of_environment() -> u64 {
     match env::var("LAB_SEED") {
         Ok(text) if !text.is_empty() => {
-            text.parse().unwrap_or_else(|_| panic!("LAB_SEED={text}: a number is wanted"))
+            text.parse().unwrap_or_else(|_| panic!("LAB_SEED={text}: expected a number"))
         }
         _ => seed::random(),
     }
@@ -102,6 +102,6 @@ fn clock_of_environment() -> Clock {
     match Clock::ALL.into_iter().find(|clock| clock.name() == asked) {
         Some(clock) => clock,
         None if asked.is_empty() => Clock::Virtual,
-        None => panic!("LAB_CLOCK={asked}: virtual or real is wanted"),
+        None => panic!("LAB_CLOCK={asked}: expected virtual or real"),
     }
 }

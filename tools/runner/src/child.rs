@@ -18,10 +18,10 @@ use tokio::{
 
 use crate::{
     family::{self, Group},
-    machine::{killed_for_memory, largest_so_far},
-    pulse::Pulse,
+    machine::{oom_kill_count, peak_child_memory},
+    activity::Activity,
     source::{Output, Source},
-    verdict::{Exit, Talk, judge, not_started},
+    verdict::{Exit, Inbox, judge, not_started},
 };
 
 /// A run's guard thread normally ends it at its time limit. If the guard goes silent, we kill the
@@ -59,7 +59,7 @@ pub type Live = dyn Fn(Step) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send 
 /// `command` starts either the suite's program, or a sandbox helper with that program as argument.
 pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended {
     let started = Instant::now();
-    let killed = killed_for_memory();
+    let killed = oom_kill_count();
     let mut process = match Process::start(command, spec) {
         Ok(process) => process,
         Err(error) => {
@@ -67,11 +67,11 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
         }
     };
     let mut exit = process.watch(spec, live).await;
-    if exit.is_by_force() && killed_for_memory() > killed {
-        exit = Exit::OutOfMemory(largest_so_far());
+    if exit.is_sigkill() && oom_kill_count() > killed {
+        exit = Exit::OutOfMemory(peak_child_memory());
     }
-    let Process { talk, output, .. } = process;
-    Ended { record: judge(spec, talk, &exit, &output.stderr.peek(), started.elapsed()), output }
+    let Process { inbox, output, .. } = process;
+    Ended { record: judge(spec, inbox, &exit, &output.stderr.peek(), started.elapsed()), output }
 }
 
 struct Process {
@@ -81,7 +81,7 @@ struct Process {
     socket: Source<UnixStream>,
     stdout: Source<ChildStdout>,
     stderr: Source<ChildStderr>,
-    talk: Talk,
+    inbox: Inbox,
     /// Whether the result has arrived, so that the process only has to exit.
     reported: bool,
     output: Output,
@@ -114,7 +114,7 @@ impl Process {
             socket: Source::new(UnixStream::from_std(ours)?),
             stdout: Source::new(stdout),
             stderr: Source::new(stderr),
-            talk: Talk::default(),
+            inbox: Inbox::default(),
             reported: false,
             output: Output::default(),
             child,
@@ -127,30 +127,30 @@ impl Process {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + GUARD_DELAY;
         let last = Instant::now() + limit * BUSY_MAX;
         let deadline = sleep(limit);
-        let (mut signs, mut used) = (0, None);
+        let (mut heartbeats, mut used) = (0, None);
         tokio::pin!(deadline);
         let exit = loop {
             tokio::select! {
-                bytes = self.socket.next() => self.hear(&bytes, spec, live).await,
+                bytes = self.socket.next() => self.receive(&bytes, spec, live).await,
                 bytes = self.stdout.next() => self.output.stdout.push(&bytes),
                 bytes = self.stderr.next() => self.output.stderr.push(&bytes),
                 status = self.child.wait() => break Exit::Ended(status),
                 () = &mut deadline => {
-                    let Pulse { is_awake, used: now } = self.group.pulse();
+                    let Activity { is_runnable, used: now } = self.group.activity();
                     // The process may be late only because it has not been given a CPU.
-                    let is_starved = is_awake && now.saturating_sub(*used.get_or_insert(now)) < EXIT_TIME_MAX;
+                    let is_starved = is_runnable && now.saturating_sub(*used.get_or_insert(now)) < EXIT_TIME_MAX;
                     if !is_starved || Instant::now() >= last {
                         break self.overdue().await;
                     }
                     deadline.as_mut().reset((Instant::now() + EXIT_TIME_MAX).min(last));
                 }
             }
-            if self.talk.signs() != signs && !self.reported {
-                signs = self.talk.signs();
+            if self.inbox.heartbeats() != heartbeats && !self.reported {
+                heartbeats = self.inbox.heartbeats();
                 deadline.as_mut().reset((Instant::now() + limit).min(last));
             }
             // After reporting its result, the process only has to exit, so shorten the deadline.
-            if self.talk.finished() && !self.reported {
+            if self.inbox.finished() && !self.reported {
                 self.reported = true;
                 let earlier = deadline.deadline().min(Instant::now() + EXIT_TIME_MAX);
                 deadline.as_mut().reset(earlier);
@@ -160,7 +160,7 @@ impl Process {
         // below.
         self.group.kill();
         let rest = self.socket.drain();
-        self.hear(&rest, spec, live).await;
+        self.receive(&rest, spec, live).await;
         self.collect_output();
         exit
     }
@@ -176,8 +176,8 @@ impl Process {
     }
 
     /// Parses bytes from the socket, and forwards each message together with the output before it.
-    async fn hear(&mut self, bytes: &[u8], spec: &RunSpec, live: Option<&Live>) {
-        for message in self.talk.hear(bytes, spec) {
+    async fn receive(&mut self, bytes: &[u8], spec: &RunSpec, live: Option<&Live>) {
+        for message in self.inbox.receive(bytes, spec) {
             let Some(live) = live else { continue };
             // Output arrives through separate pipes. When a section ends, the pending output
             // roughly belongs to that section. When one begins, the pending output may already be

@@ -5,7 +5,7 @@ use protocol::{Failure, FailureKind};
 use crate::output::indented;
 
 /// The start of the panic message of a handout's `todo!`.
-const NOT_YET: &str = "not yet implemented: Lab ";
+const TODO_PREFIX: &str = "not yet implemented: Lab ";
 
 /// Formats a failure, without the events and the replay command that the test framework adds.
 pub fn report_of(name: &str, failure: &Failure) -> String {
@@ -33,7 +33,7 @@ pub fn report_of(name: &str, failure: &Failure) -> String {
 
 /// Returns whether the test reached a function that the handout leaves for the student to write.
 pub fn is_to_be_written(failure: &Failure) -> bool {
-    failure.kind == FailureKind::Panic && failure.message.starts_with(NOT_YET)
+    failure.kind == FailureKind::Panic && failure.message.starts_with(TODO_PREFIX)
 }
 
 /// Returns the line that Go prints for a failed test.
@@ -72,26 +72,26 @@ pub fn name(kind: FailureKind) -> &'static str {
 fn explained(failure: &Failure) -> String {
     let meaning = match failure.kind {
         FailureKind::Panic if is_to_be_written(failure) => {
-            "this function is to be written; HANDOUT.md lists all of them"
+            "you have not written this function yet; HANDOUT.md lists all such functions"
         }
         FailureKind::Check => "a check of the test failed",
         FailureKind::Panic => "a task of the code under test panicked",
         FailureKind::Apply => {
-            "a server has handed its service a wrong command or snapshot, or in the wrong order"
+            "a server delivered a wrong command or snapshot to its service, or delivered them out of order"
         }
         FailureKind::TimeLimit => "the test exceeded the course's time limit on its own clock",
         FailureKind::Deadlock => "no task can ever run again",
         FailureKind::Hang => {
-            "nothing gets on: an endless loop, or a call that blocks and never returns"
+            "no progress: an endless loop, or a blocking call that never returns"
         }
-        FailureKind::Slow => "it got on, but used up the processor time that a run may use",
+        FailureKind::Slow => "the run made progress, but exceeded its CPU time limit",
         FailureKind::Storm => "a task sends again and again without ever waiting",
         FailureKind::Died => "the process ended before the test did: exit, abort or a signal",
         FailureKind::Harness => {
-            "the test framework has an error, or the code under test escapes its control"
+            "the test framework has a bug, or the code under test does something that it cannot control"
         }
         FailureKind::Machine => {
-            "it lacks what every run needs; this says nothing of the code under test"
+            "the machine lacks a resource that every run needs, so this is not a verdict on your code"
         }
     };
     format!("{} ({meaning})", name(failure.kind))

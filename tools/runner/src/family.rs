@@ -12,7 +12,7 @@ use nix::{
 };
 use tokio::process::{Child, Command};
 
-use crate::pulse::{self, Pulse};
+use crate::activity::{self, Activity};
 
 /// The PIDs of the processes that we have started, each kept until its group is killed.
 static STARTED: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
@@ -40,8 +40,8 @@ pub struct Group(Option<Pid>);
 
 impl Group {
     /// Samples the activity of the group's processes.
-    pub(crate) fn pulse(&self) -> Pulse {
-        self.0.map(pulse::of).unwrap_or_default()
+    pub(crate) fn activity(&self) -> Activity {
+        self.0.map(activity::of).unwrap_or_default()
     }
 
     /// Kills all processes in the group.

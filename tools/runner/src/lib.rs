@@ -8,15 +8,14 @@
 //! | `build` | builds the programs with Cargo |
 //! | `select` | resolves a pattern to tests |
 //! | `order` | builds the specification of a run |
-//! | `child`, `source`, `family`, `pulse` | supervise a process, read its output, and clean up |
+//! | `child`, `source`, `family`, `activity` | supervise a process, read its output, and clean up |
 //! | `verdict` | decides whether a run passed |
 //! | `machine` | recognizes a lack of resources, and suggests a fix |
 //! | `workspace`, `seed` | find the workspace, and choose a first seed |
 //! | `by_name` | lets Cargo, nextest and editors run an official test |
 //! | `failure`, `words` | format results |
 //! | `replace` | checks whether a result may overwrite a file |
-//! | `usage`, `exit`, `output`, `signals`, `bar` | arguments, exit codes, output, signals, progress
-//! |
+//! | `usage`, `exit`, `output`, `signals`, `bar` | handle the command line and the terminal |
 //!
 //! A student's code may panic, exit, abort, print a forged success or hang, so it is never trusted
 //! to report on itself. Each run has its own process group, and its result arrives over a private
@@ -35,7 +34,7 @@ pub mod family;
 pub mod machine;
 pub mod order;
 pub mod output;
-mod pulse;
+mod activity;
 pub mod replace;
 pub mod seed;
 pub mod select;

@@ -96,10 +96,10 @@ const ERRORS: [(Errno, Lack); 7] = [
 ];
 
 /// Our message for a process killed by the kernel's OOM killer, which prints nothing itself.
-pub(crate) const KILLED_FOR_MEMORY: &str = "the kernel ended the process for want of memory";
+pub(crate) const KILLED_FOR_MEMORY: &str = "the kernel killed the process because memory ran out";
 
 /// Messages without an error code, from the standard library, the dynamic loader and the kernel.
-const WORDS: [(&str, Lack); 5] = [
+const MESSAGES: [(&str, Lack); 5] = [
     (KILLED_FOR_MEMORY, Lack::Memory),
     ("memory allocation of ", Lack::Memory),
     ("cannot allocate memory", Lack::Memory),
@@ -116,7 +116,7 @@ impl Lack {
                 || text.contains(&format!("Os {{ code: {number},"))
         };
         let numbered = ERRORS.iter().find(|(error, _)| has(*error as i32));
-        let worded = || WORDS.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack);
+        let worded = || MESSAGES.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack);
         let lack = numbered.map(|(_, lack)| *lack).or_else(worded)?;
         // A thread without memory for its stack fails with the same error as one over the limit.
         let is_memory =
@@ -138,7 +138,7 @@ impl Lack {
         match self {
             // The process limit does not apply to root.
             Self::Processes if geteuid().is_root() => false,
-            Self::Disk if full().is_some() => true,
+            Self::Disk if full_folder().is_some() => true,
             _ => self.low_limit().is_some(),
         }
     }
@@ -149,11 +149,11 @@ impl Lack {
             Self::Processes => "processes and threads",
             Self::Files => "open files",
             Self::Memory => "memory",
-            Self::Disk => "room on the disk",
+            Self::Disk => "disk space",
         }
     }
 
-    /// A command that fixes it, for the shell in which the tests were started.
+    /// Returns a command that fixes the shortage in the shell that started the tests.
     pub fn fix(self) -> String {
         // The limit on open files is per process, so raising it helps even if it is not low.
         let limit = if self == Self::Files { self.limits().next() } else { self.low_limit() };
@@ -162,22 +162,22 @@ impl Lack {
             return limit.raise(hard, geteuid().is_root());
         }
         let fix = match self {
-            Self::Disk if full().is_some_and(|folder| folder == env::temp_dir()) => {
+            Self::Disk if full_folder().is_some_and(|folder| folder == env::temp_dir()) => {
                 "export TMPDIR=/var/tmp"
             }
             Self::Disk => "cargo clean",
-            _ => "end other programs, or fewer runs at the same time: JOBS=1",
+            _ => "close other programs, or run fewer tests in parallel with JOBS=1",
         };
         fix.to_owned()
     }
 
-    /// What is missing and what fixes it, in two lines.
+    /// Returns two lines that name the missing resource and the fix.
     fn explained(self, error: &str) -> String {
         format!("the machine lacks {}: {error}\nfix: {}", self.name(), self.fix())
     }
 }
 
-/// The free bytes on the volume of a folder.
+/// Returns the free bytes on the volume that contains `folder`.
 ///
 /// # Errors
 /// If the system does not report them.
@@ -188,7 +188,7 @@ pub fn free_bytes(folder: &Path) -> io::Result<f64> {
 }
 
 /// Returns the temporary folder or the current folder, if it is short of space.
-fn full() -> Option<PathBuf> {
+fn full_folder() -> Option<PathBuf> {
     let has_no_room =
         |folder: &PathBuf| free_bytes(folder).is_ok_and(|free| free < DISK_MIN as f64);
     [env::temp_dir(), PathBuf::from(".")].into_iter().find(has_no_room)
@@ -196,13 +196,13 @@ fn full() -> Option<PathBuf> {
 
 /// Returns how many processes the OOM killer has killed on this machine, or `None` if the system
 /// does not report it.
-pub(crate) fn killed_for_memory() -> Option<u64> {
+pub(crate) fn oom_kill_count() -> Option<u64> {
     let counts = fs::read_to_string("/proc/vmstat").ok()?;
     counts.lines().find_map(|line| line.strip_prefix("oom_kill ")?.parse().ok())
 }
 
 /// Returns the peak memory use, in bytes, of the largest child process that has exited.
-pub(crate) fn largest_so_far() -> u64 {
+pub(crate) fn peak_child_memory() -> u64 {
     // Linux counts kilobytes.
     let unit = if cfg!(target_os = "macos") { 1 } else { 1024 };
     getrusage(UsageWho::RUSAGE_CHILDREN)
@@ -215,13 +215,13 @@ pub fn lack_of(error: &io::Error) -> Option<String> {
     Lack::shown_by(&text).map(|lack| lack.explained(&text))
 }
 
-/// Like `lack_of`, for the text of a run's failure. `before_it_began` means that none of the code
+/// Like `lack_of`, for the text of a run's failure. `before_test_started` means that none of the code
 /// under test had run yet.
-pub(crate) fn lack_in(text: &str, before_it_began: bool) -> Option<String> {
+pub(crate) fn lack_in(text: &str, before_test_started: bool) -> Option<String> {
     let lack = Lack::shown_by(text)?;
     let is_line = |line: &&str| Lack::shown_by(line).is_some();
     let line = text.lines().find(is_line).unwrap_or_default().trim();
-    (before_it_began || lack.is_scarce()).then(|| lack.explained(line))
+    (before_test_started || lack.is_scarce()).then(|| lack.explained(line))
 }
 
 /// Installs a panic hook that explains panics caused by a lack of resources, and exits with the
@@ -261,7 +261,7 @@ mod tests {
         assert_eq!(Lack::shown_by("index 11 of 12"), None);
     }
 
-    /// Goal: the suggested command works as typed, and asks for root only if that is needed.
+    /// The suggested command works as typed, and uses sudo only if that is necessary.
     #[test]
     fn a_fix_keeps_within_the_hard_limit() {
         let files = Lack::Files.limits().next().expect("there is one");

@@ -6,16 +6,16 @@ use protocol::{Clock, Play, RunSpec, TestCase, TraceMode};
 
 /// The CPU time limit on the virtual clock: ten times what the slowest official test takes on a
 /// slow machine.
-const PATIENCE_VIRTUAL: Duration = Duration::from_secs(60);
+const CPU_TIME_LIMIT: Duration = Duration::from_secs(60);
 /// The wall time limit on the real clock. It covers the 120 seconds (180 in Lab 1) that a test may
 /// take, plus time to start and stop on a busy machine.
-const PATIENCE_REAL: Duration = Duration::from_secs(200);
+const WALL_TIME_LIMIT: Duration = Duration::from_secs(200);
 
 /// Returns a run's default time limit: CPU time on the virtual clock, wall time on the real one.
-fn patience(clock: Clock) -> Duration {
+fn default_time_limit(clock: Clock) -> Duration {
     match clock {
-        Clock::Virtual => PATIENCE_VIRTUAL,
-        Clock::Real => PATIENCE_REAL,
+        Clock::Virtual => CPU_TIME_LIMIT,
+        Clock::Real => WALL_TIME_LIMIT,
     }
 }
 
@@ -37,7 +37,7 @@ pub fn order(
         seed,
         clock,
         trace,
-        wall_limit_seconds: wall_limit.unwrap_or_else(|| patience(clock)).as_secs_f64(),
+        wall_limit_seconds: wall_limit.unwrap_or_else(|| default_time_limit(clock)).as_secs_f64(),
         seconds_max: None,
         play: Play::Chance,
         strict: case.kind.is_strict(),

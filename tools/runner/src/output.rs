@@ -25,7 +25,7 @@ pub fn line(text: &str) -> io::Result<()> {
 /// `text` with every line indented by `width` spaces, and a line break at its end.
 pub fn indented(text: &str, width: usize) -> String {
     text.lines().fold(String::new(), |mut out, line| {
-        writeln!(out, "{:width$}{line}", "").expect("a String takes everything");
+        writeln!(out, "{:width$}{line}", "").expect("writing to a String cannot fail");
         out
     })
 }

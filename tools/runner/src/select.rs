@@ -11,9 +11,9 @@ use regex_lite::Regex;
 /// How many names are suggested when nothing matched.
 const SUGGESTIONS_MAX: usize = 4;
 /// Names with a lower similarity than this are not suggested.
-const LIKENESS_MIN: f64 = 0.6;
+const SIMILARITY_MIN: f64 = 0.6;
 /// Names are not suggested if their similarity is more than this below the best match's.
-const LIKENESS_GAP_MAX: f64 = 0.1;
+const SIMILARITY_GAP_MAX: f64 = 0.1;
 
 /// Why a pattern matches no test.
 #[derive(Debug, PartialEq)]
@@ -125,8 +125,8 @@ fn matching(all: &[TestCase], pattern: &str, extra: bool) -> Result<Vec<usize>, 
     if !found.is_empty() {
         return Ok(found);
     }
-    for reading in [of_name, within_part, of_function] {
-        let found = reading(all, pattern, extra);
+    for interpretation in [of_name, within_part, of_function] {
+        let found = interpretation(all, pattern, extra);
         if !found.is_empty() {
             return Ok(in_first_edition(all, found));
         }
@@ -225,7 +225,7 @@ fn parts(all: &[TestCase]) -> Vec<String> {
 
 fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
     let cases = || all.iter().filter(|case| in_part(case, true));
-    let score = |name: &str| (likeness(name, pattern), name.to_owned());
+    let score = |name: &str| (similarity(name, pattern), name.to_owned());
     // Use the closer of a test's two names, and the course's name in a tie.
     let of_case = |case: &TestCase| {
         let (name, function) = (score(case.name), score(case.function_name()));
@@ -236,7 +236,7 @@ fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
         parts.iter().map(|part| score(part)).chain(cases().map(of_case)).collect();
     // The sort is stable, so equally similar names stay in the course's order.
     scored.sort_by(|a, b| b.0.total_cmp(&a.0));
-    let score_min = scored.first().map_or(0.0, |best| best.0 - LIKENESS_GAP_MAX).max(LIKENESS_MIN);
+    let score_min = scored.first().map_or(0.0, |best| best.0 - SIMILARITY_GAP_MAX).max(SIMILARITY_MIN);
     let near = scored.into_iter().filter(|(score, _)| *score >= score_min);
     let mut names: Vec<String> = Vec::new();
     for (_, name) in near {
@@ -267,15 +267,15 @@ pub fn pattern<'a>(case: &TestCase, known: impl IntoIterator<Item = &'a TestCase
 
 /// Returns the name that `typed` was probably meant to be, or `None` if no name is similar.
 pub fn most_alike<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> Option<&'a str> {
-    let scored = names.map(|name| (likeness(name, typed), name));
+    let scored = names.map(|name| (similarity(name, typed), name));
     let nearest =
-        scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score >= LIKENESS_MIN);
+        scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score >= SIMILARITY_MIN);
     nearest.map(|(_, name)| name)
 }
 
 /// Returns a similarity from 0 to 1. A name that contains the pattern ranks above any name that is
 /// only spelled similarly.
-fn likeness(name: &str, pattern: &str) -> f64 {
+fn similarity(name: &str, pattern: &str) -> f64 {
     let (name, pattern) = (name.to_lowercase(), pattern.to_lowercase());
     if pattern.len() > 2 && name.contains(&pattern) {
         return 1.0;

@@ -26,7 +26,7 @@ use xtask::labs;
 use crate::{exit::HARNESS_FAULT, machine, output::note, stale, workspace};
 
 /// The environment variable that names another folder of suites.
-const ELSEWHERE: &str = "LAB_SUITES";
+const SUITES_VARIABLE: &str = "LAB_SUITES";
 
 /// Returns the crate with the tests of a part, or the foundation's if the part belongs to no lab.
 pub fn of_part(part: &str) -> &'static str {
@@ -64,7 +64,7 @@ pub struct Suite {
     pub name: String,
     /// The listing that the program printed.
     pub listing: Listing,
-    place: PathBuf,
+    location: PathBuf,
     image: Image,
 }
 
@@ -74,14 +74,14 @@ impl Suite {
     pub fn command(&self) -> Command {
         self.image.note_if_replaced();
         let mut command = Command::new(&self.image.path);
-        command.arg0(&self.place);
+        command.arg0(&self.location);
         command
     }
 
     /// Returns a source file that is newer than the program, if any. Runs do not reflect its
     /// changes.
     pub fn stale(&self) -> Option<PathBuf> {
-        stale::newer_source(&self.place)
+        stale::newer_source(&self.location)
     }
 }
 
@@ -92,12 +92,12 @@ struct Image {
 }
 
 impl Image {
-    fn open(place: &Path) -> io::Result<Image> {
-        let file = File::open(place)?;
+    fn open(location: &Path) -> io::Result<Image> {
+        let file = File::open(location)?;
         // On Linux, this path refers to the open file even after the original is replaced or
         // deleted.
         let open = PathBuf::from(format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd()));
-        let path = if open.exists() { open } else { place.to_owned() };
+        let path = if open.exists() { open } else { location.to_owned() };
         Ok(Image { path, file })
     }
 
@@ -146,7 +146,7 @@ pub fn of(case: &TestCase) -> Option<&'static Suite> {
 /// # Errors
 /// If the system does not report where this program is.
 pub fn folder() -> io::Result<PathBuf> {
-    if let Some(folder) = env::var_os(ELSEWHERE).filter(|folder| !folder.is_empty()) {
+    if let Some(folder) = env::var_os(SUITES_VARIABLE).filter(|folder| !folder.is_empty()) {
         return Ok(folder.into());
     }
     let program = env::current_exe()?;
@@ -158,23 +158,23 @@ pub fn elsewhere<'a>(
     command: &'a mut tokio::process::Command,
     folder: &Path,
 ) -> &'a mut tokio::process::Command {
-    command.env(ELSEWHERE, folder)
+    command.env(SUITES_VARIABLE, folder)
 }
 
 /// Returns the suites in a folder. They are queried in parallel, as each takes a few milliseconds.
 pub fn in_folder(folder: &Path) -> Vec<Suite> {
-    let asked: Vec<_> = programs(folder).into_iter().map(|place| (ask(&place), place)).collect();
-    let answered = asked.into_iter().filter_map(|(asked, place)| {
-        let suite = asked.and_then(|question| question.answer(&place));
-        suite.inspect_err(|error| complain(&place, &error.to_string())).ok()
+    let pending: Vec<_> = programs(folder).into_iter().map(|location| (request_listing(&location), location)).collect();
+    let suites = pending.into_iter().filter_map(|(pending, location)| {
+        let suite = pending.and_then(|request| request.wait(&location));
+        suite.inspect_err(|error| report_unusable(&location, &error.to_string())).ok()
     });
-    answered.collect()
+    suites.collect()
 }
 
 /// Reports a suite that could not be queried. The others remain usable, unless the machine lacks
 /// the resources to start one, in which case the process exits.
-fn complain(place: &Path, error: &str) {
-    note(&format!("note: {} has no tests to offer: {error}", place.display()));
+fn report_unusable(location: &Path, error: &str) {
+    note(&format!("note: {} cannot list its tests: {error}", location.display()));
     if let Some(lack) = machine::lack_in(error, true) {
         note(&format!("error: {lack}"));
         std::process::exit(HARNESS_FAULT.into());
@@ -200,22 +200,22 @@ fn name(path: &Path) -> String {
 }
 
 /// A running process that was asked to list its tests.
-struct Question {
+struct PendingListing {
     image: Image,
     child: std::process::Child,
 }
 
-fn ask(place: &Path) -> io::Result<Question> {
-    let image = Image::open(place)?;
+fn request_listing(location: &Path) -> io::Result<PendingListing> {
+    let image = Image::open(location)?;
     let mut command = Command::new(&image.path);
     command.arg(LIST_ARGUMENT).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // Disable backtraces, because any error output is joined into one line.
     command.env("RUST_BACKTRACE", "0");
-    Ok(Question { image, child: command.spawn()? })
+    Ok(PendingListing { image, child: command.spawn()? })
 }
 
-impl Question {
-    fn answer(self, place: &Path) -> io::Result<Suite> {
+impl PendingListing {
+    fn wait(self, location: &Path) -> io::Result<Suite> {
         let output = self.child.wait_with_output()?;
         if !output.status.success() {
             let stderr = String::from_utf8_lossy(&output.stderr);
@@ -225,7 +225,7 @@ impl Question {
         }
         let listing = Listing::from_json(&String::from_utf8_lossy(&output.stdout));
         let listing = listing.map_err(io::Error::other)?;
-        Ok(Suite { name: name(place), listing, place: place.to_owned(), image: self.image })
+        Ok(Suite { name: name(location), listing, location: location.to_owned(), image: self.image })
     }
 }
 

@@ -29,7 +29,7 @@ pub fn without_empty_variables(command: Command) -> Command {
 pub fn clock() -> impl TypedValueParser<Value = Clock> {
     let help = |clock| match clock {
         Clock::Virtual => {
-            "Paused clock on one thread: sleeping costs nothing, one seed is one run, bit for bit"
+            "Simulated time on one thread: sleeping takes no time, and the same seed gives the same run"
         }
         Clock::Real => "Several threads in real time, as the course runs its tests",
     };
@@ -42,7 +42,7 @@ pub fn clock() -> impl TypedValueParser<Value = Clock> {
 /// Adds the usage to errors about a bad value, where clap omits it. The command may be only one
 /// word away from what was meant.
 fn with_usage(mut error: clap::Error, command: &mut Command) -> clap::Error {
-    let Some(name) = env::args().nth(1).filter(|_| wrong_value(error.kind())) else { return error };
+    let Some(name) = env::args().nth(1).filter(|_| is_invalid_value(error.kind())) else { return error };
     // clap knows a subcommand's full name, for the usage line, only after it has been built.
     command.build();
     if let Some(called) = command.find_subcommand_mut(&name) {
@@ -51,7 +51,7 @@ fn with_usage(mut error: clap::Error, command: &mut Command) -> clap::Error {
     error
 }
 
-fn wrong_value(kind: ErrorKind) -> bool {
+fn is_invalid_value(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::ValueValidation | ErrorKind::InvalidValue)
 }
 

@@ -21,14 +21,14 @@ pub(crate) enum Exit {
 
 impl Exit {
     /// Returns whether another process or the kernel killed it with SIGKILL.
-    pub(crate) fn is_by_force(&self) -> bool {
+    pub(crate) fn is_sigkill(&self) -> bool {
         matches!(self, Exit::Ended(Ok(status)) if status.signal() == Some(9))
     }
 }
 
 /// The messages that a run has sent so far.
 #[derive(Default)]
-pub(crate) struct Talk {
+pub(crate) struct Inbox {
     /// The line that is still coming in.
     line: Vec<u8>,
     begun: Option<String>,
@@ -37,10 +37,10 @@ pub(crate) struct Talk {
     /// Whether a result arrived with the wrong secret, test or seed.
     forged: bool,
     /// The number of heartbeats from the run's guard.
-    signs: u32,
+    heartbeats: u32,
 }
 
-impl Talk {
+impl Inbox {
     /// Whether the result has arrived.
     pub(crate) fn finished(&self) -> bool {
         self.record.is_some()
@@ -48,12 +48,12 @@ impl Talk {
 
     /// Returns the number of heartbeats from the run's guard. They prove nothing, because the
     /// code under test can write to any open file.
-    pub(crate) fn signs(&self) -> u32 {
-        self.signs
+    pub(crate) fn heartbeats(&self) -> u32 {
+        self.heartbeats
     }
 
     /// Consumes bytes from the socket, and returns the section messages that they complete.
-    pub(crate) fn hear(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<Message> {
+    pub(crate) fn receive(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<Message> {
         let mut messages = Vec::new();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.line.extend_from_slice(piece);
@@ -74,7 +74,7 @@ impl Talk {
             Message::Begin(title) => self.begun = Some(title.clone()),
             Message::Passed(section) => self.sections.push(section.clone()),
             Message::Alive => {
-                self.signs += 1;
+                self.heartbeats += 1;
                 return None;
             }
             Message::Done(record) => {
@@ -117,20 +117,20 @@ impl Talk {
 /// Returns the final result of a run. A lack of resources is blamed on the machine, not the code.
 pub(crate) fn judge(
     spec: &RunSpec,
-    talk: Talk,
+    inbox: Inbox,
     exit: &Exit,
     printed: &str,
     wall: Duration,
 ) -> RunRecord {
-    let mut record = believed(spec, talk, exit, wall);
+    let mut record = verified_record(spec, inbox, exit, wall);
     if let Some(failure) = &mut record.failure {
-        let before_it_began = failure.kind == FailureKind::Machine;
-        let said = format!("{}\n{printed}", failure.message);
-        if let Some(lack) = machine::lack_in(&said, before_it_began) {
+        let before_test_started = failure.kind == FailureKind::Machine;
+        let text = format!("{}\n{printed}", failure.message);
+        if let Some(lack) = machine::lack_in(&text, before_test_started) {
             failure.message =
-                if before_it_began { lack } else { format!("{lack}\n{}", failure.message) };
+                if before_test_started { lack } else { format!("{lack}\n{}", failure.message) };
             failure.kind = FailureKind::Machine;
-        } else if before_it_began {
+        } else if before_test_started {
             // No resource was lacking, so the fault must be the test framework's.
             failure.kind = FailureKind::Harness;
         }
@@ -140,10 +140,10 @@ pub(crate) fn judge(
 
 /// Checks a run's record against its exit status. Neither proves success alone, so a run passes
 /// only if it reported success and its process then exited cleanly.
-fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunRecord {
-    let Some(record) = talk.record.take() else {
-        let (kind, message) = silent(exit, wall);
-        return talk.failed(kind, message, spec, wall);
+fn verified_record(spec: &RunSpec, mut inbox: Inbox, exit: &Exit, wall: Duration) -> RunRecord {
+    let Some(record) = inbox.record.take() else {
+        let (kind, message) = failure_without_result(exit, wall);
+        return inbox.failed(kind, message, spec, wall);
     };
     let problem = match exit {
         Exit::Ended(Ok(status)) if status.success() => None,
@@ -151,7 +151,7 @@ fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunR
             Some((FailureKind::Died, format!("its process ended with {status}")))
         }
         Exit::Ended(Err(error)) => {
-            Some((FailureKind::Harness, format!("its end was not seen: {error}")))
+            Some((FailureKind::Harness, format!("its exit status could not be read: {error}")))
         }
         Exit::OutOfMemory(held) => Some(out_of_memory(*held)),
         Exit::Killed => {
@@ -160,21 +160,21 @@ fn believed(spec: &RunSpec, mut talk: Talk, exit: &Exit, wall: Duration) -> RunR
     };
     match problem {
         Some((kind, problem)) if record.failure.is_none() => {
-            talk.failed(kind, format!("the test passed, but afterwards {problem}"), spec, wall)
+            inbox.failed(kind, format!("the test passed, but afterwards {problem}"), spec, wall)
         }
         _ => record,
     }
 }
 
 /// Classifies a run that ended without reporting a result.
-fn silent(exit: &Exit, wall: Duration) -> (FailureKind, String) {
+fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) {
     match exit {
         Exit::Ended(Ok(status)) => (
             FailureKind::Died,
             format!("the process ended with {status} and had reported no result"),
         ),
         Exit::Ended(Err(error)) => {
-            (FailureKind::Harness, format!("the end of the process was not seen: {error}"))
+            (FailureKind::Harness, format!("the exit status of the process could not be read: {error}"))
         }
         Exit::OutOfMemory(held) => out_of_memory(*held),
         Exit::Killed => (
@@ -188,7 +188,7 @@ fn silent(exit: &Exit, wall: Duration) -> (FailureKind, String) {
 /// and otherwise the machine has too little.
 fn out_of_memory(held: u64) -> (FailureKind, String) {
     let kind = if held < MEMORY_MIN { FailureKind::Machine } else { FailureKind::Died };
-    (kind, format!("{KILLED_FOR_MEMORY}, when it held up to {} MB", held >> 20))
+    (kind, format!("{KILLED_FOR_MEMORY}; it was using up to {} MB", held >> 20))
 }
 
 /// Returns the record of a run that could not be started.
@@ -197,7 +197,7 @@ pub(crate) fn not_started(spec: &RunSpec, error: &io::Error) -> RunRecord {
         Some(lack) => (FailureKind::Machine, format!("the run could not be started; {lack}")),
         None => (FailureKind::Harness, format!("the run could not be started: {error}")),
     };
-    Talk::default().failed(kind, message, spec, Duration::ZERO)
+    Inbox::default().failed(kind, message, spec, Duration::ZERO)
 }
 
 fn blank(spec: &RunSpec, wall: Duration) -> RunRecord {
@@ -246,11 +246,11 @@ mod tests {
     }
 
     fn verdict(messages: &[Message], exit: &Exit) -> Option<FailureKind> {
-        let (spec, mut talk) = (spec(), Talk::default());
+        let (spec, mut inbox) = (spec(), Inbox::default());
         for message in messages {
-            talk.hear(&message.to_line(), &spec);
+            inbox.receive(&message.to_line(), &spec);
         }
-        judge(&spec, talk, exit, "", WALL).failure.map(|failure| failure.kind)
+        judge(&spec, inbox, exit, "", WALL).failure.map(|failure| failure.kind)
     }
 
     fn done(change: impl FnOnce(&mut RunRecord)) -> Message {
@@ -299,13 +299,13 @@ mod tests {
 
     #[test]
     fn lines_may_come_in_pieces_and_among_rubbish() {
-        let (spec, mut talk) = (spec(), Talk::default());
+        let (spec, mut inbox) = (spec(), Inbox::default());
         let begin = Message::Begin("Test: x".into()).to_line();
         let (first, second) = begin.split_at(5);
-        assert!(talk.hear(b"rubbish\n", &spec).is_empty());
-        assert!(talk.hear(first, &spec).is_empty());
-        assert_eq!(talk.hear(second, &spec).len(), 1);
-        let record = judge(&spec, talk, &ended(6), "", WALL);
+        assert!(inbox.receive(b"rubbish\n", &spec).is_empty());
+        assert!(inbox.receive(first, &spec).is_empty());
+        assert_eq!(inbox.receive(second, &spec).len(), 1);
+        let record = judge(&spec, inbox, &ended(6), "", WALL);
         assert_eq!(record.failure.map(|failure| failure.step).as_deref(), Some("Test: x ..."));
     }
 }

@@ -34,7 +34,7 @@ pub fn passed_line(section: &Section) -> String {
     format!("{}{}\n", section.warning, section.line)
 }
 
-/// Tests that print no title of their own get the line Go prints for them when asked to be verbose.
+/// Returns the `--- PASS` line of `go test -v` for a test without a title, and nothing otherwise.
 pub fn pass_line(title: &str, name: &str, seconds: f64) -> String {
     if title.is_empty() { format!("--- PASS: {name} ({seconds:.2}s)\n") } else { String::new() }
 }

@@ -5,13 +5,13 @@ use std::{io, time::Duration};
 use runner::output::line;
 use serde::Serialize;
 
-use crate::found::Account;
+use crate::found::FailureReport;
 
 /// The result of a command.
 #[derive(Serialize)]
 pub(crate) struct Answer {
     /// What was found, if anything.
-    pub(crate) found: Option<Account>,
+    pub(crate) found: Option<FailureReport>,
     /// The number of runs it took.
     pub(crate) runs: u64,
     /// The wall time in seconds.
@@ -21,7 +21,7 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    pub(crate) fn new(found: Option<Account>, runs: u64, took: Duration, sentence: String) -> Self {
+    pub(crate) fn new(found: Option<FailureReport>, runs: u64, took: Duration, sentence: String) -> Self {
         Answer { found, runs, seconds: took.as_secs_f64(), sentence }
     }
 
@@ -29,10 +29,10 @@ impl Answer {
     ///
     /// # Errors
     /// Fails if standard output is closed.
-    pub(crate) fn say(&self, as_json: bool) -> io::Result<()> {
+    pub(crate) fn print(&self, as_json: bool) -> io::Result<()> {
         match &self.found {
             _ if as_json => line(&serde_json::to_string(self)?),
-            Some(account) => line(&account.report(self.runs)),
+            Some(report) => line(&report.report(self.runs)),
             None => line(&self.sentence),
         }
     }

@@ -10,46 +10,46 @@ use search::cores;
 #[command(
     name = "lab",
     version,
-    about = "Searches for what breaks a solution, and for the smallest cause of a failure"
+    about = "Searches for faults that break a solution, and shrinks failed runs"
 )]
 struct Cli {
     #[command(subcommand)]
     command: Command,
 }
 
-/// What to do.
+/// A subcommand of this program.
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Try every schedule with few faults in bounded scenarios, fewest first
-    #[command(after_help = EXPLORING)]
+    /// Try every schedule with a few faults in small scenarios, starting with the fewest faults
+    #[command(after_help = EXPLORE_HELP)]
     Explore(Explore),
-    /// Find the smallest schedule that fails in the same way as a failed run, and say what happens in it
-    #[command(after_help = SHRINKING)]
+    /// Reduce a failed run to the fewest faults that cause the same failure, and summarize it
+    #[command(after_help = SHRINK_HELP)]
     Shrink(Shrink),
 }
 
 /// `lab explore`.
 #[derive(Args)]
 pub(crate) struct Explore {
-    /// A part or a lab, as `2C` or `2`, or the name of a bounded scenario
+    /// A part (2C), a lab (2), or the name of a scenario
     #[arg(value_name = "PART", required = true)]
     pub(crate) patterns: Vec<String>,
-    /// The most faults of a schedule
+    /// The maximum number of faults in a schedule
     #[arg(long, value_name = "K", default_value = "2", env = "LAB_FAULTS", hide_env = true)]
     pub(crate) faults: usize,
-    /// Ends after so many seconds, and says what was tried by then
+    /// Stop after this many seconds, and report what has been tried
     #[arg(long, value_name = "SECS", value_parser = usage::seconds, default_value = "60", env = "LAB_SECONDS", hide_env = true)]
     pub(crate) seconds: Duration,
-    /// The timers of the servers are drawn from it
+    /// The seed that determines the servers' timers
     #[arg(long, value_name = "S", default_value = "1", env = "LAB_SEED", hide_env = true)]
     pub(crate) seed: u64,
-    /// Try also what was left out because it should show nothing new: heartbeats that say what the last ones said
+    /// Also inject faults into redundant messages, such as repeated heartbeats
     #[arg(long)]
     pub(crate) unreduced: bool,
-    /// Processes that search at the same time [default: the number of cores]
+    /// Number of parallel search processes [default: the number of cores]
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]
     jobs: Option<NonZeroUsize>,
-    /// Say the result as one JSON object
+    /// Print the result as one JSON object
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -57,19 +57,19 @@ pub(crate) struct Explore {
 /// `lab shrink`.
 #[derive(Args)]
 pub(crate) struct Shrink {
-    /// The test that fails, by its name (4A/TestBasic if the name is there twice)
+    /// The failed test's name, with its part if the name is ambiguous: 4A/TestBasic
     #[arg(value_name = "TEST")]
     pub(crate) test: String,
-    /// Seed of the run that fails
+    /// Seed of the failed run
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(crate) seed: u64,
-    /// Ends after so many seconds, with what is the smallest by then
+    /// Stop after this many seconds, and report the smallest schedule found so far
     #[arg(long, value_name = "SECS", value_parser = usage::seconds, default_value = "30", env = "LAB_SECONDS", hide_env = true)]
     pub(crate) seconds: Duration,
-    /// Runs at the same time [default: the number of cores]
+    /// Number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]
     jobs: Option<NonZeroUsize>,
-    /// Say the result as one JSON object
+    /// Print the result as one JSON object
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -94,24 +94,23 @@ pub(crate) fn parse() -> Command {
     usage::parse::<Cli>(command).command
 }
 
-const EXPLORING: &str = "\
-A fault is a message that is lost, late or doubled, or a server that is cut off or crashes between
-two saves. A bounded scenario is a few servers and a few commands. With 0, 1, 2 … faults, every schedule
-is tried; the first that breaks an invariant is shown and kept.
+const EXPLORE_HELP: &str = "\
+A fault is a message that is lost, delayed or duplicated, or a server that is cut off or crashes
+between two saves. A scenario has a few servers and a few commands. The search tries every schedule
+with no faults, then with one, and so on. It reports and saves the first that breaks an invariant.
 
-  lab explore 2C                    all bounded scenarios of one part
-  lab explore 2 --faults 3          where time does not suffice for all, a part of them, evenly
+  lab explore 2C                    all scenarios of one part
+  lab explore 2 --faults 3          if time is too short for all schedules, an even sample of them
 
-Exit codes: 0 nothing found, 1 an invariant is broken, 2 wrong usage, 4 nothing matched, 5 fault of
-the test framework or of the machine, 130 Ctrl-C.";
+Exit codes: 0 nothing found, 1 an invariant is broken, 2 wrong usage, 4 nothing matched,
+5 the test framework or the machine failed, 130 Ctrl-C.";
 
-const SHRINKING: &str = "\
-The run is done again and again, each time with fewer faults: messages arrive soon, and no server
-crashes. What remains is the smallest cause that was found. The schedule is kept; it can be
-edited by hand, and played with `lab test --schedule FILE`.
+const SHRINK_HELP: &str = "\
+The run is repeated with fewer and fewer faults, as long as it still fails in the same way. The
+smallest schedule is saved. You can edit it, and replay it with `lab test --schedule FILE`.
 
-Exit codes: 0 the run passes, 1 it fails, and was shrunk, 2 wrong usage, 4 nothing matched, 5 fault of
-the test framework or of the machine, 130 Ctrl-C.";
+Exit codes: 0 the run passes, 1 it fails and was shrunk, 2 wrong usage, 4 nothing matched,
+5 the test framework or the machine failed, 130 Ctrl-C.";
 
 #[cfg(test)]
 mod tests {

@@ -8,53 +8,53 @@ use runner::{
     output::note,
     suites,
 };
-use search::{Search, Wanted};
+use search::{Search, SearchOptions};
 
 use crate::{answer::Answer, cli, found::play};
 
 /// Explores, reports, and returns the exit code.
-pub(crate) async fn explore(question: &cli::Explore) -> io::Result<u8> {
-    let scenarios = scenarios(&question.patterns);
-    let name = question.patterns.join(" ");
+pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
+    let scenarios = scenarios(&args.patterns);
+    let name = args.patterns.join(" ");
     if scenarios.is_empty() {
         note(&format!(
-            "error: there is no scenario to explore for `{name}`\n  there are: {}",
+            "error: there is no scenario to explore for `{name}`\n  the scenarios are: {}",
             all_scenarios()
         ));
         return Ok(NOTHING_MATCHED);
     }
     let started = Instant::now();
-    let wanted = Wanted {
-        faults: question.faults,
-        seed: question.seed,
-        time: question.seconds,
-        unreduced: question.unreduced,
-        jobs: question.jobs(),
+    let options = SearchOptions {
+        faults: args.faults,
+        seed: args.seed,
+        time: args.seconds,
+        unreduced: args.unreduced,
+        jobs: args.jobs(),
         start: None,
     };
     let with_suites = scenarios.into_iter().filter_map(|case| Some((case, suites::of(&case)?)));
-    let mut search = Search::new(&wanted, with_suites);
+    let mut search = Search::new(&options, with_suites);
     let found = search.all_levels(|text| note(&text)).await?;
-    let account = match &found {
-        Some((case, found)) => Some(play(case, question.seed, found, None).await?),
+    let report = match &found {
+        Some((case, found)) => Some(play(case, args.seed, found, None).await?),
         None => None,
     };
     let sentence =
         if found.is_some() { String::new() } else { format!("{name}: {}", search.sentence()) };
-    Answer::new(account, search.runs(), started.elapsed(), sentence).say(question.json)?;
+    Answer::new(report, search.runs(), started.elapsed(), sentence).print(args.json)?;
     Ok(if found.is_some() { FAILED } else { PASSED })
 }
 
 /// Returns the scenarios that any of these patterns matches by part, lab or name.
 fn scenarios(patterns: &[String]) -> Vec<TestCase> {
-    let means = |case: &TestCase, pattern: &String| {
+    let matches = |case: &TestCase, pattern: &String| {
         let is_lab = pattern.len() == 1 && case.part.starts_with(pattern);
         is_lab || case.part.eq_ignore_ascii_case(pattern) || case.name == *pattern
     };
-    let is_meant = |case: &TestCase| {
-        case.kind == Kind::World && patterns.iter().any(|pattern| means(case, pattern))
+    let is_selected = |case: &TestCase| {
+        case.kind == Kind::World && patterns.iter().any(|pattern| matches(case, pattern))
     };
-    suites::cases().into_iter().filter(is_meant).collect()
+    suites::cases().into_iter().filter(is_selected).collect()
 }
 
 fn all_scenarios() -> String {

@@ -23,7 +23,7 @@ use crate::{shape::shape, summary::summary};
 
 /// The report of a failing schedule.
 #[derive(Debug, Serialize)]
-pub(crate) struct Account {
+pub(crate) struct FailureReport {
     part: &'static str,
     test: &'static str,
     seed: u64,
@@ -64,12 +64,12 @@ pub(crate) async fn play(
     seed: u64,
     found: &Found,
     traced: Option<&Path>,
-) -> io::Result<Account> {
+) -> io::Result<FailureReport> {
     let events = trace::folder().join(trace::file_name(case.part, case.name, seed, trace::SHRUNK));
     let schedule = events.with_extension("schedule");
     let (replay, message) =
         (replay_line(case, seed, &schedule), first_line(&found.failure.message));
-    spare_edited(&schedule, &events)?;
+    back_up_if_edited(&schedule, &events)?;
     keep(&schedule, &format!("# {message}\n# {replay}\n{}", found.schedule))?;
     let (play, mode) = (Play::Schedule(schedule.clone()), TraceMode::File(events.clone()));
     let again = match traced {
@@ -85,8 +85,8 @@ pub(crate) async fn play(
     let cause = trace.as_ref().map(trace::history::cause).unwrap_or_default();
     // The search wrote this schedule, so it is valid.
     let listed = Schedule::read(&found.schedule).unwrap_or_default();
-    let (decisions, delays) = worth_reading(&listed);
-    Ok(Account {
+    let (decisions, delays) = decisions_to_show(&listed);
+    Ok(FailureReport {
         part: case.part,
         test: case.name,
         seed,
@@ -130,20 +130,20 @@ pub(crate) fn keep(file: &Path, text: &str) -> io::Result<()> {
 
 /// Renames a saved schedule to an unused name if it was edited by hand, which is the case if it is
 /// newer than `events`.
-fn spare_edited(schedule: &Path, events: &Path) -> io::Result<()> {
+fn back_up_if_edited(schedule: &Path, events: &Path) -> io::Result<()> {
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
     if written(schedule) <= written(events) {
         return Ok(());
     }
     let mut names =
         (1..).map(|number| schedule.with_extension(format!("edited-{number}.schedule")));
-    let spared = names.find(|name| !name.exists()).unwrap_or_default();
-    fs::rename(schedule, &spared)?;
-    note(&format!("note: {} was edited, and is now {}", schedule.display(), spared.display()));
+    let backup = names.find(|name| !name.exists()).unwrap_or_default();
+    fs::rename(schedule, &backup)?;
+    note(&format!("note: {} was edited, and is now {}", schedule.display(), backup.display()));
     Ok(())
 }
 
-impl Account {
+impl FailureReport {
     /// Formats the report for people. `runs` is the number of runs it took.
     pub(crate) fn report(&self, runs: u64) -> String {
         let lines = |lines: &[String]| indented(&lines.join("\n"), 6);
@@ -162,7 +162,7 @@ impl Account {
                 ""
             };
             if self.is_unfinished {
-                text += "    the time is over, and not all of these may be needed:\n";
+                text += "    time ran out, so some of these decisions may be unnecessary:\n";
             } else {
                 text += &format!("    these decisions, and no other faults{own}:\n");
             }
@@ -175,7 +175,7 @@ impl Account {
         }
         if self.delays > 0 {
             text += &format!(
-                "    how long messages take on healthy links matters, too: the schedule says it of {}\n",
+                "    message timing matters too: the schedule sets the delays of {} messages\n",
                 grouped(self.delays as u64)
             );
         }
@@ -192,7 +192,7 @@ impl Account {
         }
         if let Some(otherwise) = &self.otherwise {
             text += &format!(
-                "    NOT DETERMINISTIC: played again, this schedule ends otherwise: {otherwise}\n"
+                "    NOT DETERMINISTIC: a replay of this schedule ended differently: {otherwise}\n"
             );
         }
         if let Some(message) = &self.own_message {
@@ -222,7 +222,7 @@ const SHOWN_MAX: usize = 10;
 
 /// Returns the faults, followed by the normal delays if there are only a few, and the number of
 /// omitted delays.
-fn worth_reading(schedule: &Schedule) -> (Vec<String>, usize) {
+fn decisions_to_show(schedule: &Schedule) -> (Vec<String>, usize) {
     let (delays, faults): (Vec<_>, Vec<_>) =
         schedule.decisions().iter().partition(|decision| decision.verb == Verb::Takes);
     let shown = if faults.len() + delays.len() <= SHOWN_MAX { delays.len() } else { 0 };
@@ -276,7 +276,7 @@ mod tests {
     /// The faults that remain when time runs out are not presented as the cause.
     #[test]
     fn what_is_left_when_time_is_over_is_no_cause() {
-        let account = Account {
+        let report = FailureReport {
             part: "4B",
             test: "TestUnreliable2",
             seed: 1,
@@ -293,11 +293,11 @@ mod tests {
             own_message: None,
             otherwise: None,
         };
-        let printed = account.report(900);
+        let printed = report.report(900);
         for part in [
-            "the time is over, and not all of these may be needed:",
+            "time ran out, so some of these decisions may be unnecessary:",
             "… 4 more in the schedule",
-            "the schedule says it of 340",
+            "sets the delays of 340 messages",
             "SECONDS=300; or make explore-4B",
         ] {
             assert!(printed.contains(part), "`{part}` is missing in {printed}");

@@ -11,7 +11,7 @@ use protocol::{FailureKind, Line, Play, SearchOrder, Searched, TestCase, TraceMo
 use runner::{child::Ended, suites::Suite};
 
 use crate::{
-    Found, Wanted,
+    Found, SearchOptions,
     runs::{Limits, run},
 };
 
@@ -21,10 +21,10 @@ pub(crate) struct Level<'a> {
     pub(crate) case: TestCase,
     /// The suite that contains the scenario.
     pub(crate) suite: &'a Suite,
-    pub(crate) wanted: &'a Wanted,
+    pub(crate) options: &'a SearchOptions,
     pub(crate) faults: usize,
     /// The fraction of the choices for the last fault that is tried. 1 means all.
-    pub(crate) part: f64,
+    pub(crate) fraction: f64,
     pub(crate) time: Duration,
 }
 
@@ -55,17 +55,17 @@ impl Level<'_> {
             let fault_free = self.fault_free(&folder.path().join("fault_free")).await?;
             return Ok(Outcome { took: started.elapsed(), ..fault_free });
         }
-        let shares = self.wanted.jobs as u64;
+        let shares = self.options.jobs as u64;
         let order = |share: u64| SearchOrder {
             faults: self.faults,
             share,
             shares,
-            part: self.part,
-            unreduced: self.wanted.unreduced,
+            part: self.fraction,
+            unreduced: self.options.unreduced,
             seconds: self.time.as_secs_f64(),
             to_the_end: false,
             report: folder.path().join(share.to_string()),
-            start: self.wanted.start.clone(),
+            start: self.options.start.clone(),
         };
         let mut searches: FuturesUnordered<_> =
             (0..shares).map(|share| self.share(order(share))).collect();
@@ -109,14 +109,14 @@ impl Level<'_> {
         let outcome = read(&report)?;
         match ended.record.failure {
             Some(failure) if outcome.is_none() || failure.kind == FailureKind::Machine => {
-                Err(io::Error::other(format!("the search has ended early: {}", failure.message)))
+                Err(io::Error::other(format!("the search stopped early: {}", failure.message)))
             }
             _ => Ok(outcome.unwrap_or_default()),
         }
     }
 
     async fn run(&self, play: Play, limits: Limits) -> Ended {
-        run(self.suite, &self.case, self.wanted.seed, play, TraceMode::Off, limits).await
+        run(self.suite, &self.case, self.options.seed, play, TraceMode::Off, limits).await
     }
 }
 
@@ -130,7 +130,7 @@ fn read(report: &Path) -> io::Result<Option<Outcome>> {
     for line in text.lines() {
         match Searched::from_line(line.as_bytes())? {
             Searched::Found { schedule, failure } => {
-                outcome.found = Some(Found { schedule, failure })
+                outcome.found = Some(Found { schedule, failure });
             }
             Searched::Ended { tried, is_whole } => {
                 (outcome.tried, outcome.is_whole, has_ended) = (tried, is_whole, true);

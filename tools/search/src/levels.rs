@@ -20,7 +20,7 @@ const SAMPLE_MIN: u64 = 500;
 
 /// The options of a search.
 #[derive(Clone, Debug)]
-pub struct Wanted {
+pub struct SearchOptions {
     /// The maximum number of faults in a schedule.
     pub faults: usize,
     /// The seed that determines the servers' timers.
@@ -41,7 +41,7 @@ pub struct Wanted {
 struct Tried {
     tried: u64,
     /// The estimated total number of schedules.
-    there_are: u64,
+    total: u64,
     is_whole: bool,
 }
 
@@ -65,9 +65,9 @@ fn expected(schedules: &[u64]) -> u64 {
 
 /// A search through some scenarios.
 pub struct Search<'a> {
-    wanted: &'a Wanted,
+    options: &'a SearchOptions,
     scenarios: Vec<Scenario<'a>>,
-    until: Instant,
+    deadline: Instant,
     /// Schedules per second, for all processes together.
     rate: f64,
     levels: Vec<Tried>,
@@ -79,19 +79,19 @@ impl<'a> Search<'a> {
     /// Creates a search, whose time limit starts now. Each test is given with the suite that
     /// contains it.
     pub fn new(
-        wanted: &'a Wanted,
+        options: &'a SearchOptions,
         scenarios: impl IntoIterator<Item = (TestCase, &'a Suite)>,
     ) -> Self {
         // The run in which the search starts has already been executed.
-        let known = wanted.start.as_ref().map(|_| Tried { tried: 1, there_are: 1, is_whole: true });
+        let known = options.start.as_ref().map(|_| Tried { tried: 1, total: 1, is_whole: true });
         let schedules: Vec<u64> = known.iter().map(|level| level.tried).collect();
         let scenario = |(case, suite)| Scenario { case, suite, schedules: schedules.clone() };
         let scenarios = scenarios.into_iter().map(scenario).collect();
-        let (until, rate) = (Instant::now() + wanted.time, USUAL_RATE * wanted.jobs as f64);
+        let (deadline, rate) = (Instant::now() + options.time, USUAL_RATE * options.jobs as f64);
         Search {
-            wanted,
+            options,
             scenarios,
-            until,
+            deadline,
             rate,
             levels: known.into_iter().collect(),
             skipped: Vec::new(),
@@ -107,7 +107,7 @@ impl<'a> Search<'a> {
         &mut self,
         progress: impl Fn(String) + Send,
     ) -> io::Result<Option<(TestCase, Found)>> {
-        for faults in self.levels.len()..=self.wanted.faults {
+        for faults in self.levels.len()..=self.options.faults {
             let (started, mut tried) =
                 (Instant::now(), Tried { is_whole: true, ..Tried::default() });
             let found = self.level(faults, &mut tried).await?;
@@ -117,7 +117,7 @@ impl<'a> Search<'a> {
             if found.is_some() || is_over {
                 return Ok(found);
             }
-            progress(format!("{}: {} schedules in {took:.1} s", with(faults), grouped(runs)));
+            progress(format!("{}: {} schedules in {took:.1} s", with_faults(faults), grouped(runs)));
         }
         Ok(None)
     }
@@ -131,7 +131,7 @@ impl<'a> Search<'a> {
     pub fn sentence(&self) -> String {
         match &self.levels[..] {
             // The number of schedules from the middle of a run is not known in advance.
-            [_, first] if self.wanted.start.is_some() && !first.is_whole => format!(
+            [_, first] if self.options.start.is_some() && !first.is_whole => format!(
                 "{} schedules with 1 fault tried, and there are more; none breaks an invariant",
                 grouped(first.tried)
             ),
@@ -149,17 +149,17 @@ impl<'a> Search<'a> {
         let (count, mut skipped) = (self.scenarios.len(), Vec::new());
         for place in 0..count {
             let expected = expected(&self.scenarios[place].schedules);
-            let left = self.until.saturating_duration_since(Instant::now());
+            let left = self.deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 all.is_whole = false;
-                all.there_are += expected;
+                all.total += expected;
                 continue;
             }
             let time = left / (count - place) as u32;
-            let part = self.part(expected, time);
+            let fraction = self.fraction(expected, time);
             let Scenario { case, suite, .. } = self.scenarios[place];
             let outcome =
-                Level { case, suite, wanted: self.wanted, faults, part, time }.search().await?;
+                Level { case, suite, options: self.options, faults, fraction, time }.search().await?;
             all.tried += outcome.tried;
             if let Some(found) = outcome.found {
                 return Ok(Some((case, found)));
@@ -172,11 +172,11 @@ impl<'a> Search<'a> {
             if outcome.tried > SAMPLE_MIN {
                 self.rate = outcome.tried as f64 / outcome.took.as_secs_f64();
             }
-            let is_whole = outcome.is_whole && part >= 1.0;
-            let there_are = if is_whole { outcome.tried } else { expected.max(outcome.tried) };
+            let is_whole = outcome.is_whole && fraction >= 1.0;
+            let total = if is_whole { outcome.tried } else { expected.max(outcome.tried) };
             all.is_whole &= is_whole;
-            all.there_are += there_are;
-            self.scenarios[place].schedules.push(there_are);
+            all.total += total;
+            self.scenarios[place].schedules.push(total);
         }
         skipped.into_iter().rev().for_each(|place| drop(self.scenarios.remove(place)));
         Ok(None)
@@ -184,7 +184,7 @@ impl<'a> Search<'a> {
 
     /// Returns the fraction of the last faults that can be tried in `time`, given `expected`
     /// schedules.
-    fn part(&self, expected: u64, time: Duration) -> f64 {
+    fn fraction(&self, expected: u64, time: Duration) -> f64 {
         (self.rate * time.as_secs_f64() * PLANNED / expected.max(1) as f64).min(1.0)
     }
 }
@@ -193,16 +193,16 @@ fn sentence(levels: &[Tried]) -> String {
     let whole = levels.iter().take_while(|level| level.is_whole).count();
     let all: u64 = levels[..whole].iter().map(|level| level.tried).sum();
     let mut text = match whole {
-        0 => "nothing tried to its end".to_owned(),
+        0 => "no search was completed".to_owned(),
         _ if all == 0 => return "no scenario fits this solution".to_owned(),
         _ => format!("all {} schedules with at most {} tried", grouped(all), plural(whole - 1)),
     };
-    if let Some(part) = levels.get(whole) {
+    if let Some(fraction) = levels.get(whole) {
         text += &format!(
             ", and {} of about {} {}",
-            grouped(part.tried),
-            grouped(part.there_are),
-            with(whole)
+            grouped(fraction.tried),
+            grouped(fraction.total),
+            with_faults(whole)
         );
     }
     text + ", none breaks an invariant"
@@ -212,7 +212,7 @@ fn plural(faults: usize) -> String {
     if faults == 1 { "1 fault".to_owned() } else { format!("{faults} faults") }
 }
 
-fn with(faults: usize) -> String {
+fn with_faults(faults: usize) -> String {
     format!("with {}", plural(faults))
 }
 
@@ -222,14 +222,14 @@ mod tests {
 
     #[test]
     fn the_sentence_says_what_was_tried_and_no_more() {
-        let whole = |tried| Tried { tried, there_are: tried, is_whole: true };
-        let part = Tried { tried: 1200, there_are: 2_345_678, is_whole: false };
+        let whole = |tried| Tried { tried, total: tried, is_whole: true };
+        let fraction = Tried { tried: 1200, total: 2_345_678, is_whole: false };
         assert_eq!(
             sentence(&[whole(1), whole(140), whole(41_092)]),
             "all 41,233 schedules with at most 2 faults tried, none breaks an invariant"
         );
         assert_eq!(
-            sentence(&[whole(1), whole(140), part]),
+            sentence(&[whole(1), whole(140), fraction]),
             "all 141 schedules with at most 1 fault tried, and 1,200 of about 2,345,678 with 2 faults, none breaks an invariant"
         );
         assert_eq!(sentence(&[whole(0)]), "no scenario fits this solution");

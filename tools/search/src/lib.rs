@@ -14,7 +14,7 @@ mod runs;
 
 use std::{num::NonZeroUsize, thread};
 
-pub use levels::{Search, Wanted};
+pub use levels::{Search, SearchOptions};
 pub use runs::{Limits, run};
 
 /// A schedule that causes a failure.

@@ -31,11 +31,11 @@ use tokio::runtime::Builder;
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
-    let code = conduct(&cli::parse());
+    let code = run_command(&cli::parse());
     code.unwrap_or_else(|error| complain(&error)).into()
 }
 
-fn conduct(command: &cli::Command) -> io::Result<u8> {
+fn run_command(command: &cli::Command) -> io::Result<u8> {
     Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut signals = Signals::new()?;
         tokio::select! {
@@ -43,8 +43,8 @@ fn conduct(command: &cli::Command) -> io::Result<u8> {
             code = signals.next() => Ok(code),
             code = async {
                 match command {
-                    cli::Command::Explore(question) => explore::explore(question).await,
-                    cli::Command::Shrink(question) => shrink::shrink(question).await,
+                    cli::Command::Explore(args) => explore::explore(args).await,
+                    cli::Command::Shrink(args) => shrink::shrink(args).await,
                 }
             } => code,
         }

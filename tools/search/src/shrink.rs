@@ -27,8 +27,8 @@ use crate::{
 };
 
 /// Shrinks, reports, and returns the exit code.
-pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
-    let cases = match select(&suites::cases(), std::slice::from_ref(&question.test), true) {
+pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
+    let cases = match select(&suites::cases(), std::slice::from_ref(&args.test), true) {
         Ok(cases) => cases,
         Err(unmatched) => {
             note(&format!("error: {unmatched}"));
@@ -40,27 +40,27 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
         let names: Vec<String> =
             cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();
         note(&format!(
-            "error: one test is shrunk at a time, and `{}` means {}",
-            question.test,
+            "error: only one test can be shrunk at a time, but `{}` matches {}",
+            args.test,
             names.join(", ")
         ));
         return Ok(USAGE);
     };
     if case.real_clock {
         note(&format!(
-            "error: {} runs on the real clock, where no run can be done again",
+            "error: {} runs in real time, so its runs cannot be replayed",
             case.name
         ));
         return Ok(USAGE);
     }
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
-    let (noted, events) = (folder.path().join("noted"), folder.path().join("events"));
-    let (play_noted, mode) = (Play::Noted(noted.clone()), TraceMode::File(events.clone()));
-    let first = run(&case, question.seed, play_noted, mode, Limits::default()).await;
+    let (recorded, events) = (folder.path().join("noted"), folder.path().join("events"));
+    let (recording, mode) = (Play::Noted(recorded.clone()), TraceMode::File(events.clone()));
+    let first = run(&case, args.seed, recording, mode, Limits::default()).await;
     let Some(failure) = first.record.failure else {
         note(&format!(
             "{} passes with SEED={}: there is nothing to shrink",
-            case.name, question.seed
+            case.name, args.seed
         ));
         return Ok(PASSED);
     };
@@ -68,30 +68,30 @@ pub(crate) async fn shrink(question: &cli::Shrink) -> io::Result<u8> {
         note(&format!("error: {}", failure.message));
         return Ok(HARNESS_FAULT);
     }
-    let noted = Schedule::open(&noted)?;
-    let until = started + question.seconds;
+    let recorded = Schedule::open(&recorded)?;
+    let deadline = started + args.seconds;
     let shrinker = Shrinker::new(
-        question,
+        args,
         case,
         folder.path(),
-        (&noted, failure),
-        (until, first.record.wall_seconds),
+        (&recorded, failure),
+        (deadline, first.record.wall_seconds),
     );
-    let smallest = shrinker.smallest(noted.decisions()).await?;
-    if smallest.is_none() && !shrinker.is_late() {
+    let smallest = shrinker.smallest(recorded.decisions()).await?;
+    if smallest.is_none() && !shrinker.is_out_of_time() {
         note(
-            "error: played by its own decisions, the run does not fail in the same way: the code under test escapes the seed",
+            "error: a replay of the run's own faults fails differently, so the code under test is not deterministic",
         );
         return Ok(HARNESS_FAULT);
     }
     // If there was no time for even one replay, report the original run and its trace.
     let (schedule, traced) =
-        smallest.map_or((noted.clone(), Some(&*events)), |smallest| (smallest, None));
+        smallest.map_or((recorded.clone(), Some(&*events)), |smallest| (smallest, None));
     let found = Found { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
-    let mut account = play(&case, question.seed, &found, traced).await?;
-    account.is_unfinished = shrinker.is_unfinished.get();
-    Answer::new(Some(account), shrinker.runs.get(), started.elapsed(), String::new())
-        .say(question.json)?;
+    let mut report = play(&case, args.seed, &found, traced).await?;
+    report.is_unfinished = shrinker.is_unfinished.get();
+    Answer::new(Some(report), shrinker.runs.get(), started.elapsed(), String::new())
+        .print(args.json)?;
     Ok(FAILED)
 }
 
@@ -100,12 +100,12 @@ struct Shrinker<'a> {
     case: TestCase,
     seed: u64,
     jobs: usize,
-    until: Instant,
+    deadline: Instant,
     /// The wall time of the original run.
     wall_seconds: f64,
     folder: &'a Path,
     /// All decisions of the original run.
-    noted: &'a Schedule,
+    recorded: &'a Schedule,
     failure: Failure,
     /// Whether the test's own crashes and cuts are decisions too.
     with_test_faults: bool,
@@ -116,21 +116,21 @@ struct Shrinker<'a> {
 
 impl<'a> Shrinker<'a> {
     fn new(
-        question: &cli::Shrink,
+        args: &cli::Shrink,
         case: TestCase,
         folder: &'a Path,
-        (noted, failure): (&'a Schedule, Failure),
-        (until, wall_seconds): (Instant, f64),
+        (recorded, failure): (&'a Schedule, Failure),
+        (deadline, wall_seconds): (Instant, f64),
     ) -> Self {
         Shrinker {
             case,
-            seed: question.seed,
-            jobs: question.jobs(),
-            until,
+            seed: args.seed,
+            jobs: args.jobs(),
+            deadline,
             wall_seconds,
             folder,
-            noted,
-            with_test_faults: holds_always(&failure) || noted.only_listed_faults(),
+            recorded,
+            with_test_faults: is_independent_of_test(&failure) || recorded.only_listed_faults(),
             failure,
             runs: std::cell::Cell::new(1),
             // This stays true until every fault has been tried.
@@ -138,36 +138,36 @@ impl<'a> Shrinker<'a> {
         }
     }
 
-    fn is_late(&self) -> bool {
-        Instant::now() >= self.until
+    fn is_out_of_time(&self) -> bool {
+        Instant::now() >= self.deadline
     }
 
     fn schedule(&self, decisions: &[Decision]) -> Schedule {
-        self.noted.with_decisions(decisions.to_vec()).with_only_listed_faults(self.with_test_faults)
+        self.recorded.with_decisions(decisions.to_vec()).with_only_listed_faults(self.with_test_faults)
     }
 
     /// Returns the smallest schedule found in time, or `None` if not even the full schedule fails
     /// in the same way.
     async fn smallest(&self, all: &[Decision]) -> io::Result<Option<Schedule>> {
-        let is_meant =
+        let is_relevant =
             |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
-        let all: Vec<Decision> = all.iter().filter(is_meant).cloned().collect();
-        if self.is_late() || self.first_alike(std::slice::from_ref(&all)).await?.is_none() {
+        let all: Vec<Decision> = all.iter().filter(is_relevant).cloned().collect();
+        if self.is_out_of_time() || self.first_equivalent_failure(std::slice::from_ref(&all)).await?.is_none() {
             return Ok(None);
         }
         // Shrink the faults first, because they are few and interesting, while normal delays are
         // many.
         let is_delay = |decision: &Decision| decision.verb == Verb::Takes;
         let (delays, faults) = self.without_kinds(all).await?.into_iter().partition(is_delay);
-        let (faults, is_whole) = self.fewest(faults, &delays).await?;
+        let (faults, is_whole) = self.minimize(faults, &delays).await?;
         self.is_unfinished.set(!is_whole);
-        let (delays, _) = self.fewest(delays, &faults).await?;
+        let (delays, _) = self.minimize(delays, &faults).await?;
         Ok(Some(self.schedule(&[faults, delays].concat())))
     }
 
     /// Shrinks `all` as far as time allows, while keeping `others`. Also returns whether there was
     /// time to try every removal.
-    async fn fewest(
+    async fn minimize(
         &self,
         all: Vec<Decision>,
         others: &[Decision],
@@ -175,11 +175,11 @@ impl<'a> Shrinker<'a> {
         let mut shrinking = Shrinking::new(all);
         loop {
             let candidates = shrinking.candidates(self.jobs);
-            if candidates.is_empty() || self.is_late() {
+            if candidates.is_empty() || self.is_out_of_time() {
                 return Ok((shrinking.kept().to_vec(), candidates.is_empty()));
             }
             let whole: Vec<_> = candidates.iter().map(|few| [&few[..], others].concat()).collect();
-            let first = self.first_alike(&whole).await?;
+            let first = self.first_equivalent_failure(&whole).await?;
             shrinking.learn(candidates.len(), first);
         }
     }
@@ -199,9 +199,9 @@ impl<'a> Shrinker<'a> {
         };
         for kinds in kinds {
             let fewer = without(&kept, kinds);
-            if !self.is_late()
+            if !self.is_out_of_time()
                 && fewer.len() < kept.len()
-                && self.first_alike(std::slice::from_ref(&fewer)).await?.is_some()
+                && self.first_equivalent_failure(std::slice::from_ref(&fewer)).await?.is_some()
             {
                 kept = fewer;
             }
@@ -216,12 +216,12 @@ impl<'a> Shrinker<'a> {
     /// original. On a fault-free network many clients do ten times as much work, and such a run is
     /// not smaller.
     fn limits(&self) -> Limits {
-        const LATER: f64 = 1.5;
-        const AT_LEAST: f64 = 5.0;
-        let is_of_time =
+        const TIME_FACTOR: f64 = 1.5;
+        const EXTRA_SECONDS: f64 = 5.0;
+        let is_timeout =
             matches!(self.failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
-        let seconds = (!is_of_time).then_some(self.failure.seconds * LATER + AT_LEAST);
-        let left = self.until.saturating_duration_since(Instant::now());
+        let seconds = (!is_timeout).then_some(self.failure.seconds * TIME_FACTOR + EXTRA_SECONDS);
+        let left = self.deadline.saturating_duration_since(Instant::now());
         // The first replay repeats the original run, and shows whether there is anything to shrink.
         let is_same = self.runs.get() == 1;
         let most =
@@ -231,7 +231,7 @@ impl<'a> Shrinker<'a> {
 
     /// Runs these schedules in parallel. Returns the index of the first one that fails like the
     /// original run.
-    async fn first_alike(&self, candidates: &[Vec<Decision>]) -> io::Result<Option<usize>> {
+    async fn first_equivalent_failure(&self, candidates: &[Vec<Decision>]) -> io::Result<Option<usize>> {
         let mut plays = Vec::new();
         for (place, candidate) in candidates.iter().enumerate() {
             let file = self.folder.join(format!("candidate-{place}"));
@@ -247,14 +247,14 @@ impl<'a> Shrinker<'a> {
         self.runs.set(self.runs.get() + plays.len() as u64);
         let wanted = shape(&self.failure);
         let ended = join_all(plays).await;
-        let is_alike = |failure: &Failure| shape(failure) == wanted;
-        Ok(ended.iter().position(|ended| ended.record.failure.as_ref().is_some_and(is_alike)))
+        let is_equivalent = |failure: &Failure| shape(failure) == wanted;
+        Ok(ended.iter().position(|ended| ended.record.failure.as_ref().is_some_and(is_equivalent)))
     }
 }
 
 /// Returns whether the failure is a bug whatever the test does, such as a violated invariant, a
 /// panic, or differing commands. Other failures reflect what the test expects after its own faults,
 /// and mean nothing without those faults.
-fn holds_always(failure: &Failure) -> bool {
+fn is_independent_of_test(failure: &Failure) -> bool {
     failure.message.contains('§') || matches!(failure.kind, FailureKind::Panic | FailureKind::Apply)
 }

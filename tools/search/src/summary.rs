@@ -10,10 +10,10 @@ use trace::{Event, Messages, Sentence, Trace, Weight, What, history, paper_name,
 
 /// The maximum number of lines in a summary.
 const LINES_MAX: usize = 25;
-/// In a run with shards, the maximum number of lines about the affected key. `OF_FAULTS` limits the
+/// In a run with shards, the maximum number of lines about the affected key. `FAULT_LINES_MAX` limits the
 /// lines about faults.
-const OF_A_KEY: usize = 10;
-const OF_FAULTS: usize = 6;
+const KEY_LINES_MAX: usize = 10;
+const FAULT_LINES_MAX: usize = 6;
 /// Events within about a millisecond count as simultaneous.
 const SAME_MICROS: u64 = 1_500;
 /// How many lines back to look for a series. There may be a million lines.
@@ -33,11 +33,11 @@ struct Line<'a> {
 /// history replaces Raft's events.
 pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     let mut lines = lines(trace);
-    let (mut texts, most) = match history::way(trace, OF_A_KEY) {
+    let (mut texts, most) = match history::way(trace, KEY_LINES_MAX) {
         None => (Vec::new(), LINES_MAX),
         Some(way) => {
             lines.retain(|line| line.sentence.weight >= Weight::Fault);
-            (way.lines.into_iter().map(|line| (line.micros, line.text)).collect(), OF_FAULTS)
+            (way.lines.into_iter().map(|line| (line.micros, line.text)).collect(), FAULT_LINES_MAX)
         }
     };
     let mut lines: Vec<_> = joined(lines).into_iter().enumerate().collect();
@@ -53,12 +53,12 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
 fn lines(trace: &Trace) -> Vec<Line<'_>> {
     // The run that wrote the trace could parse this schedule, so it is valid.
     let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
-    let (faults, messages, mut away) =
-        (faults(&schedule), Messages::new(&trace.events), Away::default());
+    let (faults, messages, mut outages) =
+        (faults(&schedule), Messages::new(&trace.events), Outages::default());
     let begin = trace.events.iter().position(|event| matches!(event.what(), What::Begins { .. }));
     let mut lines = Vec::new();
     for (place, event) in trace.events.iter().enumerate() {
-        if away.is_news(event)
+        if outages.changes_state(event)
             && Some(place) > begin
             && let Some(sentence) = fault(&faults, &messages, event).or_else(|| event.sentence())
         {
@@ -113,15 +113,15 @@ fn series(earlier: &[Line<'_>], line: &Line<'_>) -> Option<usize> {
 
 /// The servers that are down or cut off.
 #[derive(Default)]
-struct Away<'a> {
+struct Outages<'a> {
     down: BTreeSet<&'a str>,
     cut: BTreeSet<&'a str>,
 }
 
-impl<'a> Away<'a> {
+impl<'a> Outages<'a> {
     /// Returns false for an event that changes nothing. Tests also connect servers that are already
     /// connected, and disconnect servers that they crash.
-    fn is_news(&mut self, event: &'a Event) -> bool {
+    fn changes_state(&mut self, event: &'a Event) -> bool {
         let server = event.server();
         match event.what() {
             What::Crashes => _ = self.down.insert(server),
@@ -141,8 +141,8 @@ type Faults<'a> = HashMap<&'a str, Vec<String>>;
 fn faults(schedule: &Schedule) -> Faults<'_> {
     let mut faults = Faults::new();
     for decision in schedule.decisions() {
-        if let Some(done) = done(decision) {
-            faults.entry(&decision.about).or_default().push(done);
+        if let Some(description) = description(decision) {
+            faults.entry(&decision.about).or_default().push(description);
         }
     }
     faults
@@ -156,17 +156,17 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
         What::Replies { .. } => (format!("reply to {}", message.name()), "the answer to "),
         _ => return None,
     };
-    let mut done = faults.get(&*about)?.clone();
+    let mut description = faults.get(&*about)?.clone();
     // A delay in reporting a loss to the caller is not a second fault.
-    if done.iter().any(|fault| fault == LOST) {
-        done.retain(|fault| !fault.starts_with(HELD_UP));
+    if description.iter().any(|fault| fault == LOST) {
+        description.retain(|fault| !fault.starts_with(HELD_UP));
     }
-    let (method, [from, to]) = (camel(message.method), [message.from, message.to].map(paper_name));
-    let text = format!("{answer}{method} from {from} to {to} {}", done.join(" and "));
+    let (method, [from, to]) = (camel_case(message.method), [message.from, message.to].map(paper_name));
+    let text = format!("{answer}{method} from {from} to {to} {}", description.join(" and "));
     Some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
 }
 
-fn done(decision: &Decision) -> Option<String> {
+fn description(decision: &Decision) -> Option<String> {
     let ms = decision.time.as_millis();
     match decision.verb {
         Verb::Lost => Some(LOST.to_owned()),
@@ -180,7 +180,7 @@ const LOST: &str = "is lost";
 const HELD_UP: &str = "is held up";
 
 /// Converts a method's name to camel case, as the paper writes its RPCs.
-fn camel(method: &str) -> String {
+fn camel_case(method: &str) -> String {
     let word = |word: &str| {
         let mut letters = word.chars();
         letters

@@ -4,7 +4,7 @@ use std::{fs, time::Duration};
 
 use protocol::Start;
 use runner::suites;
-use search::{Search, Wanted};
+use search::{Search, SearchOptions};
 use test_support::{Lab, contains, refused, saved, text};
 
 /// Runs `lab`, checks how it ends, and returns all that it has printed.
@@ -86,7 +86,7 @@ fn a_schedule_can_be_written_by_hand() {
     fs::write(file, "add 1 from client to counter: eaten").expect("it can be written");
     contains(
         &refused(2, &play),
-        &["by-hand cannot be read: line 1: `eaten` cannot happen; there are: `lost`"],
+        &["by-hand cannot be read: line 1: unknown action `eaten`; the actions are `lost`"],
     );
     contains(
         &refused(2, &["test", "TestWorldCounter", "--schedule", "nowhere"]),
@@ -209,7 +209,7 @@ async fn a_search_begins_in_the_middle_of_a_run() {
         fs::write(&file, schedule).expect("it can be written");
         let start = Some(Start { schedule: file.clone(), at_ms });
         let time = Duration::from_secs(60);
-        let wanted = Wanted { faults: 1, seed: 1, time, unreduced: false, jobs: 1, start };
+        let wanted = SearchOptions { faults: 1, seed: 1, time, unreduced: false, jobs: 1, start };
         let mut search = Search::new(&wanted, [scenario]);
         let ended = search.all_levels(|_| ()).await.expect("it can be done");
         let ended = ended.map(|(_, ended)| ended.schedule).unwrap_or_default();
@@ -300,7 +300,7 @@ fn wrong_questions_are_refused() {
     let several = refused(2, &["shrink", "TestWorld.*", "--seed=1"]);
     contains(
         &several,
-        &["one test is shrunk at a time, and `TestWorld.*` means ", "/TestWorldCounter"],
+        &["only one test can be shrunk at a time, but `TestWorld.*` matches ", "/TestWorldCounter"],
     );
     contains(&refused(2, &["explore", "2A", "--seconds=0"]), &["must be above 0"]);
 }

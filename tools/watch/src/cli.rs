@@ -5,7 +5,7 @@ use protocol::Clock;
 use runner::usage;
 
 #[derive(Parser)]
-#[command(name = "lab", version, about = "Builds and tests at every save")]
+#[command(name = "lab", version, about = "Builds and tests whenever a file is saved")]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -13,43 +13,43 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Build and run tests whenever a source file is saved, what failed first
-    #[command(after_help = WATCHING)]
+    /// Build and run tests whenever a source file is saved, starting with the last failure
+    #[command(after_help = AFTER_HELP)]
     Watch(Watch),
 }
 
 /// `lab watch`.
 #[derive(Args)]
 pub(crate) struct Watch {
-    /// Parts, names or regular expressions, as `lab test` takes them
+    /// Parts, test names or regular expressions, as for `lab test`
     #[arg(value_name = "PATTERN")]
     pub(crate) patterns: Vec<String>,
-    /// Parts include their extra tests, which are not the course's
+    /// Also select the extra tests of each part, which the course does not have
     #[arg(long)]
     pub(crate) extra: bool,
     /// Keep only the tests whose names match REGEX, as `go test -run` does
     #[arg(long, value_name = "REGEX")]
     pub(crate) run: Option<String>,
-    /// Seed of every run [default: a new one for each round; what failed keeps its own]
+    /// Seed of every run [default: a new seed for each round, but a failed test keeps its seed]
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(crate) seed: Option<u64>,
-    /// The clock the tests live by
+    /// Whether to run in virtual or in real time
     #[arg(long, value_parser = usage::clock(), default_value = "virtual", env = "LAB_CLOCK", hide_env = true)]
     pub(crate) clock: Clock,
 }
 
-/// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
+/// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
 pub(crate) fn parse() -> Watch {
     let command = Cli::command().mut_subcommand("watch", usage::without_empty_variables);
-    let Command::Watch(question) = usage::parse::<Cli>(command).command;
-    question
+    let Command::Watch(args) = usage::parse::<Cli>(command).command;
+    args
 }
 
-const WATCHING: &str = "\
-Tests run in the course's order until one fails; its report is shown. When a source file is saved,
-everything is built again, and that test runs first, with the same seed: the same failure comes
-back, or it is fixed and the others follow. A save during a run starts over at once. What does not
-build is shown as cargo shows it. After a failure, each Enter shows one level more of its hint.
+const AFTER_HELP: &str = "\
+Tests run in the course's order until one fails, and its report is shown. When you save a source
+file, the code is rebuilt and the failed test runs first, with the same seed. If it passes now, the
+other tests follow. Saving during a run starts a new round at once. After a failure, each press of
+Enter shows the next level of the test's hint.
 
   lab watch 2A                one part
   lab watch TestBackup2B      one test

@@ -1,15 +1,16 @@
-//! What is typed while tests are watched: Enter asks for a hint.
+//! Reads the Enter key, which asks for a hint.
 
 use std::{io, thread};
 
 use nix::sys::signal::{SigSet, Signal};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-/// Standard input, as far as anybody types there.
+/// Receives one message for each line of standard input.
 pub(super) struct Keyboard(UnboundedReceiver<()>);
 
 impl Keyboard {
-    /// Begins to read, on a thread that ends with the process: nothing else can end a read of a terminal.
+    /// Starts reading on a separate thread. A read from a terminal cannot be cancelled, so the
+    /// thread lives until the process exits.
     pub(super) fn new() -> Self {
         let (sender, lines) = unbounded_channel();
         thread::spawn(move || {
@@ -26,14 +27,14 @@ impl Keyboard {
         Self(lines)
     }
 
-    /// Waits for Enter; for ever if nobody can type it any more.
+    /// Waits for Enter. Never returns if standard input is closed.
     pub(super) async fn enter(&mut self) {
         if self.0.recv().await.is_none() {
             std::future::pending::<()>().await;
         }
     }
 
-    /// What was typed until now counts no more.
+    /// Discards everything that has been typed so far.
     pub(super) fn forget(&mut self) {
         while self.0.try_recv().is_ok() {}
     }

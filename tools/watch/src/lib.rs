@@ -1,4 +1,4 @@
-//! Detecting that a source file was saved: for `lab watch`, and for `lab play`.
+//! Detects that a source file was saved. `lab watch` and `lab play` use this.
 
 mod files;
 

@@ -1,15 +1,15 @@
-//! `lab watch`: at every save, build and run again, what failed first.
+//! `lab watch` builds and tests whenever a file is saved, starting with the last failure.
 //!
-//! | file | its question |
+//! | module | job |
 //! | --- | --- |
-//! | `cli` | what was asked for? |
-//! | `files`, of the library | was a source file saved? |
-//! | `programs` | which tests are there now, and does this one pass? |
-//! | `keyboard` | does anybody want a hint? |
-//! | `round` | which test comes next, with which seed? |
+//! | `cli` | parses the command line |
+//! | `files` (in the library) | detects that a source file was saved |
+//! | `programs` | calls `lab` to list, run and explain tests |
+//! | `keyboard` | reads the Enter key, which asks for a hint |
+//! | `round` | chooses the order and the seeds of the runs |
 //!
-//! This is a separate program so that the first `make test-2A` need not compile it. It leaves running
-//! and reporting to `lab`. Start reading at `Watch::go_on`.
+//! This is a separate program so that the first `make test-2A` need not compile it. It leaves
+//! running and reporting to `lab`. Start reading at `Watch::run_rounds`.
 
 mod cli;
 mod keyboard;
@@ -35,7 +35,7 @@ use tokio::runtime::Builder;
 
 use watch::Saved;
 
-use self::{keyboard::Keyboard, round::Memory};
+use self::{keyboard::Keyboard, round::FailureMemory};
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
@@ -43,66 +43,67 @@ fn main() -> ExitCode {
     code.unwrap_or_else(|error| complain(&error)).into()
 }
 
-/// Watches until somebody presses Ctrl-C.
-fn watch(question: cli::Watch) -> io::Result<u8> {
+/// Watches until the user presses Ctrl-C.
+fn watch(args: cli::Watch) -> io::Result<u8> {
     let Some(root) = workspace::find() else {
-        note("error: there is no workspace with a folder `tests` here or above: nothing to watch");
+        note("error: there is no workspace of the labs in the current folder or above it");
         return Ok(USAGE);
     };
-    Builder::new_current_thread().enable_all().build()?.block_on(conduct(question, root))
+    Builder::new_current_thread().enable_all().build()?.block_on(watch_until_signal(args, root))
 }
 
-async fn conduct(question: cli::Watch, root: PathBuf) -> io::Result<u8> {
+async fn watch_until_signal(args: cli::Watch, root: PathBuf) -> io::Result<u8> {
     let mut signals = Signals::new()?;
     let mut saved = Saved::below(&root)?;
     let programs =
-        build::programs(question.patterns.iter().flat_map(|pattern| suites::of_pattern(pattern)));
+        build::programs(args.patterns.iter().flat_map(|pattern| suites::of_pattern(pattern)));
     let mut watch =
-        Watch { question, root, programs, memory: Memory::default(), keyboard: Keyboard::new() };
+        Watch { args, root, programs, memory: FailureMemory::default(), keyboard: Keyboard::new() };
     tokio::select! {
-        // Dropping the other side ends whatever it has started.
+        // Dropping the other branch kills the processes that it has started.
         code = signals.next() => Ok(code),
-        code = watch.go_on(&mut saved) => code,
+        code = watch.run_rounds(&mut saved) => code,
     }
 }
 
 struct Watch {
-    question: cli::Watch,
+    args: cli::Watch,
     root: PathBuf,
     programs: Vec<&'static str>,
-    memory: Memory,
+    memory: FailureMemory,
     keyboard: Keyboard,
 }
 
 impl Watch {
-    /// Round after round. Ends by itself only if there is nothing to run.
-    async fn go_on(&mut self, saved: &mut Saved) -> io::Result<u8> {
+    /// Builds and tests after every save. Returns only if no test matches the patterns.
+    async fn run_rounds(&mut self, saved: &mut Saved) -> io::Result<u8> {
         loop {
-            // What is saved from now on may not be in this build.
+            // This build includes all earlier saves, so only later ones should trigger another.
             saved.forget();
-            say("building");
+            print_status("building");
             if let Some(folder) = build::build(&self.root, &self.programs).await? {
                 tokio::select! {
-                    ended = self.round(&folder) => if let Some(code) = ended? { return Ok(code) },
+                    result = self.round(&folder) => if let Some(code) = result? { return Ok(code) },
                     file = saved.next() => {
-                        self.say_saved(&file);
+                        self.print_saved(&file);
                         continue;
                     }
                 }
             }
             let file = self.wait(saved).await?;
-            self.say_saved(&file);
+            self.print_saved(&file);
         }
     }
 
-    /// Waits until a file is saved. Meanwhile each Enter shows one level more of the hint for the test that has failed.
+    /// Waits until a file is saved. Meanwhile, each Enter shows the next level of the failed test's
+    /// hint.
     async fn wait(&mut self, saved: &mut Saved) -> io::Result<PathBuf> {
         self.keyboard.forget();
         let Some(test) = self.memory.failing().map(|run| run.test.clone()) else {
-            say("waiting for a file to be saved; Ctrl-C ends");
+            print_status("waiting for a file to be saved; Ctrl-C quits");
             return Ok(saved.next().await);
         };
-        say("waiting for a file to be saved; Enter shows a hint, Ctrl-C ends");
+        print_status("waiting for a file to be saved; Enter shows a hint, Ctrl-C quits");
         for level in 1..=programs::HINT_LEVELS {
             tokio::select! {
                 file = saved.next() => return Ok(file),
@@ -112,18 +113,18 @@ impl Watch {
         Ok(saved.next().await)
     }
 
-    /// Runs tests until one fails. Returns an exit code if there are none.
+    /// Runs tests until one fails. Returns an exit code if no test matches.
     async fn round(&mut self, folder: &Path) -> io::Result<Option<u8>> {
-        let tests = match programs::tests(folder, &self.question).await? {
+        let tests = match programs::tests(folder, &self.args).await? {
             Ok(tests) => tests,
-            Err(complaint) => return Ok(Some(refused(&complaint))),
+            Err(error_output) => return Ok(Some(forward_error(&error_output))),
         };
-        let runs = self.memory.round(&tests, self.question.seed.unwrap_or_else(seed::random));
+        let runs = self.memory.round(&tests, self.args.seed.unwrap_or_else(seed::random));
         let (mut skipped, mut warned) = (BTreeSet::new(), BTreeSet::new());
         for run in &runs {
-            let output = programs::run(&self.root, folder, run, self.question.clock.name()).await?;
+            let output = programs::run(&self.root, folder, run, self.args.clock.name()).await?;
             let name = format!("{} (seed {})", run.test, run.seed);
-            if !self.memory.ended(run, output.status.success()) {
+            if !self.memory.record_result(run, output.status.success()) {
                 line(&format!("FAIL  {name}\n{}", report(&output)))?;
                 return Ok(None);
             }
@@ -150,31 +151,31 @@ impl Watch {
             summary += &format!(", {} with a warning", warned.len());
         }
         let is_clean = skipped.is_empty() && warned.is_empty();
-        say(&if is_clean { format!("all green: {summary}") } else { summary });
-        if let Some(found) = programs::explore(&self.root, folder, &self.question).await? {
-            say("but a bounded scenario fails:");
+        print_status(&if is_clean { format!("all green: {summary}") } else { summary });
+        if let Some(found) = programs::explore(&self.root, folder, &self.args).await? {
+            print_status("but a bounded scenario fails:");
             line(&found)?;
         }
         Ok(None)
     }
 
-    fn say_saved(&self, file: &Path) {
-        say(&format!("saved: {}", file.strip_prefix(&self.root).unwrap_or(file).display()));
+    fn print_saved(&self, file: &Path) {
+        print_status(&format!("saved: {}", file.strip_prefix(&self.root).unwrap_or(file).display()));
     }
 }
 
-/// What a failed run has to say, the hint included.
+/// Returns the standard output of a `lab` command, followed by its standard error.
 fn report(output: &Output) -> String {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end().to_owned();
     format!("{}\n{}", text(&output.stdout), text(&output.stderr)).trim_end().to_owned()
 }
 
-/// The new build knows no such test, and has said so.
-fn refused(complaint: &Output) -> u8 {
-    note(String::from_utf8_lossy(&complaint.stderr).trim_end());
-    complaint.status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)
+/// Prints the error of a failed `lab list`, and returns its exit code.
+fn forward_error(error_output: &Output) -> u8 {
+    note(String::from_utf8_lossy(&error_output.stderr).trim_end());
+    error_output.status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)
 }
 
-fn say(what: &str) {
+fn print_status(what: &str) {
     note(&format!("--- {what}"));
 }

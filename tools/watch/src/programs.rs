@@ -1,4 +1,4 @@
-//! The program that watching asks: `lab`, with the suites that cargo has just built.
+//! Calls `lab` with the suites that cargo has just built.
 
 use std::{
     env, io,
@@ -14,13 +14,13 @@ use tokio::process::Command;
 use super::round::Run;
 use crate::cli;
 
-/// After all is green, before anybody has thought of the next line.
+/// The time limit of the search that follows a round in which all tests passed.
 const EXPLORE_SECONDS: &str = "10";
 
-/// So many hints has a test, one thing after the other.
+/// The number of levels of a hint.
 pub(super) const HINT_LEVELS: usize = 3;
 
-/// The `lab` next to this program, with suites from a folder.
+/// Returns a command for the `lab` next to this program, which takes its suites from `folder`.
 fn lab(folder: &Path) -> io::Result<Command> {
     let mut command = plain_lab()?;
     suites::elsewhere(&mut command, folder);
@@ -33,7 +33,7 @@ fn plain_lab() -> io::Result<Command> {
     Ok(command)
 }
 
-/// One level of the hint for a test.
+/// Runs `lab hint` for one level of a test's hint.
 pub(super) async fn hint(root: &Path, test: &str, level: usize) -> io::Result<Output> {
     plain_lab()?
         .args(["hint", "--level", &level.to_string(), "--", test])
@@ -42,18 +42,18 @@ pub(super) async fn hint(root: &Path, test: &str, level: usize) -> io::Result<Ou
         .await
 }
 
-/// The tests that are meant, in the course's order, as the new build knows them; or its complaint and exit code.
+/// Returns the selected tests of the new build, or the output of `lab list` if that failed.
 pub(super) async fn tests(
     folder: &Path,
-    question: &cli::Watch,
+    args: &cli::Watch,
 ) -> io::Result<Result<Vec<String>, Output>> {
     let mut command = lab(folder)?;
     command.args(["list", "--format", "jsonl"]);
-    if question.extra {
+    if args.extra {
         command.arg("--extra");
     }
-    command.args(question.run.iter().map(|expression| format!("--run={expression}")));
-    let output = command.arg("--").args(&question.patterns).output().await?;
+    command.args(args.run.iter().map(|expression| format!("--run={expression}")));
+    let output = command.arg("--").args(&args.patterns).output().await?;
     if !output.status.success() {
         return Ok(Err(output));
     }
@@ -66,18 +66,18 @@ pub(super) async fn tests(
         .collect()))
 }
 
-/// Looks into bounded scenarios for some seconds: what it has found, as text; nothing if that is nothing, or there are none.
+/// Runs `lab explore` for a few seconds. Returns its report if it found a failure.
 pub(super) async fn explore(
     root: &Path,
     folder: &Path,
-    question: &cli::Watch,
+    args: &cli::Watch,
 ) -> io::Result<Option<String>> {
-    // Who watches one test wants to know of that test.
+    // Explore only when whole parts are watched. A user who watches single tests cares about those.
     let has_scenarios = |name: &&String| {
         course::LABS.iter().any(|lab| lab.is_playable() && lab.is_named(name))
     };
-    let parts: Vec<&String> = question.patterns.iter().filter(has_scenarios).collect();
-    if parts.is_empty() || question.run.is_some() {
+    let parts: Vec<&String> = args.patterns.iter().filter(has_scenarios).collect();
+    if parts.is_empty() || args.run.is_some() {
         return Ok(None);
     }
     let mut command = lab(folder)?;
@@ -87,7 +87,7 @@ pub(super) async fn explore(
     Ok(has_found.then(|| String::from_utf8_lossy(&output.stdout).trim_end().to_owned()))
 }
 
-/// Does one run. If the future is dropped, the run is ended.
+/// Executes one run. Dropping the future kills it.
 pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> io::Result<Output> {
     let mut command = lab(folder)?;
     command.args([
@@ -103,7 +103,7 @@ pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> i
     command.current_dir(root).output().await
 }
 
-/// Why the run with this output was skipped, if it was.
+/// Returns why the run with this output was skipped, if it was.
 pub(super) fn why_skipped(run: &Run, output: &Output) -> Option<String> {
     let (_part, test) = run.test.split_once('/')?;
     let report = String::from_utf8_lossy(&output.stdout);

@@ -42,14 +42,14 @@ impl Error for ListingError {}
 
 /// A `Listing` with owned strings, for deserialization.
 #[derive(Deserialize)]
-struct Answer {
+struct OwnedListing {
     protocol: u32,
     seedable: bool,
-    tests: Vec<Test>,
+    tests: Vec<OwnedTestCase>,
 }
 
 #[derive(Deserialize)]
-struct Test {
+struct OwnedTestCase {
     part: String,
     name: String,
     function: String,
@@ -76,17 +76,17 @@ impl Listing {
     /// # Errors
     /// Fails if the text is not a listing or has a different protocol version.
     pub fn from_json(text: &str) -> Result<Listing, ListingError> {
-        let answer: Answer = serde_json::from_str(text).map_err(ListingError::Malformed)?;
-        if answer.protocol != VERSION {
-            return Err(ListingError::Version(answer.protocol));
+        let listing: OwnedListing = serde_json::from_str(text).map_err(ListingError::Malformed)?;
+        if listing.protocol != VERSION {
+            return Err(ListingError::Version(listing.protocol));
         }
-        Ok(Listing::new(answer.seedable, answer.tests.into_iter().map(Test::keep).collect()))
+        Ok(Listing::new(listing.seedable, listing.tests.into_iter().map(OwnedTestCase::leak).collect()))
     }
 }
 
-impl Test {
-    fn keep(self) -> TestCase {
-        let Test { part, name, function, title, kind, real_clock, early } = self;
+impl OwnedTestCase {
+    fn leak(self) -> TestCase {
+        let OwnedTestCase { part, name, function, title, kind, real_clock, early } = self;
         TestCase {
             part: part.leak(),
             name: name.leak(),

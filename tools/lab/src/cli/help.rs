@@ -4,88 +4,97 @@ pub(super) const EXIT_CODES: &str = "\
 Exit codes:
   0    all runs passed
   1    some runs failed
-  2    wrong usage: bad option or number, trace file that cannot be written
-  3    the build failed (said by the Makefile, and by lab debug)
+  2    wrong usage, such as an invalid option or a trace file that cannot be written
+  3    the build failed (from make and lab debug)
   4    no test matched
-  5    not the code's fault: the machine lacks something, or the test framework is wrong (same seed, other events)
-  130  interrupted by Ctrl-C (128 + signal for others; 141 if standard output was closed)";
+  5    not your code's fault: the machine lacks a resource, or the test framework failed
+  130  interrupted by Ctrl-C (128 + the number of any other signal; 141 for a closed output pipe)";
 
 pub(super) const PATTERNS: &str = "\
 Patterns:
-  2, 2A, labrpc         a part of the course (2: all parts of Lab 2)
+  2A, kvsrv1, labrpc    the official tests of a part; with --extra, also its extra tests
+  2                     all parts of Lab 2 of Spring 2022
+  2022, 2026            all parts of that edition of the course
   TestFigure82C         an official name
-  Figure8|Backup        a regular expression for a part of it
-  figure8_2c            a Rust function
-  2C/Figure8            any of these, looked for in one part or lab only
-Without a pattern: all parts. A part stands for its official tests, with --extra for the
-extra ones too.
+  Figure8|Backup        a regular expression that matches anywhere in a name
+  figure8_2c            the name of a Rust function
+  2C/Figure8            any of these, restricted to one part or lab
+Without a pattern, all parts of 2022 are selected. A name that matches in both editions selects
+the test of 2022, unless a part is given: raft1/Figure8.
 
-Environment: LAB_SEED LAB_RUNS LAB_JOBS LAB_CLOCK LAB_TIME_LIMIT replace the options of these
-names where those are missing. An empty one counts as unset.
+Environment: LAB_SEED, LAB_RUNS, LAB_JOBS, LAB_CLOCK and LAB_TIME_LIMIT set defaults for the
+corresponding options. An empty variable counts as unset.
 ";
 
 pub(super) const LOGS: &str = "\
-Colours are left out where the output is no terminal, and by NO_COLOR=1. With a pager:
-`CLICOLOR_FORCE=1 lab logs FILE | less -RS`.
+Colours are turned off if the output is not a terminal, or if NO_COLOR=1 is set. To keep them in a
+pager: `CLICOLOR_FORCE=1 lab logs FILE | less -RS`.
 
 Exit codes:
-  0    shown; with --first-bad: nothing is wrong; with --diff: no difference
-  1    with --first-bad: a wrong event was found; with --diff: the traces differ
-  2    wrong usage, a file that is no trace or of another version, columns that do not fit";
+  0    success; --first-bad found nothing wrong, or --diff found no difference
+  1    --first-bad found a wrong event, or --diff found a difference
+  2    wrong usage, the file is not a trace of this version, or the columns do not fit";
 
 pub(super) const VIEW_HELP: &str = "\
-Keys in the page: + - zoom, 0 all, n p next and previous event, j k the same for servers, s next event
-that is wrong, e next election, f failure, / search, q fold what is quiet or only repeats, Esc clear,
-arrows move. A link to a moment: FILE.html#t=0.522&span=0.01&event=LEADER (seconds).
+Keys on the page:
+  + -    zoom in and out            0      show the whole run        arrows  move
+  n p    next and previous event    j k    next and previous server  /       search
+  s      next wrong event           e      next election             f       the failure
+  q      fold quiet or repetitive periods                            Esc     clear the selection
+To link to a time, in seconds: FILE.html#t=0.522&span=0.01&event=LEADER
 
 Exit codes:
-  0    the page is written; broken lines of the trace are left out and named
-  2    no trace, a trace of another version, or a page that cannot be written";
+  0    the page was written; damaged lines of the trace are reported and skipped
+  2    the file is not a trace of this version, or the page cannot be written";
 
 pub(super) const WHY: &str = "\
-It reads the messages between the servers, so it works for any Raft with the fields of Figure 2.
+The answer is based on the messages between the servers, so it works for any Raft whose RPCs have
+the fields of Figure 2.
 
   lab why --server 2 --at 3.2 --test TestBackup2B --seed 4711
   lab why --server 2 --at 3.2 trace.jsonl
   lab why --server 2 --not committed --index 5 trace.jsonl
 
-Exit codes: 0 answered, 2 wrong usage, or no such server or time in the run; else those of `lab test`.";
+Exit codes: 0 answered; 2 wrong usage, or the run has no such server or time; otherwise as for
+`lab test`.";
 
 pub(super) const HINTS: &str = "\
-Try level 1 first: often it is enough to know what the test does. No level contains code.
+Try level 1 first, because it is often enough to know what the test does. No level contains code.
 
   lab hint TestBackup2B                what it checks
   lab hint TestBackup2B --level 2      which rule is usually broken when it fails
-  lab hint TestBackup2B --level all    all three levels, the sections to read included
+  lab hint TestBackup2B --level all    all three levels, including what to read
   lab hint 2B                          level 1 of every test of the part
-  lab hint TestLateVotes2C             the goal of an extra test (lab list --extra)
+  lab hint TestLateVotes2C             the goal of an extra test (see lab list --extra)
 
-Exit codes: 0 shown, 2 wrong usage, 4 no official test matched.";
+Exit codes: 0 success, 2 wrong usage, 4 no official test matched.";
 
 pub(super) const DOCTOR: &str = "\
-Each line is `ok`, `missing` (the labs cannot be done without it) or `optional`; what is not there
-comes with the command that installs it. Two short runs prove that tests pass here and replay.
+Each line starts with `ok`, `missing` (the labs need it) or `optional`. Every problem is followed
+by a command that fixes it. Two short runs confirm that tests pass and replay on this machine.
 
-Exit codes: 0 ready to begin, 1 something is missing.";
+Exit codes: 0 the machine is ready, 1 something is missing.";
 
 pub(super) const SCENARIOS: &str = "\
-Without a name: the list. Each scenario is a short run on the virtual clock that is checked on the way:
-it fails if the answer is not as it says. What was played is kept as a trace for `lab logs`, and as the
-page of `lab view`.
+Each scenario is a short test on the virtual clock, which fails if the servers do not behave as the
+answer says. The run is saved as a trace for `lab logs`, and as a diagram.
 
-  lab scenario two-leaders             play it, with the seed of the documentation
-  lab scenario two-leaders --seed 7    another time; every seed gives the same answer
+  lab scenario                         list the scenarios
+  lab scenario two-leaders             play one, with the seed that the documentation uses
+  lab scenario two-leaders --seed 7    play it with another seed; the answer stays the same
 
 Exit codes:
-  0    played, and all is as the answer says
-  1    something was not: the report says what
-  2    wrong usage, or a file that cannot be written
-  4    no scenario of this build is called that
-  5    fault of the test framework";
+  0    the servers behaved as the answer says
+  1    they did not; see the report
+  2    wrong usage, or a file cannot be written
+  4    this build has no scenario of that name
+  5    the test framework failed";
 
 pub(super) const DEBUGGING: &str = "\
-The run happens in the debugger's own process, and time of the virtual clock stands still at a
-breakpoint. The threads that end a run for being slow are off. The debugger is DEBUGGER,
-or the first of rust-gdb, rust-lldb, gdb and lldb that can be started.
+The test runs in the process that the debugger starts, without a time limit. The virtual clock
+stops at a breakpoint, so the run has the same events as without a debugger. The environment
+variable DEBUGGER names the debugger; the default is the first of rust-gdb, rust-lldb, gdb and lldb
+that is installed.
 
-Exit codes: 2 wrong usage, 3 it does not build, 4 nothing matched, 5 no debugger; else the debugger's.";
+Exit codes: 2 wrong usage, 3 the build failed, 4 no test matched, 5 no debugger was found;
+otherwise the debugger's exit code.";

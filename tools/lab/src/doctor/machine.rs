@@ -36,12 +36,12 @@ fn disk() -> Finding {
             } else {
                 Finding::optional(
                     "disk",
-                    format!("{note}; all builds together may need 6"),
+                    format!("{note}; all builds together may need 6 GiB"),
                     "cargo clean",
                 )
             }
         }
-        Err(error) => Finding::optional("disk", format!("cannot be asked: {error}"), "df -h ."),
+        Err(error) => Finding::optional("disk", format!("cannot determine the free space: {error}"), "df -h ."),
     }
 }
 
@@ -56,7 +56,7 @@ fn nearest_existing(path: &Path) -> PathBuf {
 
 fn temporary() -> Finding {
     let folder = env::temp_dir();
-    match date_of_new_file(&folder) {
+    match timestamp_of_new_file(&folder) {
         Ok(_) => Finding::ok("temporary", format!("files can be made in {}", folder.display())),
         Err(error) => {
             let fix = "export TMPDIR=/var/tmp";
@@ -71,7 +71,7 @@ fn temporary() -> Finding {
 
 fn limit(what: &'static str, lack: Lack) -> Finding {
     match lack.limits().next().map_or((u64::MAX, 0), |limit| (limit.allowed(), limit.needed)) {
-        (u64::MAX, _) => Finding::ok(what, "any number allowed"),
+        (u64::MAX, _) => Finding::ok(what, "no limit"),
         (allowed, needed) if lack.is_scarce() => {
             Finding::missing(what, format!("only {allowed} allowed, {needed} needed"), lack.fix())
         }
@@ -86,16 +86,16 @@ fn clock() -> Finding {
     let (started, wall) = (Instant::now(), SystemTime::now());
     thread::sleep(pause);
     let passed = started.elapsed();
-    let on_the_wall = wall.elapsed().unwrap_or_default();
-    if passed < pause || passed.abs_diff(on_the_wall) > Duration::from_secs(1) {
+    let wall_elapsed = wall.elapsed().unwrap_or_default();
+    if passed < pause || passed.abs_diff(wall_elapsed) > Duration::from_secs(1) {
         let note =
-            format!("a pause of 20 ms took {passed:?}, and {on_the_wall:?} on the wall clock");
+            format!("a pause of 20 ms took {passed:?}, and {wall_elapsed:?} on the wall clock");
         return Finding::missing("clock", note, "sudo timedatectl set-ntp true");
     }
     match file_offset() {
         Some(offset) if offset > Duration::from_secs(2) => {
             let note = format!(
-                "the dates of files differ from the clock by {offset:?}: cargo may miss changes"
+                "file timestamps differ from the clock by {offset:?}, so cargo may miss changes"
             );
             Finding::missing("clock", note, "sudo timedatectl set-ntp true")
         }
@@ -108,14 +108,14 @@ fn clock() -> Finding {
 
 /// Returns how far a new file's timestamp is from the current time.
 fn file_offset() -> Option<Duration> {
-    let dated = date_of_new_file(&nearest_existing(&target())).ok()?;
+    let dated = timestamp_of_new_file(&nearest_existing(&target())).ok()?;
     let now = SystemTime::now();
     Some(now.duration_since(dated).unwrap_or_else(|early| early.duration()))
 }
 
 /// Creates a temporary file, removes it again, and returns the timestamp that the file system gave
 /// it.
-fn date_of_new_file(folder: &Path) -> io::Result<SystemTime> {
+fn timestamp_of_new_file(folder: &Path) -> io::Result<SystemTime> {
     let path = folder.join(format!("lab-doctor-{}-{:016x}", process::id(), rand::random::<u64>()));
     let date = fs::File::create_new(&path)?.metadata()?.modified();
     fs::remove_file(&path)?;

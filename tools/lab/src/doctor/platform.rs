@@ -31,7 +31,7 @@ pub(super) fn all() -> Vec<Finding> {
 }
 
 fn operating_system() -> Option<Finding> {
-    let limits = "not Linux: no ISOLATE=1, no stack for a looping test, and the preemption tests are skipped";
+    let limits = "without Linux, ISOLATE=1, stack traces of endless loops and the preemption tests are unavailable";
     (!cfg!(target_os = "linux"))
         .then(|| Finding::optional("system", limits, "use a Linux virtual machine for these"))
 }

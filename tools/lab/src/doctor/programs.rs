@@ -20,7 +20,7 @@ pub(super) fn all() -> Vec<Finding> {
             .or_optional(),
         linker(),
         make(),
-        tool("git", "git", "to keep your steps", &install("git")).or_optional(),
+        tool("git", "git", "for version control", &install("git")).or_optional(),
         tool("python3", "python3", "for make docs", &install("python3")).or_optional(),
         chromium(),
     ]
@@ -30,7 +30,7 @@ const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs 
 
 /// Returns the first line of `rustc --version`.
 pub(super) fn rustc_version() -> Option<String> {
-    said(Path::new("rustc"))
+    version_line(Path::new("rustc"))
 }
 
 fn rust() -> Finding {
@@ -58,14 +58,14 @@ fn linker() -> Finding {
     } else {
         install("gcc")
     };
-    match said(&wanted) {
+    match version_line(&wanted) {
         Some(version) => Finding::ok("cc", version),
-        None => Finding::missing("cc", "no C linker: nothing can be linked", fix),
+        None => Finding::missing("cc", "no C compiler was found; Rust needs one to link programs", fix),
     }
 }
 
 fn make() -> Finding {
-    match said(Path::new("make")) {
+    match version_line(Path::new("make")) {
         Some(version) if version.contains("GNU Make") => Finding::ok("make", version),
         Some(version) => {
             Finding::missing("make", format!("{version}, which is not GNU make"), install("make"))
@@ -78,7 +78,7 @@ fn make() -> Finding {
 fn chromium() -> Finding {
     let named = env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
-    match named.into_iter().chain(usual).find_map(|program| said(&program)) {
+    match named.into_iter().chain(usual).find_map(|program| version_line(&program)) {
         Some(version) => Finding::ok("chromium", version),
         None => Finding::optional(
             "chromium",
@@ -89,7 +89,7 @@ fn chromium() -> Finding {
 }
 
 fn tool(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding {
-    match said(Path::new(program)) {
+    match version_line(Path::new(program)) {
         Some(version) => Finding::ok(what, version),
         None => Finding::missing(what, format!("not found ({purpose})"), fix),
     }
@@ -97,7 +97,7 @@ fn tool(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding 
 
 /// Returns the first line that the program prints for `--version`, or `None` if it cannot be
 /// started or fails.
-fn said(program: &Path) -> Option<String> {
+fn version_line(program: &Path) -> Option<String> {
     let output = Command::new(program).arg("--version").stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     output.status.success().then(|| text.lines().next().unwrap_or_default().to_owned())
@@ -112,16 +112,16 @@ pub(super) fn install(package: &str) -> String {
         ("apk", "sudo apk add"),
         ("brew", "brew install"),
     ];
-    let found = MANAGERS.iter().find(|(program, _)| said(Path::new(program)).is_some());
+    let found = MANAGERS.iter().find(|(program, _)| version_line(Path::new(program)).is_some());
     found
         .map_or_else(|| format!("install {package}"), |(_, command)| format!("{command} {package}"))
 }
 
-/// Returns whether `said` ("rustc 1.93.0 (…)") names a version of at least `min` ("1.93").
-fn is_at_least(said: &str, min: &str) -> bool {
+/// Returns whether `version_line` ("rustc 1.93.0 (…)") names a version of at least `min` ("1.93").
+fn is_at_least(version_line: &str, min: &str) -> bool {
     let numbers = |text: &str| -> Vec<u32> {
         text.split(['.', '-']).map_while(|part| part.parse().ok()).collect()
     };
-    let version = said.split_whitespace().nth(1).unwrap_or_default();
+    let version = version_line.split_whitespace().nth(1).unwrap_or_default();
     numbers(version) >= numbers(min)
 }

@@ -11,16 +11,16 @@ use runner::suites;
 use super::Finding;
 
 pub(super) fn all() -> Vec<Finding> {
-    vec![ground(), determinism()]
+    vec![foundation_tests(), determinism()]
 }
 
 /// Runs tests of the codec and the network with one seed each, if they have been built.
-fn ground() -> Finding {
+fn foundation_tests() -> Finding {
     let started = Instant::now();
-    let is_there = suites::all().iter().any(|suite| suite.name == suites::of_part("labrpc"));
+    let is_built = suites::all().iter().any(|suite| suite.name == suites::of_part("labrpc"));
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
     // Every suite has a test that needs only the simulator, so no other suite has to be built.
-    let (trial, what, fix) = if is_there {
+    let (trial, what, fix) = if is_built {
         (&trial[..], "labgob and labrpc pass", "make test-labrpc TEST=TestBasic SEED=1")
     } else {
         (

@@ -56,7 +56,7 @@ fn sentence(row: &Row) -> String {
         format!("<q>{}</q><code>{}</code>", encode_text(&run.message), encode_text(command))
     };
     let (class, state, details) = match row.state() {
-        State::Kept(times) => ("kept", format!("kept {times} ×"), String::new()),
+        State::Obeyed(times) => ("kept", format!("kept {times} ×"), String::new()),
         State::Untested => ("unmet", "untested".to_owned(), String::new()),
         State::Broken(run) => ("broken", "broken".to_owned(), details(run)),
         State::Suspected(run) => ("broken", "suspected".to_owned(), details(run)),

@@ -137,17 +137,17 @@ impl Hint {
 }
 
 /// Prints the requested hints. A closed pipe is not an error.
-pub(super) fn show(question: &cli::Hint) -> io::Result<u8> {
-    let found = match select(&cases(), &question.patterns, false) {
+pub(super) fn show(args: &cli::Hint) -> io::Result<u8> {
+    let found = match select(&cases(), &args.patterns, false) {
         Ok(found) => found,
         Err(unmatched) => {
-            let Some(goal) = goal(&question.patterns) else { return Ok(refuse(&unmatched)) };
+            let Some(goal) = goal(&args.patterns) else { return Ok(refuse(&unmatched)) };
             return io::stdout().write_all(goal.text().as_bytes()).map(|()| PASSED);
         }
     };
     let mut text: String =
-        found.iter().filter_map(find).map(|hint| text_of(hint, question.level)).collect();
-    text += &text::next(&found, &question.patterns, question.level);
+        found.iter().filter_map(find).map(|hint| text_of(hint, args.level)).collect();
+    text += &text::next(&found, &args.patterns, args.level);
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
         _ => Ok(PASSED),

@@ -19,17 +19,17 @@ pub(super) struct Goal {
     function: String,
     /// The test's file, relative to the workspace root.
     file: PathBuf,
-    words: String,
+    description: String,
 }
 
 impl Goal {
     /// Formats the hint for `lab hint`.
     pub(super) fn text(&self) -> String {
-        let Goal { part, name, function, file, words } = self;
-        let words =
-            super::text::wrapped(&words.replace(" Error: ", " One error that it detects: "));
+        let Goal { part, name, function, file, description } = self;
+        let description =
+            super::text::wrapped(&description.replace(" Error: ", " One error that it detects: "));
         format!(
-            "{part} {name} (ours, not the course's: it has only this hint)\n{words}  in {}, fn {function}\n",
+            "{part} {name} (an extra test, which has only this one hint)\n{description}  in {}, fn {function}\n",
             file.display()
         )
     }
@@ -61,11 +61,11 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
         let others = sources
             .iter()
             .filter(|file| crate_sources.is_some_and(|folder| file.starts_with(folder)));
-        let (file, words) = std::iter::once(list).chain(others).find_map(|file| {
-            let words = documentation(&fs::read_to_string(file).ok()?, &function)?;
-            Some((file.strip_prefix(root).unwrap_or(file).to_owned(), words))
+        let (file, description) = std::iter::once(list).chain(others).find_map(|file| {
+            let description = documentation(&fs::read_to_string(file).ok()?, &function)?;
+            Some((file.strip_prefix(root).unwrap_or(file).to_owned(), description))
         })?;
-        Some(Goal { part: found[1].to_owned(), name, function, file, words })
+        Some(Goal { part: found[1].to_owned(), name, function, file, description })
     })
 }
 
@@ -73,11 +73,11 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
 fn documentation(text: &str, function: &str) -> Option<String> {
     let above = &text[..text.find(&format!("async fn {function}("))?];
     let lines = above.lines().rev().skip_while(|line| !line.starts_with("///"));
-    let mut words: Vec<&str> =
+    let mut description: Vec<&str> =
         lines.map_while(|line| line.strip_prefix("///")).map(str::trim).collect();
-    words.reverse();
+    description.reverse();
     // Hints have no code formatting.
-    Some(words.join(" ").replace('`', "")).filter(|words| !words.trim().is_empty())
+    Some(description.join(" ").replace('`', "")).filter(|description| !description.trim().is_empty())
 }
 
 /// Returns all Rust files below a folder, sorted by name.

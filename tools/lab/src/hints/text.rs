@@ -29,7 +29,7 @@ pub(super) fn wrapped(words: &str) -> String {
 
 /// Returns the command for the next level, or else for an automatic search.
 pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> String {
-    let Some(next) = level.next() else { return explored(found) };
+    let Some(next) = level.next() else { return explore_command(found) };
     let wanted = match found {
         [case] => super::pattern(case),
         _ => patterns.join(" "),
@@ -38,7 +38,7 @@ pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> Str
 }
 
 /// Returns the command to suggest after the last level: a search that shows what breaks and how.
-fn explored(found: &[TestCase]) -> String {
+fn explore_command(found: &[TestCase]) -> String {
     match found {
         [TestCase { part, .. }, ..] if course::lab_of(part).is_playable() => {
             format!("next: make explore-{part}, which tries every schedule with few faults\n")

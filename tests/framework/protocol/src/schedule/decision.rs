@@ -42,7 +42,7 @@ pub enum Verb {
 
 /// Every verb and its spelling in a file. A trailing space means that a duration follows, or, after
 /// `calls`, the text of the call.
-const WORDS: [(Verb, &str); 15] = [
+const SPELLINGS: [(Verb, &str); 15] = [
     (Verb::Lost, "lost"),
     (Verb::Takes, "takes "),
     (Verb::Waits, "waits "),
@@ -63,7 +63,7 @@ const WORDS: [(Verb, &str); 15] = [
 impl Verb {
     /// Returns the verb's spelling in a file.
     fn words(self) -> &'static str {
-        WORDS.iter().find(|(verb, _)| *verb == self).map_or("", |(_, words)| words)
+        SPELLINGS.iter().find(|(verb, _)| *verb == self).map_or("", |(_, words)| words)
     }
 
     fn has_time(self) -> bool {
@@ -93,8 +93,8 @@ impl Decision {
     /// Returns the subject and the time of a decision that names a time on the run's clock, such as
     /// `0 at 1200 ms`.
     pub fn moment(&self) -> Option<(&str, Duration)> {
-        let (whom, moment) = self.about.rsplit_once(" at ")?;
-        Some((whom.trim(), time(moment).ok()?))
+        let (subject, moment) = self.about.rsplit_once(" at ")?;
+        Some((subject.trim(), time(moment).ok()?))
     }
 
     /// Parses a line.
@@ -116,7 +116,7 @@ impl Decision {
         if about.is_empty() {
             return Err(DecisionError::NoSubject);
         }
-        let known = WORDS.iter().find(|(verb, words)| {
+        let known = SPELLINGS.iter().find(|(verb, words)| {
             if verb.has_time() { what.starts_with(words) } else { what == **words }
         });
         let Some((verb, words)) = known else {
@@ -145,7 +145,7 @@ impl fmt::Display for DecisionError {
                 f.write_str("expected a subject and an action, such as `0 at 900 ms: crash`")
             }
             Self::UnknownVerb(verb) => {
-                let all: Vec<String> = WORDS.iter().map(|(verb, _)| example(*verb)).collect();
+                let all: Vec<String> = SPELLINGS.iter().map(|(verb, _)| example(*verb)).collect();
                 write!(f, "unknown action `{verb}`; the actions are {}", all.join(", "))
             }
             Self::InvalidTime(text) => write!(f, "`{text}` is not a duration such as 40 ms or 1.5 s"),
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn what_is_written_is_read_back() {
-        for (verb, _) in WORDS {
+        for (verb, _) in SPELLINGS {
             let time = if verb.has_time() { Duration::from_micros(40_003) } else { Duration::ZERO };
             let text = if verb == Verb::Calls { "put x a: b" } else { "" }.to_owned();
             let decision = Decision {
@@ -216,7 +216,7 @@ mod tests {
         let moment = |about: &str| {
             Decision::new(about, Verb::Down, Duration::ZERO)
                 .moment()
-                .map(|(whom, at)| (whom.to_owned(), at))
+                .map(|(subject, at)| (subject.to_owned(), at))
         };
         assert_eq!(
             moment("0 to 2 at 1.5 s"),
@@ -232,7 +232,7 @@ mod tests {
         assert!(why("nonsense").contains("expected a subject and an action"));
         assert!(
             why("x: explodes")
-                .contains("`explodes` cannot happen; there are: `lost`, `takes 40 ms`")
+                .contains("unknown action `explodes`; the actions are `lost`, `takes 40 ms`")
         );
         for time in ["soon", "5", "5 weeks", "-1 ms", "nan s", "1e9 s"] {
             assert!(why(&format!("x: waits {time}")).contains("is not a duration"), "{time}");

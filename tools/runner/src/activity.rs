@@ -7,52 +7,52 @@ use nix::unistd::{Pid, SysconfVar, sysconf};
 
 /// What the processes of a group are doing.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Pulse {
+pub(crate) struct Activity {
     /// Whether any of their threads is running or runnable.
-    pub(crate) is_awake: bool,
+    pub(crate) is_runnable: bool,
     /// The CPU time that the living processes have used so far.
     pub(crate) used: Duration,
 }
 
-/// Returns the pulse of a process group.
-pub(crate) fn of(group: Pid) -> Pulse {
+/// Returns the activity of a process group.
+pub(crate) fn of(group: Pid) -> Activity {
     if Path::new("/proc/self").exists() { from_proc(group) } else { from_ps(group) }
 }
 
 /// Asks `ps`, for systems without `/proc` such as macOS.
-fn from_ps(group: Pid) -> Pulse {
-    let mut pulse = Pulse::default();
+fn from_ps(group: Pid) -> Activity {
+    let mut activity = Activity::default();
     let Ok(table) =
         Command::new("ps").args(["-A", "-o", "pgid=", "-o", "state=", "-o", "time="]).output()
     else {
-        return pulse;
+        return activity;
     };
     for line in String::from_utf8_lossy(&table.stdout).lines() {
         if let [pgid, state, time] = line.split_whitespace().collect::<Vec<_>>()[..]
             && pgid.parse() == Ok(group.as_raw())
         {
-            pulse.is_awake |= state.starts_with('R');
+            activity.is_runnable |= state.starts_with('R');
             // The time is `M:SS.cc` or `HH:MM:SS`.
             let seconds =
                 time.split(':').fold(0.0, |sum, part| sum * 60.0 + part.parse().unwrap_or(0.0));
-            pulse.used += Duration::try_from_secs_f64(seconds).unwrap_or_default();
+            activity.used += Duration::try_from_secs_f64(seconds).unwrap_or_default();
         }
     }
-    pulse
+    activity
 }
 
-fn from_proc(group: Pid) -> Pulse {
-    let (mut pulse, mut ticks) = (Pulse::default(), 0);
+fn from_proc(group: Pid) -> Activity {
+    let (mut activity, mut ticks) = (Activity::default(), 0);
     for process in folders(Path::new("/proc")) {
         let Some(stat) = stat(&process).filter(|stat| stat.group == group.as_raw()) else {
             continue;
         };
         ticks += stat.ticks;
-        pulse.is_awake |= folders(&process.join("task")).iter().any(|thread| is_awake(thread));
+        activity.is_runnable |= folders(&process.join("task")).iter().any(|thread| is_runnable(thread));
     }
     let per_second = sysconf(SysconfVar::CLK_TCK).ok().flatten().unwrap_or(100);
-    pulse.used = Duration::from_secs_f64(ticks as f64 / per_second as f64);
-    pulse
+    activity.used = Duration::from_secs_f64(ticks as f64 / per_second as f64);
+    activity
 }
 
 fn folders(of: &Path) -> Vec<std::path::PathBuf> {
@@ -63,7 +63,7 @@ fn folders(of: &Path) -> Vec<std::path::PathBuf> {
         .collect()
 }
 
-fn is_awake(thread: &Path) -> bool {
+fn is_runnable(thread: &Path) -> bool {
     stat(thread).is_some_and(|stat| stat.state == "R")
 }
 
@@ -100,14 +100,14 @@ mod tests {
             let group = Pid::from_raw(child.id().cast_signed());
             let start = Instant::now();
             let is_seen =
-                |pulse: Pulse| pulse.is_awake == works && (!works || pulse.used > Duration::ZERO);
+                |activity: Activity| activity.is_runnable == works && (!works || activity.used > Duration::ZERO);
             while !is_seen(of(group)) && start.elapsed() < Duration::from_secs(60) {
                 thread::sleep(Duration::from_millis(10));
             }
-            let pulse = of(group);
+            let activity = of(group);
             child.kill().expect("it is ours");
             child.wait().expect("it is ours");
-            assert!(is_seen(pulse), "{script}: {pulse:?}");
+            assert!(is_seen(activity), "{script}: {activity:?}");
         }
     }
 }
