@@ -1,8 +1,9 @@
-//! How long it takes from a click on the stage to the new picture, in each part: `cargo bench --profile dev -p rig --bench click`. That measures the programs
-//! that students have, and needs a browser.
+//! Measures the time from a click on the stage to the new picture, in each part. Run it with `cargo
+//! bench --profile dev -p test-support --bench click`, which measures the same programs that
+//! students use. It needs a browser.
 //!
-//! A click crashes the leader, and *undo* takes that back. Of the medians, the first is the whole time until the picture is drawn, and the second is what of it
-//! passes in `lab play`: the run, and its trace made ready for the page.
+//! Each sample crashes the leader or undoes that. The first median is the total time until the
+//! picture is drawn. The second is the part of it that `lab play` spends on the run and its trace.
 
 use test_support::{Stage, on_each};
 
@@ -20,7 +21,8 @@ fn main() {
     });
 }
 
-/// Milliseconds from the last of these clicks to the new picture, and those of the run.
+/// Returns the milliseconds from the last click to the new picture, and the milliseconds of the
+/// run.
 fn timed(stage: &mut Stage, clicks: &[&str]) -> (u64, u64) {
     stage.visit.ask("delete document.body.dataset.latency");
     clicks.iter().for_each(|selector| stage.visit.click(selector));

@@ -1,14 +1,15 @@
-//! A page in a real browser. Where none is installed, this says so on stderr and loads nothing.
+//! Loads a page in a real browser. If none is installed, prints a note and loads nothing.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// As long as a browser may take to start, load a page from disk and print it. Usually it takes a second.
+/// The time limit for a browser to start, load a page and print it. It usually needs a second.
 const PATIENCE: Duration = Duration::from_secs(180);
 
-/// The browser: `CHROMIUM`, or the first of the usual names on the path that can be started.
+/// Returns the browser that `CHROMIUM` names, or else the first one on the path that can be
+/// started.
 fn browser() -> Option<PathBuf> {
     let named = std::env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
@@ -23,18 +24,19 @@ fn browser() -> Option<PathBuf> {
     named.into_iter().chain(usual).find(starts)
 }
 
-/// The browser. `None`, said on stderr, without one.
+/// Returns the browser. If there is none, prints a note and returns `None`.
 pub(crate) fn browser_for(page: &str) -> Option<PathBuf> {
     let found = browser();
     if found.is_none() {
-        // Not `eprintln`: the test runner would keep it to itself.
+        // The test runner would capture the output of `eprintln`.
         let skipped = "SKIPPED: no chromium, chromium-browser or google-chrome on the path, nor CHROMIUM set; not loaded:";
         writeln!(std::io::stderr(), "{skipped} {page}").expect("stderr");
     }
     found
 }
 
-/// What a browser is started with that has no screen, and keeps all it has in `directory`. With `TMPDIR` there, too, it leaves nothing behind.
+/// Returns the options of a headless browser that keeps its profile in `directory`. If `TMPDIR`
+/// points there too, it leaves no files elsewhere.
 pub(crate) fn arguments(directory: &Path) -> Vec<String> {
     let quiet = [
         "--headless",
@@ -46,14 +48,15 @@ pub(crate) fn arguments(directory: &Path) -> Vec<String> {
     let mut arguments: Vec<String> = quiet.map(str::to_owned).to_vec();
     arguments.extend(["--disable-component-update", "--disable-sync"].map(str::to_owned));
     arguments.push(format!("--user-data-dir={}", directory.join("profile").display()));
-    // Its sandbox needs a user who is not root, and where somebody is not, it stays.
+    // The browser's sandbox does not work for root, so it is turned off only for root.
     if nix::unistd::geteuid().is_root() {
         arguments.push("--no-sandbox".to_owned());
     }
     arguments
 }
 
-/// Loads a page, with `more` options of the browser. Returns the page's elements after its scripts ran, and what the browser logged. `None`, said on stderr, without a browser.
+/// Loads a page, passing the options in `more` to the browser. Returns the DOM after the scripts
+/// have run, and the browser's log. If there is no browser, prints a note and returns `None`.
 pub fn load(page: &Path, directory: &Path, more: &[&str]) -> Option<(String, String)> {
     let program = browser_for(&page.display().to_string())?;
     let (dom, log) = (directory.join("dom"), directory.join("log"));

@@ -1,4 +1,4 @@
-//! The `lab` command as the tests of several files start it.
+//! Helpers that run the `lab` command.
 
 use std::process::{Command, Output};
 
@@ -6,26 +6,26 @@ use tempfile::TempDir;
 
 use super::programs::lab;
 
-/// `lab` in a folder of its own, untouched by the environment of the user who runs the tests.
+/// Runs `lab` in a temporary folder, without the user's `LAB_` environment variables.
 pub struct Lab {
-    /// Where it is started.
+    /// The working directory.
     pub folder: TempDir,
 }
 
 impl Default for Lab {
-    /// In an empty folder.
+    /// Creates an empty working directory.
     fn default() -> Self {
         Self { folder: tempfile::tempdir().expect("a temporary folder can be made") }
     }
 }
 
 impl Lab {
-    /// In an empty folder.
+    /// Creates an empty working directory.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// To be started with more than arguments.
+    /// Returns the command, so that the caller can configure it further.
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(lab());
         command.args(arguments).current_dir(self.folder.path());
@@ -33,18 +33,18 @@ impl Lab {
             command.env_remove(format!("LAB_{name}"));
         }
         command.env_remove("RUST_BACKTRACE");
-        // Traces of failures go below the folder for temporary files, unless there is a workspace.
+        // Outside a workspace, the traces of failures are written to the temporary folder.
         command.env("TMPDIR", self.folder.path());
         command
     }
 
-    /// Runs it to its end.
+    /// Runs `lab` and waits for it to exit.
     pub fn run(&self, arguments: &[&str]) -> Output {
         self.command(arguments).output().expect("lab can be started")
     }
 }
 
-/// Runs `lab`, checks how it ends, and returns what it printed on standard output.
+/// Runs `lab`, checks its exit code, and returns its standard output.
 #[track_caller]
 pub fn expect(code: i32, arguments: &[&str]) -> String {
     let output = Lab::new().run(arguments);
@@ -53,7 +53,7 @@ pub fn expect(code: i32, arguments: &[&str]) -> String {
     stdout
 }
 
-/// Runs `lab` on a question it must refuse, and returns its complaint.
+/// Runs `lab` with arguments that it must refuse, and returns its error message.
 #[track_caller]
 pub fn refused(code: i32, arguments: &[&str]) -> String {
     let output = Lab::new().run(arguments);
@@ -63,12 +63,12 @@ pub fn refused(code: i32, arguments: &[&str]) -> String {
     stderr
 }
 
-/// What a program has printed.
+/// Converts a program's output to text.
 pub fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Fails unless all parts are there.
+/// Panics unless `text` contains all of `parts`.
 #[track_caller]
 pub fn contains(text: &str, parts: &[&str]) {
     for part in parts {

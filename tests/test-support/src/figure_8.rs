@@ -1,18 +1,21 @@
-//! Figure 8 of the paper, from an empty schedule, by a hand that has a mouse only.
+//! Plays Figure 8 of the paper from an empty schedule, using only mouse clicks.
 
 use super::stage::Stage;
 
-/// What the stage knows of a server at the moment that it shows.
+/// Returns a JavaScript expression for a property of a server at the time that is shown.
 fn known(server: &str, what: &str) -> String {
     format!("serverAt(data.lanes.findIndex((lane) => lane.name === '{server}'), stage.now).{what}")
 }
 
-/// Plays it on a page of `lab play 2A` that is as it was opened. Returns what the page says of the run.
+/// Plays Figure 8 on a freshly opened page of `lab play 2A`. Returns the outcome that the page
+/// shows.
 ///
-/// S1 is the first leader. S2 gets its entry, and both crash. S5 leads the others, has another entry for itself, and crashes. S1 and S2 are back,
-/// one of them leads, and the old entry reaches a majority: a leader that commits it by counting breaks an invariant.
+/// S1 is the first leader. S2 receives its entry, and both crash. S5 is elected, appends another
+/// entry that nobody receives, and crashes. S1 and S2 restart, one of them is elected, and the old
+/// entry reaches a majority. A leader that commits that entry by counting replicas breaks an
+/// invariant.
 pub fn figure_8(stage: &mut Stage) -> String {
-    stage.stands_still();
+    stage.disable_autoplay();
     for size in [4, 5] {
         stage.visit.click("#more");
         stage.visit.wait_for(&format!("serverLanes().length === {size}"));

@@ -1,9 +1,11 @@
-//! What tests of the commands share: the programs as they are now, `lab` in a folder of its own, pages in a real browser.
+//! Helpers for the tests of the commands: freshly built programs, `lab` in a temporary folder, and
+//! pages in a real browser.
 //!
-//! `cargo test` builds the programs of the crate that it tests, and no other: a test of `lab` would find no suites, or those of last week. So
-//! a test that asks for a program here, or for the catalogue, gets what cargo builds of the present sources.
+//! `cargo test` builds only the programs of the crate under test, so a test of `lab` would find no
+//! suites, or outdated ones. This crate therefore builds all programs when a test first asks for
+//! one.
 //!
-//! This crate must not know what is tested. Start reading at [`lab`].
+//! This crate must not depend on the code under test. Start reading at [`lab`].
 
 mod browser;
 mod command;

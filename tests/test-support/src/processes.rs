@@ -1,14 +1,14 @@
-//! What a program has started, from the process table of Linux.
+//! Finds the processes that a program has started, using Linux's process table.
 
 use std::{
     fs, thread,
     time::{Duration, Instant},
 };
 
-/// How long anything may take before it counts as hung, on a machine that is busy with other tests.
+/// The time limit for any wait. It is generous, because other tests keep the machine busy.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// All processes that this one has started, and that these have started, as far as they still live.
+/// Returns the living descendants of a process.
 pub fn descendants(process: u32) -> Vec<u32> {
     let (living, mut found, mut next) = (living(), vec![process], 0);
     while let Some(&parent) = found.get(next) {
@@ -23,17 +23,17 @@ pub fn descendants(process: u32) -> Vec<u32> {
 /// Waits until none of these processes is left.
 ///
 /// # Panics
-/// If one does so for half a minute.
+/// If one of them is still alive after half a minute.
 #[track_caller]
 pub fn all_end(processes: &[u32]) {
     let is_over = || !living().iter().any(|(one, _)| processes.contains(one));
     eventually("nobody survives", || is_over().then_some(()));
 }
 
-/// Waits for something that sends no notification.
+/// Polls `find` until it returns a value.
 ///
 /// # Panics
-/// If it does not come within half a minute.
+/// If it has returned none after half a minute.
 #[track_caller]
 pub fn eventually<T>(what: &str, find: impl Fn() -> Option<T>) -> T {
     let started = Instant::now();
@@ -46,7 +46,7 @@ pub fn eventually<T>(what: &str, find: impl Fn() -> Option<T>) -> T {
     }
 }
 
-/// All living processes, each with the one that has started it.
+/// Returns all living processes, each with its parent.
 fn living() -> Vec<(u32, u32)> {
     let table = fs::read_dir("/proc").expect("there is a process table").flatten();
     table
@@ -54,11 +54,12 @@ fn living() -> Vec<(u32, u32)> {
         .collect()
 }
 
-/// The name of a program may contain anything, so the fields are counted from the parenthesis after it.
+/// Parses `/proc/PID/stat`. The program's name may contain any character, so the fields are counted
+/// from the parenthesis that follows it.
 fn entry_of(stat: &str) -> Option<(u32, u32)> {
     let (front, fields) = stat.rsplit_once(')')?;
     let (state, fields) = fields.trim_start().split_once(' ')?;
     let started_by = fields.split(' ').next()?.parse().ok()?;
-    // A process that has ended but was not asked after yet is a `Z`.
+    // `Z` is a zombie: it has exited, but its parent has not waited for it yet.
     (state != "Z").then_some((front.split(' ').next()?.parse().ok()?, started_by))
 }

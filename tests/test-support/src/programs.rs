@@ -30,7 +30,7 @@ fn build() -> PathBuf {
     ]));
     let mut command = cargo::command();
     command.args(build::arguments(&programs)).args(["--quiet", cargo::JSON_MESSAGES]);
-    // From anywhere in the workspace; a test may have been started by a program without a folder of its own.
+    // The test's working directory may be outside the workspace.
     command.current_dir(env!("CARGO_MANIFEST_DIR"));
     let output = command.stderr(Stdio::inherit()).output().expect("cargo can be started");
     assert!(output.status.success(), "the programs do not build");
@@ -38,12 +38,12 @@ fn build() -> PathBuf {
     program.parent().expect("a program is in a folder").to_owned()
 }
 
-/// The command `lab`.
+/// Returns the path of `lab`.
 pub fn lab() -> PathBuf {
     folder().join("lab")
 }
 
-/// All tests of all suites, in the course's order.
+/// Returns the tests of all suites, in the course's order.
 pub fn cases() -> Vec<TestCase> {
     suites::cases_of(&suites::in_folder(folder()))
 }

@@ -1,6 +1,6 @@
-//! One text in the forms in which people, Windows and spreadsheets save it.
+//! Encodes a text in the ways in which editors, Windows and spreadsheets save it.
 
-/// The bytes of each form, with its name. All of them say the same.
+/// Returns the name and the bytes of each encoding of `text`.
 pub fn saved(text: &str) -> Vec<(&'static str, Vec<u8>)> {
     let marked = format!("\u{FEFF}{text}");
     let wide = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect();

@@ -1,4 +1,4 @@
-//! The stage of `lab play` in a browser, for a hand that has a mouse and a keyboard.
+//! Drives the page of `lab play` in a browser, with a mouse and a keyboard.
 
 use std::{
     io::{BufRead, BufReader},
@@ -14,22 +14,22 @@ use serde_json::json;
 
 use super::{descendants, eventually, lab, visit::Visit};
 
-/// `lab play` while it serves; Ctrl-C ends it when this is dropped.
+/// A running `lab play`. Dropping it sends Ctrl-C.
 pub struct Served {
     program: Child,
-    /// Where the page is.
+    /// The address of the page.
     pub address: String,
 }
 
 impl Served {
-    /// Serves what these arguments say.
+    /// Starts `lab play` with these arguments.
     pub fn new(arguments: &[&str]) -> Served {
         let mut command = Command::new(lab());
         command.args(["play", "--no-browser"]).args(arguments);
         Served::by(command)
     }
 
-    /// By a command that calls `lab play`: `make`, or `lab` with more in its environment.
+    /// Starts a command that runs `lab play`, such as `make`.
     pub fn by(mut command: Command) -> Served {
         command.env_remove("LAB_SEED").stdout(Stdio::piped()).process_group(0);
         let mut program = command.spawn().expect("it can be started");
@@ -39,10 +39,11 @@ impl Served {
         Served { program, address: address.trim().to_owned() }
     }
 
-    /// Waits until a search is under way, and lets it stand still, so that it cannot end by itself. Returns all processes that `lab play` has started.
+    /// Waits until a search is running, and suspends it so that it cannot finish. Returns all
+    /// processes that `lab play` has started.
     #[track_caller]
     pub fn hold_search(&self) -> Vec<u32> {
-        // Who has split has begun to search.
+        // A process that has forked has started to search.
         let has_split = |process: &u32| !descendants(*process).is_empty();
         let search = || descendants(self.program.id()).into_iter().find(has_split);
         let search = eventually("a search is under way", search);
@@ -54,33 +55,33 @@ impl Served {
 
 impl Drop for Served {
     fn drop(&mut self) {
-        // As a terminal does it. What has ended by itself needs no signal.
+        // Send the signal as a terminal would. The process may have exited already.
         let group = Pid::from_raw(self.program.id().try_into().expect("a number of a process"));
         killpg(group, Signal::SIGINT).ok();
         self.program.wait().ok();
     }
 }
 
-/// The page, and what a person does there.
+/// The page of `lab play`, with the actions of a user.
 pub struct Stage {
     /// The page in its browser.
     pub visit: Visit,
 }
 
 impl Stage {
-    /// Opens the page. `None`, said on stderr, without a browser.
+    /// Opens the page. If there is no browser, prints a note and returns `None`.
     pub fn open(served: &Served) -> Option<Stage> {
         Stage::at(&served.address)
     }
 
-    /// The same of a page that nobody serves.
+    /// Like [`Stage::open`], for any address, such as that of a saved page.
     pub fn at(address: &str) -> Option<Stage> {
         let mut stage = Stage { visit: Visit::to(address, (1280, 800))? };
         stage.begins();
         Some(stage)
     }
 
-    /// Goes on in the same browser with another page.
+    /// Opens another page in the same browser.
     pub fn go(&mut self, address: &str) {
         self.visit.go(address);
         self.begins();
@@ -88,21 +89,22 @@ impl Stage {
 
     fn begins(&mut self) {
         self.visit.wait_for("document.body.dataset.stage === 'ready'");
-        self.is_well();
+        self.assert_no_errors();
     }
 
-    /// Nothing has gone wrong in the page itself.
+    /// Panics if the page's scripts have reported an error.
     #[track_caller]
-    pub fn is_well(&mut self) {
+    pub fn assert_no_errors(&mut self) {
         assert_eq!(self.visit.ask("document.getElementById('errors').textContent"), "");
     }
 
-    /// Whether this holds in the page.
+    /// Returns whether a JavaScript condition is true on the page.
     pub fn holds(&mut self, condition: &str) -> bool {
         self.visit.ask(&format!("Boolean({condition})")) == true
     }
 
-    /// Waits until this holds after a source file was saved. Building lasts as long as it lasts: only the time after it is short.
+    /// Waits for a condition after a source file was saved. The time limit starts only when the
+    /// build has finished.
     #[track_caller]
     pub fn shows(&mut self, condition: &str) {
         let frames = format!(
@@ -113,7 +115,7 @@ impl Stage {
         assert_eq!(is_shown, true, "never true: {condition}\n{}", self.text("body"));
     }
 
-    /// The text of the first element of this kind.
+    /// Returns the text of the first element that matches `selector`.
     #[track_caller]
     pub fn text(&mut self, selector: &str) -> String {
         let text =
@@ -121,40 +123,40 @@ impl Stage {
         text.as_str().expect("an element has a text").to_owned()
     }
 
-    /// From now on nothing moves by itself, so that every click finds what the one before has left.
-    pub fn stands_still(&mut self) {
+    /// Turns off automatic playback, so that the page changes only in response to clicks.
+    pub fn disable_autoplay(&mut self) {
         self.visit.prefers(&[("reduced-motion", "reduce")]);
     }
 
-    /// Clicks on something, and on the thing that can happen to it whose line ends so.
+    /// Clicks an element, and then the menu item whose schedule line ends with `end`.
     #[track_caller]
     pub fn does(&mut self, selector: &str, end: &str) {
         let tries = self.visit.ask("tries.length");
         self.visit.click(selector);
-        // A page without a server first looks up what it has.
+        // A saved page opens the menu only after it has looked up its embedded runs.
         self.visit.wait_for("!acts.hidden");
         self.visit.click(&format!("#acts button[title$={}]", json!(end)));
         self.visit.wait_for(&format!("tries.length > {tries}"));
-        self.is_well();
+        self.assert_no_errors();
         assert!(
             !self.holds("answer.never.includes(latest(order.lines).text)"),
             "the run knows what was clicked on"
         );
     }
 
-    /// The same with a server.
+    /// Like [`Stage::does`], for the server with this name.
     #[track_caller]
     pub fn server(&mut self, name: &str, end: &str) {
         self.does(&format!("[data-server={}]", json!(name)), end);
     }
 
-    /// Clicks on `event ▸` until this holds.
+    /// Clicks `event ▸` until the condition is true.
     #[track_caller]
     pub fn steps_until(&mut self, condition: &str) {
         self.clicks_until("#next", condition);
     }
 
-    /// Clicks there until this holds.
+    /// Clicks an element until the condition is true.
     #[track_caller]
     pub fn clicks_until(&mut self, selector: &str, condition: &str) {
         for _ in 0..200 {
@@ -166,7 +168,7 @@ impl Stage {
         panic!("never true, click after click: {condition}");
     }
 
-    /// Who leads by what is seen; nobody: an empty text.
+    /// Returns the name of the server that is shown as the leader, or an empty string.
     pub fn leader(&mut self) -> String {
         let leader =
             self.visit.ask("document.querySelector('.server.leader')?.dataset.server ?? ''");
@@ -174,7 +176,7 @@ impl Stage {
     }
 }
 
-/// Does something on the page of each of these parts.
+/// Opens the page of each part in turn, and calls `does` on it.
 pub fn on_each(parts: &[&str], does: impl Fn(&mut Stage, &str)) {
     let mut browser: Option<Stage> = None;
     for part in parts {
@@ -184,7 +186,7 @@ pub fn on_each(parts: &[&str], does: impl Fn(&mut Stage, &str)) {
             None => browser = Stage::open(&served),
         }
         let Some(stage) = &mut browser else { return };
-        stage.stands_still();
+        stage.disable_autoplay();
         does(stage, part);
     }
 }

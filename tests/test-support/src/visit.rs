@@ -1,6 +1,7 @@
-//! A page in a browser that stays open, and is clicked on.
+//! Controls a page in a running browser.
 //!
-//! The browser gets its commands over two pipes, as from its developer tools: JSON messages, each ended by a zero byte.
+//! It uses the Chrome DevTools Protocol over two pipes. Each message is JSON, followed by a zero
+//! byte.
 
 use std::{
     collections::HashSet,
@@ -16,31 +17,32 @@ use tempfile::TempDir;
 
 use super::browser::{arguments, browser_for};
 
-/// Starts the browser with the pipes at the numbers where it looks for them.
+/// Starts the browser with the pipes on the file descriptors that it expects.
 const WITH_PIPES: &str = r#"exec "$@" 3<"$ORDERS" 4>"$ANSWERS""#;
 
-/// An open page. The browser ends when it is dropped.
+/// An open page. Dropping it kills the browser.
 pub struct Visit {
     browser: Child,
     orders: File,
     answers: BufReader<File>,
     session: Option<Value>,
     last: u64,
-    /// The pages that have been loaded, by what the browser calls their loading.
+    /// The loader IDs of the pages that have finished loading.
     loaded: HashSet<String>,
     _folder: TempDir,
 }
 
 impl Drop for Visit {
     fn drop(&mut self) {
-        // It may have ended by itself, and then there is nothing to end.
+        // The browser may have exited already.
         self.browser.kill().ok();
         self.browser.wait().ok();
     }
 }
 
 impl Visit {
-    /// Opens `address` in a window of this size. `None`, said on stderr, without a browser.
+    /// Opens `address` in a window of this size. If there is no browser, prints a note and returns
+    /// `None`.
     pub fn to(address: &str, (width, height): (u32, u32)) -> Option<Visit> {
         let program = browser_for(address)?;
         let folder = tempfile::tempdir().expect("a temporary directory");
@@ -50,7 +52,8 @@ impl Visit {
             place
         };
         let (orders, answers) = (pipe("orders"), pipe("answers"));
-        // For both directions, because to open one end alone waits for the other.
+        // Open it for reading and writing, because opening only one end blocks until the other is
+        // opened.
         let open = |place: &Path| {
             OpenOptions::new().read(true).write(true).open(place).expect("a pipe of our own")
         };
@@ -81,29 +84,29 @@ impl Visit {
             loaded: HashSet::new(),
             _folder: folder,
         };
-        let target = visit.order("Target.createTarget", json!({ "url": "about:blank" }));
+        let target = visit.call("Target.createTarget", json!({ "url": "about:blank" }));
         let how = json!({ "targetId": target["targetId"], "flatten": true });
-        visit.session = Some(visit.order("Target.attachToTarget", how)["sessionId"].clone());
-        visit.order("Page.enable", json!({}));
-        visit.order("Page.setLifecycleEventsEnabled", json!({ "enabled": true }));
+        visit.session = Some(visit.call("Target.attachToTarget", how)["sessionId"].clone());
+        visit.call("Page.enable", json!({}));
+        visit.call("Page.setLifecycleEventsEnabled", json!({ "enabled": true }));
         visit.go(address);
         Some(visit)
     }
 
-    /// Opens another page in its place.
+    /// Navigates to another page.
     #[track_caller]
     pub fn go(&mut self, address: &str) {
-        let begun = self.order("Page.navigate", json!({ "url": address }));
+        let begun = self.call("Page.navigate", json!({ "url": address }));
         assert!(begun["errorText"].is_null(), "{address}: {}", begun["errorText"]);
         let loader = begun["loaderId"].as_str().expect("another page has a loader").to_owned();
-        // Of this page: the one before may still be loading, and would be asked in its place.
+        // Wait for this particular page, because the previous one may still be loading.
         while !self.loaded.contains(&loader) {
-            self.hear();
+            self.receive();
         }
     }
 
-    /// The next thing that the browser says.
-    fn hear(&mut self) -> Value {
+    /// Returns the browser's next message.
+    fn receive(&mut self) -> Value {
         let mut said = Vec::new();
         self.answers.read_until(0, &mut said).expect("the browser speaks");
         said.pop();
@@ -115,27 +118,27 @@ impl Visit {
         said
     }
 
-    /// Gives an order, and waits for what comes of it.
-    fn order(&mut self, method: &str, parameters: Value) -> Value {
+    /// Sends a command and waits for its result.
+    fn call(&mut self, method: &str, parameters: Value) -> Value {
         self.send(method, parameters);
         self.answer(method)
     }
 
-    /// Gives an order.
+    /// Sends a command.
     fn send(&mut self, method: &str, parameters: Value) {
         self.last += 1;
-        let mut order = json!({ "id": self.last, "method": method, "params": parameters });
+        let mut call = json!({ "id": self.last, "method": method, "params": parameters });
         if let Some(session) = &self.session {
-            order["sessionId"] = session.clone();
+            call["sessionId"] = session.clone();
         }
-        self.orders.write_all(format!("{order}\0").as_bytes()).expect("the browser listens");
+        self.orders.write_all(format!("{call}\0").as_bytes()).expect("the browser listens");
     }
 
-    /// What has come of the last order.
+    /// Waits for the result of the last command.
     fn answer(&mut self, method: &str) -> Value {
         let number = self.last;
         let answer = loop {
-            let said = self.hear();
+            let said = self.receive();
             if said["id"] == number {
                 break said;
             }
@@ -144,21 +147,22 @@ impl Visit {
         answer["result"].clone()
     }
 
-    /// From now on the browser says that its reader prefers this: `("color-scheme", "dark")`, `("reduced-motion", "reduce")`.
-    pub fn prefers(&mut self, wishes: &[(&str, &str)]) {
+    /// Emulates user preferences, such as `("color-scheme", "dark")` or `("reduced-motion",
+    /// "reduce")`.
+    pub fn prefers(&mut self, preferences: &[(&str, &str)]) {
         let wish = |(name, value): &(&str, &str)| json!({ "name": format!("prefers-{name}"), "value": value });
-        let features: Vec<Value> = wishes.iter().map(wish).collect();
-        self.order("Emulation.setEmulatedMedia", json!({ "features": features }));
+        let features: Vec<Value> = preferences.iter().map(wish).collect();
+        self.call("Emulation.setEmulatedMedia", json!({ "features": features }));
     }
 
-    /// From now on there is no network, or the processor is so many times slower.
-    pub fn suffers(&mut self, is_offline: bool, slower: u32) {
+    /// Emulates a missing network, and a CPU that is `slower` times slower.
+    pub fn throttle(&mut self, is_offline: bool, slower: u32) {
         let none = json!({ "offline": is_offline, "latency": 0, "downloadThroughput": -1, "uploadThroughput": -1 });
-        self.order("Network.emulateNetworkConditions", none);
-        self.order("Emulation.setCPUThrottlingRate", json!({ "rate": slower }));
+        self.call("Network.emulateNetworkConditions", none);
+        self.call("Emulation.setCPUThrottlingRate", json!({ "rate": slower }));
     }
 
-    /// Presses a key, by the name that the page's scripts have for it: `Tab`, `Enter`, `u`.
+    /// Presses a key, given by its JavaScript name, such as `Tab`, `Enter` or `u`.
     pub fn press(&mut self, key: &str) {
         let text = match key {
             "Enter" => "\r",
@@ -174,45 +178,47 @@ impl Visit {
             let text = if kind == "keyDown" { text } else { "" };
             let how =
                 json!({ "type": kind, "key": key, "text": text, "windowsVirtualKeyCode": code });
-            self.order("Input.dispatchKeyEvent", how);
+            self.call("Input.dispatchKeyEvent", how);
         }
     }
 
-    /// Presses the keys of a text, one after the other.
+    /// Types a text.
     pub fn write(&mut self, text: &str) {
         text.chars().for_each(|key| self.press(&key.to_string()));
     }
 
-    /// Takes hold of what is at one place of the window, and lets go of it at another one.
+    /// Drags the mouse from one position in the window to another.
     pub fn drag(&mut self, from: (f64, f64), to: (f64, f64)) {
         for (kind, (x, y)) in [("mousePressed", from), ("mouseMoved", to), ("mouseReleased", to)] {
             let how = json!({ "type": kind, "x": x, "y": y, "button": "left", "buttons": 1, "clickCount": 1 });
-            self.order("Input.dispatchMouseEvent", how);
+            self.call("Input.dispatchMouseEvent", how);
         }
     }
 
-    /// Puts fingers on these places, all at the same time, and moves each to another one, or lifts it where it is.
+    /// Touches the screen with several fingers at once. Each moves from its first position to its
+    /// second, and is then lifted.
     pub fn touch(&mut self, fingers: &[[(f64, f64); 2]]) {
         let points = |step: usize| -> Value {
             let places = fingers.iter().map(|way| way[step]).enumerate();
             places.map(|(finger, (x, y))| json!({ "id": finger, "x": x, "y": y })).collect()
         };
-        // A browser without a touch screen would make no clicks of taps.
-        self.order("Emulation.setTouchEmulationEnabled", json!({ "enabled": true }));
+        // Without touch emulation, the browser would not turn taps into clicks.
+        self.call("Emulation.setTouchEmulationEnabled", json!({ "enabled": true }));
         let steps = [("Start", points(0)), ("Move", points(1)), ("End", json!([]))];
         for (step, points) in steps {
             let how = json!({ "type": format!("touch{step}"), "touchPoints": points });
             self.send("Input.dispatchTouchEvent", how);
         }
-        // On a busy machine, a tap whose steps were waited for would become a long press.
+        // Do not wait between the steps of a tap, or a busy machine would turn it into a long
+        // press.
         self.answer("Input.dispatchTouchEvent");
     }
 
-    /// Evaluates an expression in the page; of a `Promise`, what it comes to.
+    /// Evaluates a JavaScript expression on the page. A `Promise` is awaited.
     #[track_caller]
     pub fn ask(&mut self, expression: &str) -> Value {
         let how = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
-        let answer = self.order("Runtime.evaluate", how);
+        let answer = self.call("Runtime.evaluate", how);
         assert!(
             answer["exceptionDetails"].is_null(),
             "{expression}: {}",
@@ -221,8 +227,8 @@ impl Visit {
         answer["result"]["value"].clone()
     }
 
-    /// Waits until this is true in the page: it is asked before each of its frames. Fails after 3,600 of them: a minute
-    /// on an idle machine, and longer on a busy one.
+    /// Waits until a JavaScript condition is true, checking it before each frame. Fails after 3,600
+    /// frames, which take a minute on an idle machine and longer on a busy one.
     #[track_caller]
     pub fn wait_for(&mut self, condition: &str) {
         let frames = format!(
@@ -236,17 +242,18 @@ impl Visit {
         }
     }
 
-    /// Clicks with the mouse into the middle of what a selector finds first, whatever lies there.
+    /// Clicks the centre of the first element that matches `selector`, even if another element
+    /// covers it.
     #[track_caller]
     pub fn click(&mut self, selector: &str) {
         let (x, y) = self.middle_of(selector);
         for kind in ["mousePressed", "mouseReleased"] {
             let how = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
-            self.order("Input.dispatchMouseEvent", how);
+            self.call("Input.dispatchMouseEvent", how);
         }
     }
 
-    /// The same with a finger.
+    /// Like [`Visit::click`], with a finger.
     #[track_caller]
     pub fn tap(&mut self, selector: &str) {
         let place = self.middle_of(selector);

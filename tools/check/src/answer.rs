@@ -46,9 +46,8 @@ fn history<W: Translator>(
     let (mut history, mut numbers, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for line in lines {
         let line = line?;
-        let parsed = translator
-            .operation(&line)
-            .with_context(|| format!("line {}", line.number))?;
+        let parsed =
+            translator.operation(&line).with_context(|| format!("line {}", line.number))?;
         if let Some(operation) = parsed {
             history.push(operation);
             numbers.push(line.number);

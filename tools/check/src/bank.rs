@@ -97,7 +97,9 @@ impl Bank {
 
     fn transfer(&mut self, line: &Line) -> Result<(BankInput, BankOutput)> {
         let wrong = || {
-            anyhow!("the `value` of a transfer is {{\"from\":account, \"to\":account, \"amount\":whole number of 64 bits}}")
+            anyhow!(
+                "the `value` of a transfer is {{\"from\":account, \"to\":account, \"amount\":whole number of 64 bits}}"
+            )
         };
         let Some(Json::Object(fields)) = &line.value else { return Err(wrong()) };
         let mut account = |field: &str| match fields.get(field) {

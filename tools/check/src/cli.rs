@@ -9,7 +9,12 @@ use runner::usage;
 use super::json::Json;
 
 #[derive(Parser)]
-#[command(name = "lab", bin_name = "lab", version, about = "Checks whether a recorded history is linearizable")]
+#[command(
+    name = "lab",
+    bin_name = "lab",
+    version,
+    about = "Checks whether a recorded history is linearizable"
+)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

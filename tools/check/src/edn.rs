@@ -59,8 +59,8 @@ pub(crate) fn for_each_value(
             _ => {}
         }
         let window = &rest[..rest.floor_char_boundary(EVENT_BYTES_MAX)];
-        let (value, unread) =
-            edn::read(window).map_err(|error| anyhow!(describe(&error, line, window.len() < rest.len())))?;
+        let (value, unread) = edn::read(window)
+            .map_err(|error| anyhow!(describe(&error, line, window.len() < rest.len())))?;
         each(line, to_json(&value, 0).with_context(|| format!("line {line}"))?)?;
         rest = &rest[window.len() - unread.len()..];
     }

@@ -51,7 +51,9 @@ impl ModelGuess {
         model == self.model()
             || match model {
                 ModelKind::Kv => !(self.transfer || self.cas || self.non_string),
-                ModelKind::Register | ModelKind::Versioned => !(self.transfer || self.cas || self.append),
+                ModelKind::Register | ModelKind::Versioned => {
+                    !(self.transfer || self.cas || self.append)
+                }
                 ModelKind::Cas => !(self.transfer || self.append),
                 ModelKind::Bank => !(self.cas || self.append || self.write),
             }

@@ -43,10 +43,7 @@ pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<L
 
 /// Calls `each` with the line number and the value of every event in `text`, which is a sequence
 /// of JSON values or one array.
-fn for_each_json_value(
-    text: &str,
-    mut each: impl FnMut(usize, Json) -> Result<()>,
-) -> Result<()> {
+fn for_each_json_value(text: &str, mut each: impl FnMut(usize, Json) -> Result<()>) -> Result<()> {
     let values: serde_json::Result<Vec<&RawValue>> = if text.trim_start().starts_with('[') {
         serde_json::from_str(text)
     } else {
@@ -150,7 +147,8 @@ impl History {
         if op != line.op {
             bail!(
                 "process {process} completes `{op}`, but invoked `{}` in line {}",
-                line.op, line.number
+                line.op,
+                line.number
             );
         }
         let value = event.take("value").unwrap_or(Json::Null);
@@ -176,13 +174,7 @@ impl History {
         }
     }
 
-    fn invoke(
-        &mut self,
-        number: usize,
-        call: u64,
-        process: usize,
-        mut event: Event,
-    ) -> Result<()> {
+    fn invoke(&mut self, number: usize, call: u64, process: usize, mut event: Event) -> Result<()> {
         if let Some(earlier) = self.running.insert(process, self.calls.len()) {
             bail!(
                 "process {process} invokes an operation before it has completed the one in line {}",
@@ -194,10 +186,7 @@ impl History {
             bail!("no model supports transactions (`txn`); Elle checks such histories");
         }
         if !OPERATIONS.contains(&op.as_str()) {
-            bail!(
-                "no model supports the operation `{op}`, only {}",
-                OPERATIONS.join(", ")
-            );
+            bail!("no model supports the operation `{op}`, only {}", OPERATIONS.join(", "));
         }
         let key = event.take("key").map(Json::into_name);
         self.has_key_field |= key.is_some();
@@ -258,9 +247,7 @@ impl Call {
                 .transpose()?
             {
                 Some((other, _)) if other != key => {
-                    bail!(
-                        "the invocation has the key {key}, but its completion has {other}"
-                    );
+                    bail!("the invocation has the key {key}, but its completion has {other}");
                 }
                 result => result.map(|(_, value)| value),
             };

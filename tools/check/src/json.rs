@@ -202,7 +202,7 @@ mod tests {
 
     /// Goal: values, and their texts, are equal if and only if they have the same meaning.
     #[test]
-    fn what_says_the_same_is_the_same() {
+    fn equality_ignores_notation() {
         let kinds: [&[&str]; 12] = [
             &["0", "-0", "0.0", "0e9"],
             &["1", "1.0", "10e-1", "0.1E+1"],
@@ -240,8 +240,13 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_compared_is_refused() {
-        assert!(read(r#"{"a":1,"a":2}"#).expect_err("it is ambiguous").to_string().contains("`a` appears twice"));
+    fn ambiguous_or_huge_values_are_refused() {
+        assert!(
+            read(r#"{"a":1,"a":2}"#)
+                .expect_err("it is ambiguous")
+                .to_string()
+                .contains("`a` appears twice")
+        );
         assert!(read("1e99999999999999999999").is_err());
         assert!(read(&format!("{}{}", "[".repeat(101), "]".repeat(101))).is_ok());
         assert!(read(&format!("{}{}", "[".repeat(100_000), "]".repeat(100_000))).is_err());

@@ -53,9 +53,7 @@ pub(crate) fn text(path: &Path) -> io::Result<String> {
 /// Parses all operations in a text, skipping blank lines.
 pub(crate) fn read(text: &str) -> impl Iterator<Item = Result<Line>> {
     let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
-    lines.map(|(number, line)| {
-        read_line(number, line).with_context(|| format!("line {number}"))
-    })
+    lines.map(|(number, line)| read_line(number, line).with_context(|| format!("line {number}")))
 }
 
 fn read_line(number: usize, text: &str) -> Result<Line> {
@@ -100,7 +98,8 @@ fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome> {
         Some(other) => bail!("`ok` must be true or false, not {other}"),
     };
     let named = fields.jepsen_type()?;
-    let from_ok = done.map(|done| if done { Outcome::Done } else { Outcome::NotDone { by_ok_field: true } });
+    let from_ok =
+        done.map(|done| if done { Outcome::Done } else { Outcome::NotDone { by_ok_field: true } });
     match (from_ok, named) {
         _ if !has_answer => Ok(Outcome::Unknown),
         (Some(Outcome::Done), Some(Outcome::NotDone { .. }))
@@ -155,7 +154,9 @@ impl<'a> Fields<'a> {
             "fail" => Some(Outcome::NotDone { by_ok_field: false }),
             "info" => Some(Outcome::Unknown),
             "invoke" => {
-                bail!("in this format, an operation and its answer share one line, with `call` and `return`");
+                bail!(
+                    "in this format, an operation and its answer share one line, with `call` and `return`"
+                );
             }
             _ => None,
         })
@@ -189,7 +190,10 @@ mod tests {
                 r#"{"client":-1,"op":"get","call":3,"return":4}"#,
                 "`client` must be a whole number from 0",
             ),
-            (r#"{"client":1,"op":"get","call":3.5,"return":4}"#, "`call` must be a whole number from 0"),
+            (
+                r#"{"client":1,"op":"get","call":3.5,"return":4}"#,
+                "`call` must be a whole number from 0",
+            ),
             (
                 r#"{"client":1,"op":"get","call":3,"return":2}"#,
                 "returned at 2, before its call at 3",

@@ -37,7 +37,7 @@ use runner::{
 
 use self::{
     bank::Bank,
-    cli::{ModelKind, CheckArgs},
+    cli::{CheckArgs, ModelKind},
     format::Format,
     guess::ModelGuess,
     json::Json,
@@ -55,9 +55,7 @@ fn main() -> ExitCode {
 
 /// Reads the history, checks it, and prints the verdict. Returns the exit code.
 fn run(args: &CheckArgs) -> u8 {
-    if let Some(error) =
-        args.out.as_ref().and_then(|page| may_replace(page, HISTORY_PAGE).err())
-    {
+    if let Some(error) = args.out.as_ref().and_then(|page| may_replace(page, HISTORY_PAGE).err()) {
         note(&format!("error: {error}"));
         return USAGE;
     }
@@ -80,10 +78,8 @@ fn check_file(args: &CheckArgs) -> CheckResult {
     if args.model == Some(ModelKind::Versioned) {
         bail!("`--model versioned` needs our own format; see `lab check --help`");
     }
-    let options = jepsen::Options {
-        independent: args.independent,
-        keep_extra_fields: args.out.is_some(),
-    };
+    let options =
+        jepsen::Options { independent: args.independent, keep_extra_fields: args.out.is_some() };
     let lines = jepsen::read(&text, format, options)?;
     drop(text);
     let guess = lines.iter().fold(ModelGuess::default(), ModelGuess::with);
@@ -133,7 +129,9 @@ fn check(
         }
         (ModelKind::Register, None) => answer::of(&mut Register, args, lines),
         // `Register` is faster, but its keys always start empty.
-        (ModelKind::Register | ModelKind::Cas, _) => answer::of(&mut Cas::new(initial), args, lines),
+        (ModelKind::Register | ModelKind::Cas, _) => {
+            answer::of(&mut Cas::new(initial), args, lines)
+        }
         (ModelKind::Bank, _) => answer::of(&mut Bank::new(initial)?, args, lines),
     }
 }

@@ -42,8 +42,7 @@ const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register hel
     failed for any other reason, write `\"type\":\"fail\"`";
 
 /// An operation of a model, `None` for a line to skip, or an error message.
-pub(crate) type Parsed<M> =
-    Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>>;
+pub(crate) type Parsed<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>>;
 
 pub(crate) type In<W> = <<W as Translator>::Model as Model>::Input;
 pub(crate) type Out<W> = <<W as Translator>::Model as Model>::Output;
@@ -80,9 +79,9 @@ impl Line {
         let has_seen = !matches!(&self.value, None | Some(Json::Null))
             && self.value != Some(Json::Text(String::new()));
         match self.outcome {
-            Outcome::NotDone { .. } if is_read && has_seen => {
-                Err(anyhow!("a failed read cannot have a `value`; if the read succeeded, set `ok` to true"))
-            }
+            Outcome::NotDone { .. } if is_read && has_seen => Err(anyhow!(
+                "a failed read cannot have a `value`; if the read succeeded, set `ok` to true"
+            )),
             Outcome::NotDone { .. } => Ok(true),
             Outcome::Unknown => Ok(is_read),
             Outcome::Done => Ok(false),

@@ -103,7 +103,7 @@ fn malformed_lines_are_named() {
         ),
         (
             r#"{"client":3,"op":"put","key":"k","value":5,"call":9,"return":10}"#,
-            ["line 3: ", "a text, not 5"],
+            ["line 3: ", "a string, not 5"],
         ),
         (
             r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":8}"#,
@@ -201,7 +201,7 @@ fn outcomes_of_writes_count() {
         &["--model", "register"],
     );
     assert_eq!(code, Some(2));
-    contains(&complaints, &["line 1: a read that was not done has seen no `value`"]);
+    contains(&complaints, &["line 1: a failed read cannot have a `value`"]);
 }
 
 /// Goal: numbers are compared by value, whatever their length and notation.

@@ -11,7 +11,10 @@ use std::{
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum, builder::PossibleValuesParser};
 use help::{DEBUGGING, DOCTOR, EXIT_CODES, HINTS, LOGS, PATTERNS, SCENARIOS, VIEW_HELP, WHY};
 use protocol::{Clock, TestCase};
-use runner::{select::{Unmatched, filter_by_name, select}, usage::{self, InvalidSeconds}};
+use runner::{
+    select::{Unmatched, filter_by_name, select},
+    usage::{self, InvalidSeconds},
+};
 use trace::TOPICS;
 
 use crate::subcommands;

@@ -98,7 +98,7 @@ mod tests {
     ];
 
     #[test]
-    fn what_always_fails_excludes_nothing() {
+    fn the_bound_is_one_if_every_run_fails() {
         assert_eq!(rate_below(0, 0), 1.0);
         assert_eq!(rate_below(7, 7), 1.0);
         assert_eq!(sentence(7, 7), "7 of 7 failed: the failure rate may be as high as 100 %");

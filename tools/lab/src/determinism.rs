@@ -73,8 +73,9 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     let hung = |record: &RunRecord| record.failure.as_ref().is_some_and(is_hang);
     if hung(first) || hung(second) {
         // How far a run gets before the guard ends it depends on the machine.
-        return (hung(first) != hung(second))
-            .then(|| "one of them was stopped for taking too long, but the other was not".to_owned());
+        return (hung(first) != hung(second)).then(|| {
+            "one of them was stopped for taking too long, but the other was not".to_owned()
+        });
     }
     if first.failure != second.failure {
         return Some(format!("one {}, the other {}", ending(first), ending(second)));

@@ -117,10 +117,7 @@ impl<W: Write> Reporter for Figure2<W> {
         self.bar.clear();
         self.out.write_all(table(&self.rows).as_bytes())?;
         if let Some(replay) = &self.unexplained {
-            writeln!(
-                self.out,
-                "a run failed for a reason that this list does not show: {replay}"
-            )?;
+            writeln!(self.out, "a run failed for a reason that this list does not show: {replay}")?;
         }
         self.out.write_all(save_page(&self.rows).as_bytes())?;
         self.out.write_all(totals.closing().as_bytes())?;

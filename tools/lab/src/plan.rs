@@ -39,7 +39,9 @@ impl Refusal {
     /// Returns the exit status for this refusal.
     fn code(&self) -> u8 {
         match self {
-            Self::Unmatched(Unmatched::Nothing { .. } | Unmatched::Filtered { .. }) => NOTHING_MATCHED,
+            Self::Unmatched(Unmatched::Nothing { .. } | Unmatched::Filtered { .. }) => {
+                NOTHING_MATCHED
+            }
             Self::Unmatched(Unmatched::BadExpression { .. }) | Self::Usage(_) => USAGE,
         }
     }

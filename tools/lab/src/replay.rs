@@ -50,7 +50,8 @@ pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String
 /// Returns the command that tries all faults during a shard move. In Lab 4B it finds most causes in
 /// seconds, and with fewer steps than a shrunk run of a whole test.
 pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
-    let is_relevant = job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
+    let is_relevant =
+        job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
     (is_relevant && job.case.kind != Kind::World)
         .then(|| format!("make explore-4B{}", other_solutions()))
 }
@@ -106,15 +107,15 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
         .text()
         .lines()
         .find_map(|line| line.strip_prefix(trace::NOT_WHOLE).map(str::to_owned));
-    outcome.notes.extend(
-        lost.map(|why| format!("the trace is incomplete, because its last events could not be written: {why}")),
-    );
+    outcome.notes.extend(lost.map(|why| {
+        format!("the trace is incomplete, because its last events could not be written: {why}")
+    }));
     if let Some(difference) = difference(failure, again.as_ref()) {
         // Whether the guard fires depends on the machine. Nothing else may differ.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
-        outcome
-            .notes
-            .push(format!("NOT DETERMINISTIC: when it was repeated with the same seed, {difference}"));
+        outcome.notes.push(format!(
+            "NOT DETERMINISTIC: when it was repeated with the same seed, {difference}"
+        ));
         outcome.notes.extend(outcome.fault.then(|| determinism::USUAL_CAUSES.to_owned()));
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
         // A traced run knows more source locations.

@@ -58,8 +58,10 @@ fn workspace_lab() -> Option<PathBuf> {
     let folder = program.parent()?;
     // A program that cargo has built has a dependency list next to it, even before the first suite
     // is built.
-    let is_build_artifact = |name: OsString| name == "lab.d" || name.to_string_lossy().ends_with("-suite");
-    let has_suites = fs::read_dir(folder).ok()?.flatten().any(|entry| is_build_artifact(entry.file_name()));
+    let is_build_artifact =
+        |name: OsString| name == "lab.d" || name.to_string_lossy().ends_with("-suite");
+    let has_suites =
+        fs::read_dir(folder).ok()?.flatten().any(|entry| is_build_artifact(entry.file_name()));
     // The caller may have specified another folder for the suites.
     if has_suites || suites::folder().ok()? != folder {
         return None;
@@ -81,7 +83,8 @@ fn workspace_lab() -> Option<PathBuf> {
 /// subcommands.
 pub(crate) fn exec_external_subcommand() {
     let subcommand = env::args_os().nth(1).unwrap_or_default();
-    let Some((subcommand, program)) = PROGRAMS.into_iter().find(|(known, _)| subcommand == *known) else {
+    let Some((subcommand, program)) = PROGRAMS.into_iter().find(|(known, _)| subcommand == *known)
+    else {
         return;
     };
     let error = match program_path(program) {

@@ -124,7 +124,8 @@ impl Table {
 fn aligned(row: &[String; 7], widths: &[usize; 7]) -> String {
     let mut line = format!("{:1$}", row[0], widths[0]);
     for column in 1..6 {
-        write!(line, "  {:>1$}", row[column], widths[column]).expect("writing to a String cannot fail");
+        write!(line, "  {:>1$}", row[column], widths[column])
+            .expect("writing to a String cannot fail");
     }
     format!("{}\n", format!("{line}  {}", row[6]).trim_end())
 }

@@ -32,7 +32,8 @@ pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Re
     let history = history.map(|history| link_path(page, history));
     may_replace(page, VIEW_PAGE)?;
     let text = trace::diagram::page(trace, history)?;
-    fs::write(page, text).map_err(|error| io::Error::other(format!("{} cannot be written: {error}", page.display())))
+    fs::write(page, text)
+        .map_err(|error| io::Error::other(format!("{} cannot be written: {error}", page.display())))
 }
 
 /// Writes the view next to this trace's history page. Returns `None` if there is no history page.
@@ -48,7 +49,8 @@ pub(super) fn with_history(file: &Path) -> Option<io::Result<()>> {
 fn write(args: &cli::View) -> io::Result<u8> {
     let file = &trace_to_show(args);
     let page = args.out.clone().unwrap_or_else(|| view_page(file));
-    let trace = Trace::read(file).map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
+    let trace = Trace::read(file)
+        .map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
     if same_file(file, &page) {
         return Err(io::Error::other(format!(
             "the page would overwrite the trace {}; choose another file with --out FILE.html",

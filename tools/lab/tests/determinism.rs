@@ -1,4 +1,4 @@
-//! One seed is one run, and different seeds are different runs, even where nothing fails.
+//! The same seed gives the same run, and different seeds give different runs.
 
 use std::{
     collections::HashSet,
@@ -14,7 +14,7 @@ fn lab(arguments: &[&str]) -> Output {
     command.output().expect("lab can be started")
 }
 
-/// The records of all runs, which must have ended with this exit code.
+/// Runs `lab`, checks its exit code, and returns the records of all runs.
 #[track_caller]
 fn records(code: i32, arguments: &[&str]) -> Vec<Value> {
     let output = lab(&[arguments, &["--format", "jsonl"]].concat());
@@ -29,8 +29,8 @@ fn hashes(records: &[Value]) -> HashSet<&str> {
     records.iter().map(|record| record["trace_hash"].as_str().expect("a trace hash")).collect()
 }
 
-/// Goal: a run replays even if the code under test iterates hash maps, lets an unbiased `select!` choose and calls
-/// `rand::rng()`. Method: every seed twice, all events compared; other seeds must differ.
+/// A run replays even if the code iterates over hash maps, uses an unbiased `select!` and calls
+/// `rand::rng()`. Different seeds must still give different runs.
 #[cfg(target_os = "linux")]
 #[test]
 fn careless_code_replays() {
@@ -40,17 +40,16 @@ fn careless_code_replays() {
     assert_eq!(hashes(&records).len(), 10, "different seeds must differ");
 }
 
-/// Goal: the check can fail. Method: a fixture that puts its process number into the trace, as its first event: the line after the
-/// header.
+/// The fixture writes its process ID into the trace, so two runs differ in the first event after
+/// the header.
 #[test]
-fn what_no_seed_reaches_is_found() {
+fn unseeded_randomness_is_detected() {
     let records = records(5, &["TestFixtureRace", "--seed", "1", "--check-determinism"]);
     let message = records[0]["failure"]["message"].as_str().expect("a message");
     assert!(message.contains("first event that differs: line 2"), "{message}");
 }
 
-/// Goal: races are really run: on a reliable network, where every message arrives, different seeds still give different
-/// interleavings. Method: count distinct traces of thirty seeds.
+/// Even if every message arrives, thirty seeds must give many different interleavings.
 #[test]
 fn seeds_differ_even_on_a_reliable_network() {
     let records =
@@ -59,7 +58,7 @@ fn seeds_differ_even_on_a_reliable_network() {
     assert_eq!(distinct, 30, "traces of 30 seeds");
 }
 
-/// Goal: the hard tests of Lab 2 replay too. Method: each twice.
+/// The hard tests of Lab 2 give the same events when they are run twice.
 #[cfg(target_os = "linux")]
 #[test]
 fn lab_2_replays() {

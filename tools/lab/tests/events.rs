@@ -1,4 +1,4 @@
-//! Events are a type: whatever a run of the framework and the reference emits is known to the crate `trace`.
+//! The crate `trace` knows every event that the framework and the reference solution emit.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use protocol::Kind;
 use test_support::{Lab, cases, text};
 use trace::{TOPICS, Trace, What};
 
-/// Goal: no tool meets an event that it does not know. Method: a recorded run of every part; each of its events is decoded, and all topics come up.
+/// Decodes every event of one run of each part. Together, the runs must cover all topics.
 #[test]
 fn every_event_of_a_run_of_every_part_is_known() {
     let (mut parts, mut topics) = (BTreeSet::new(), BTreeSet::new());
@@ -26,13 +26,14 @@ fn every_event_of_a_run_of_every_part_is_known() {
             topics.insert(event.topic().to_owned());
         }
     }
-    // Events without a topic are a student's.
+    // Events without a topic come from a student's code.
     topics.insert("NOTE".to_owned());
     let missing: Vec<_> = TOPICS.iter().filter(|topic| !topics.contains(**topic)).collect();
     assert!(missing.is_empty() && parts.len() >= 8, "{missing:?} never come up in {parts:?}");
 }
 
-/// Goal: a client has one number, in events and in what it appends. Method: the tests that make their clients themselves.
+/// A client has the same number in the events and in the values that it appends, even in tests that
+/// create their own clients.
 #[test]
 fn a_client_appends_its_own_number() {
     for test in ["TestUnreliableOneKey3A", "TestLateAfterSnapshotStrict3B"] {

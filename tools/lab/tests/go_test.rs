@@ -1,4 +1,5 @@
-//! A single pass is printed as `go test` prints the course's tests, to the letter: scripts that were written for those read it.
+//! A single pass is printed exactly as `go test` prints the course's tests, so that scripts written
+//! for the course can read it.
 
 use std::{
     io::{BufRead, BufReader},
@@ -8,7 +9,8 @@ use std::{
 use regex_lite::{Regex, escape};
 use test_support::{Lab, expect};
 
-/// Fails unless all of `printed` is as shown: `#` stands for a figure, and a line `…` for indented lines.
+/// Panics unless `printed` matches `shown`, in which `#` stands for a number, and a line `…` for
+/// any indented lines.
 #[track_caller]
 fn reads(printed: &str, shown: &str) {
     let pattern = escape(shown).replace("…\n", "(?:    .*\n)+").replace(r"\#", r" *[\d.]+");
@@ -16,7 +18,8 @@ fn reads(printed: &str, shown: &str) {
     assert!(pattern.is_match(printed), "expected:\n{shown}\nprinted:\n{printed}");
 }
 
-/// Goal: runs are printed in their order whichever ends first, and each package has its verdict. Method: three at once; the second is the longest.
+/// Runs are printed in their planned order, and each package gets its own verdict. Three tests run
+/// in parallel, and the second takes longest.
 #[test]
 fn a_pass_is_the_official_output_line_for_line() {
     let shown = "\
@@ -63,9 +66,9 @@ runs: 1 passed, 1 failed
     reads(&expect(1, &["test", "TestGOB", "TestFixtureIndex2B", "--seed=7"]), shown);
 }
 
-/// Goal: a title is printed when its test begins. Method: a test without an end; if the title came only after its time limit, the report would follow.
+/// The test never ends, so its title must appear before the report of its time limit.
 #[test]
-fn lines_come_as_the_run_goes_on() {
+fn a_title_is_printed_when_its_test_starts() {
     let lab = Lab::new();
     let mut command = lab.command(&["test", "TestFixtureSpin", "--timeout", "30"]);
     let mut child = command.stdout(Stdio::piped()).spawn().expect("lab can be started");

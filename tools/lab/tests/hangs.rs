@@ -1,9 +1,10 @@
-//! A soak of a test that hangs ends after the second time, says so, and ends as failures do.
+//! A soak gives up on a test that has hung twice, reports that, and fails.
 
 use serde_json::Value;
 use test_support::{contains, expect};
 
-/// Goal: a hundred runs of an endless loop take as long as two. Method: a fixture that hangs, and one that fails at once.
+/// Of a hundred runs of an endless loop only two are executed. A test that fails quickly gets all
+/// its runs.
 #[test]
 fn a_test_that_has_hung_twice_is_not_run_again() {
     let both = [
@@ -21,12 +22,13 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
     ];
     let text = expect(1, &both);
     assert_eq!(text.matches("--- FAIL: TestFixtureSpin").count(), 2, "{text}");
-    // The second time it is not done again for its events: that would take as long once more.
+    // The second hang is not repeated to record a trace, because that would take just as long
+    // again.
     assert_eq!(text.matches("events: not kept").count(), 1, "{text}");
     contains(
         &text,
         &[
-            "left out: 98 runs of sim/TestFixtureSpin, which has hung or was too slow 2 times\n",
+            "left out: 98 runs of sim/TestFixtureSpin, because it hung or was too slow 2 times\n",
             "runs: 0 passed, 102 failed\n",
         ],
     );

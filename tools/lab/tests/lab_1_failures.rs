@@ -1,6 +1,8 @@
-//! What a red test of Lab 1 says: the rule that was broken, and which task nobody has, before the difference that comes of it.
+//! A failed test of Lab 1 names the broken rule or the unassigned task before it shows the wrong
+//! output.
 //!
-//! Method: the real `lab` and the real tests, with scripts in place of coordinator and worker that leave what a bug leaves.
+//! These tests run the real `lab` and suite. Scripts replace the coordinator and the worker, and
+//! produce the symptoms of a bug.
 #![cfg(unix)]
 
 use std::{
@@ -12,7 +14,7 @@ use std::{
 
 use test_support::{Lab, contains, text};
 
-/// Builds the programs of Lab 1, of which `mrsequential` is used.
+/// Builds the programs of Lab 1, because the test needs `mrsequential`.
 fn build() {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(["build", "--quiet", "--workspace", "--bin", "mrsequential"]);
@@ -29,7 +31,7 @@ fn wc(coordinator: &str, worker: &str) -> String {
         fs::copy(test_support::folder().join(program), folder.path().join(program))
             .expect("it can be copied");
     }
-    // Its environment says where the journal is.
+    // An environment variable names the journal.
     script(&folder.path().join("mrcoordinator"), &format!("now=$(date +%s)\n{coordinator}"));
     script(&folder.path().join("mrworker"), worker);
     let lab = Lab::new();
@@ -48,7 +50,7 @@ fn script(file: &Path, lines: &str) {
 
 const BEGAN: &str = r#"echo '{"at":'$now',"worker":null,"event":{"Began":{"maps":8,"reduces":10,"done":[]}}}' >> "$MR_JOURNAL""#;
 
-/// Whether one comes before the other.
+/// Panics unless `text` contains the parts in this order.
 #[track_caller]
 fn in_order(text: &str, parts: &[&str]) {
     let mut rest = text;
@@ -61,7 +63,7 @@ fn in_order(text: &str, parts: &[&str]) {
 }
 
 #[test]
-fn a_reduce_task_before_its_maps() {
+fn an_early_reduce_task_is_named() {
     let coordinator = format!(
         r#"{BEGAN}
 echo '{{"at":'$now',"worker":7,"event":{{"Reported":{{"Map":0}}}}}}' >> "$MR_JOURNAL"
@@ -88,7 +90,7 @@ echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
 }
 
 #[test]
-fn a_task_that_nobody_has() {
+fn an_unassigned_task_is_named() {
     let coordinator = format!(
         r#"{BEGAN}
 echo '{{"at":'$now',"worker":7,"event":{{"Given":{{"Map":6}}}}}}' >> "$MR_JOURNAL"

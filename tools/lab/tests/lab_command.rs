@@ -1,7 +1,7 @@
-//! The `lab` command as a program: exit codes, messages, and what is left behind.
+//! Tests the `lab` command's exit codes, messages and cleanup.
 //!
-//! Goal: a script, or a person in a hurry, can rely on it whatever the code under test does. Method: start
-//! the real binary on the fixtures that fail on purpose.
+//! They must be reliable whatever the code under test does, so these tests run the real program on
+//! fixtures that fail on purpose.
 
 use std::{
     fs,
@@ -19,7 +19,7 @@ use nix::{
 use serde_json::Value;
 use test_support::{Lab, all_end, contains, descendants, eventually, expect, refused, text};
 
-/// How long anything may take here before it counts as hung, on a machine that is busy with other tests.
+/// The time limit for any wait. It is generous, because other tests keep the machine busy.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 fn last_line(text: &str) -> &str {
@@ -27,7 +27,7 @@ fn last_line(text: &str) -> &str {
 }
 
 #[test]
-fn a_pass_ends_with_0_and_the_line_for_scripts() {
+fn a_pass_exits_with_0_and_prints_the_summary_line() {
     let text = expect(0, &["test", "TestCarelessCode", "--seed", "7"]);
     assert_eq!(text.lines().next(), Some("seed 7 (virtual clock; replay with SEED=7)"));
     contains(&text, &["PASS\nok  \ttests/suites/ground-suite\t"]);
@@ -54,7 +54,7 @@ fn figure_2_is_printed_and_written_as_a_page() {
 }
 
 #[test]
-fn a_failure_ends_with_1_and_prints_its_place_its_seed_and_how_to_replay_it() {
+fn a_failure_exits_with_1_and_prints_its_location_and_replay_command() {
     let text = expect(1, &["test", "TestFixtureCheck", "--seed", "42"]);
     let replay = "    replay: make test-sim TEST=TestFixtureCheck SEED=42\n";
     contains(
@@ -69,7 +69,8 @@ fn a_failure_ends_with_1_and_prints_its_place_its_seed_and_how_to_replay_it() {
     assert_eq!(last_line(&text), "runs: 0 passed, 1 failed");
 }
 
-/// Goal: `lab` can be installed, and then runs the tests of the workspace in which it is called. Method: a copy of it alone in a folder.
+/// A copy of `lab` in an otherwise empty folder runs the tests of the workspace in which it is
+/// called.
 #[test]
 fn an_installed_lab_finds_the_tests_of_its_workspace() {
     let folder = tempfile::tempdir().expect("a folder can be made");
@@ -87,9 +88,10 @@ fn an_installed_lab_finds_the_tests_of_its_workspace() {
     );
 }
 
-/// Goal: a `lab` without suites next to it does not replace itself for ever. Method: it is what is built in its workspace.
+/// If the workspace's own `lab` has no suites next to it, it must not replace itself with itself
+/// forever.
 #[test]
-fn a_lab_that_was_built_alone_stays_itself() {
+fn a_lab_without_suites_does_not_exec_itself() {
     let target = tempfile::tempdir().expect("a folder can be made");
     let lab = target.path().join("debug/lab");
     fs::create_dir(target.path().join("debug")).expect("it can be made");
@@ -101,7 +103,8 @@ fn a_lab_that_was_built_alone_stays_itself() {
     contains(&text(&output.stdout), &["what it checks"]);
 }
 
-/// Goal: the line that is copied does the same run again, and no other. Method: what `make` hands on of its own variables.
+/// The replay command repeats the variables that `make` has passed on, so that it gives the same
+/// run.
 #[test]
 fn a_replay_has_the_variables_of_the_run() {
     let lab = Lab::new();
@@ -113,7 +116,7 @@ fn a_replay_has_the_variables_of_the_run() {
 }
 
 #[test]
-fn no_way_to_end_a_process_passes_for_success() {
+fn an_early_exit_never_counts_as_a_pass() {
     for fixture in ["TestFixtureExit0", "TestFixtureAbort"] {
         let text = expect(1, &["test", fixture]);
         contains(&text, &["--- FAIL: ", "kind: died", "SEED="]);
@@ -121,14 +124,14 @@ fn no_way_to_end_a_process_passes_for_success() {
 }
 
 #[test]
-fn panics_are_failures_in_whatever_task() {
+fn a_panic_in_any_task_fails_the_run() {
     for fixture in ["TestFixturePanic", "TestFixtureTaskPanic"] {
         contains(&expect(1, &["test", fixture]), &["--- FAIL: ", "kind: panic"]);
     }
 }
 
 #[test]
-fn a_test_that_waits_for_ever_ends_on_its_own_clock() {
+fn an_endless_wait_fails_in_virtual_time() {
     let started = Instant::now();
     let text = expect(1, &["test", "TestFixtureHang"]);
     contains(&text, &["--- FAIL: TestFixtureHang (120.00s)"]);
@@ -136,7 +139,7 @@ fn a_test_that_waits_for_ever_ends_on_its_own_clock() {
 }
 
 #[test]
-fn what_blocks_or_loops_is_ended_by_the_wall_guard() {
+fn blocking_or_looping_code_is_stopped() {
     for fixture in ["TestFixtureSpin", "TestFixtureDeadlock"] {
         let debug = format!("    debug: make debug TEST=sim/{fixture} SEED=5\n");
         let text = expect(1, &["test", fixture, "--timeout", "1", "--seed", "5"]);
@@ -158,7 +161,7 @@ fn one_failure_does_not_keep_the_others_from_running() {
 }
 
 #[test]
-fn randomness_that_no_seed_reaches_is_a_fault_of_the_framework() {
+fn unseeded_randomness_is_a_framework_fault() {
     let text = expect(5, &["test", "TestFixtureRace", "--check-determinism", "--seed", "1"]);
     contains(
         &text,
@@ -179,7 +182,7 @@ fn careless_code_is_deterministic() {
 }
 
 #[test]
-fn wrong_numbers_end_with_2_and_the_usage() {
+fn invalid_numbers_exit_with_2_and_print_the_usage() {
     for arguments in [
         ["test", "--seed", "abc"],
         ["test", "--seed", "-1"],
@@ -196,7 +199,7 @@ fn wrong_numbers_end_with_2_and_the_usage() {
 }
 
 #[test]
-fn wrong_combinations_end_with_2() {
+fn conflicting_options_exit_with_2() {
     refused(2, &["test", "sim", "--check-determinism", "--clock", "real"]);
     refused(2, &["test", "TestCarelessCode", "--check-determinism", "--trace", "x"]);
     contains(&refused(2, &["test", "TestCarelessCode", "--runs", "2", "--trace", "x"]), &["TEST="]);
@@ -204,7 +207,7 @@ fn wrong_combinations_end_with_2() {
 }
 
 #[test]
-fn an_unknown_name_ends_with_4_and_suggestions() {
+fn an_unknown_name_exits_with_4_and_suggests_names() {
     contains(
         &refused(4, &["test", "TestCarelesCode"]),
         &["no test matches `TestCarelesCode`", "TestCarelessCode"],
@@ -245,7 +248,8 @@ fn the_events_of_a_failure_are_kept_and_their_file_is_named() {
     assert!(lab.folder.path().join(file).is_file(), "{}", file.display());
 }
 
-/// Goal: what the disk cannot take is no fault of the tests. Method: a file where the folder for traces should be, and a full disk.
+/// A trace that cannot be written does not change the verdict. The test tries a file in place of
+/// the trace folder, and a full disk.
 #[test]
 fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
     let lab = Lab::new();
@@ -348,7 +352,7 @@ fn seeds_come_from_the_system_unless_given() {
 }
 
 #[test]
-fn the_environment_stands_for_options_unless_empty() {
+fn environment_variables_set_defaults_unless_empty() {
     let lab = Lab::new();
     let output = |name: &str, value: &str| {
         let mut command = lab.command(&["test", "TestCarelessCode"]);
@@ -360,6 +364,16 @@ fn the_environment_stands_for_options_unless_empty() {
     for name in ["LAB_SEED", "LAB_RUNS", "LAB_JOBS", "LAB_CLOCK", "LAB_TIME_LIMIT"] {
         assert_eq!(output(name, "").status.code(), Some(0), "{name} is empty");
     }
+}
+
+#[test]
+fn run_filters_names_like_go_test() {
+    let listed = expect(0, &["list", "labgob", "--run", "GOB|^TestDef"]);
+    let names: Vec<_> = listed.lines().filter_map(|line| line.split_whitespace().nth(1)).collect();
+    assert_eq!(names, ["TestGOB", "TestDefault"]);
+    contains(&expect(0, &["test", "labgob", "--run=Capital"]), &["runs: 1 passed, 0 failed"]);
+    contains(&refused(4, &["test", "labgob", "--run=capital"]), &["letter case matters"]);
+    refused(2, &["test", "labgob", "--run=("]);
 }
 
 #[test]
@@ -382,7 +396,7 @@ fn unread(arguments: &[&str]) -> (Option<i32>, String) {
 }
 
 #[test]
-fn a_reader_that_leaves_is_no_reason_to_panic() {
+fn a_closed_pipe_does_not_cause_a_panic() {
     let (code, complaint) = unread(&["list", "--extra"]);
     assert_eq!((code, complaint.as_str()), (Some(0), ""));
     let (code, complaint) = unread(&["test", "TestCarelessCode", "--runs", "5"]);
@@ -405,7 +419,7 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
         let child =
             lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
         let process = child.id();
-        // The quick run is over when the endless one is alone for a while.
+        // The quick run has finished once the endless one has been the only run for a while.
         eventually("the endless run is alone", || (descendants(process).len() == 1).then_some(()));
         thread::sleep(Duration::from_millis(500));
         let runs = descendants(process);
@@ -437,7 +451,7 @@ fn runs_end_even_if_lab_is_killed() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn what_was_written_before_a_kill_is_valid() {
+fn json_output_stays_valid_after_a_kill() {
     let lab = Lab::new();
     let arguments = ["test", "TestCarelessCode", "--runs", "100000", "--format", "jsonl"];
     let mut child =

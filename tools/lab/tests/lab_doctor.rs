@@ -1,4 +1,5 @@
-//! `lab doctor` on machines that lack something: a `PATH` with nothing on it but what the test puts there.
+//! Runs `lab doctor` on simulated machines, whose `PATH` contains only the programs that a test
+//! provides.
 
 use std::{
     env,
@@ -11,7 +12,7 @@ use std::{
 
 use test_support::{Lab, contains, expect, refused, text};
 
-/// A machine with these programs, each of which says this of its version.
+/// Runs `lab doctor` with these programs, each of which prints the given version.
 fn examine(programs: &[(&str, &str)]) -> Output {
     let lab = Lab::new();
     let path = machine(&lab, programs);
@@ -34,7 +35,7 @@ fn machine(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
     path
 }
 
-/// The line about `what`, and the command that fixes it, which may be empty.
+/// Returns the line about `what`, and its fix, which may be empty.
 fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
     let mut lines =
         text.lines().skip_while(|line| line.get(10..).is_none_or(|rest| !rest.starts_with(what)));
@@ -82,12 +83,12 @@ fn an_empty_machine_lacks_everything() {
     expect_line(&text, "optional", "clippy", "rustup component add clippy");
     expect_line(&text, "optional", "git", "install git");
     expect_line(&text, "optional", "chromium", "install chromium");
-    // What lab can do by itself still works.
+    // The checks that need no other program still pass.
     contains(&text, &["labgob and labrpc pass", "\n4 things are missing, see above\n"]);
 }
 
 #[test]
-fn the_package_manager_of_the_machine_fixes_it() {
+fn fixes_use_the_installed_package_manager() {
     for (manager, fix) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")]
     {
         let output = examine(&[(manager, "1.0")]);
@@ -115,8 +116,8 @@ fn versions_that_are_too_old_or_of_another_kind_are_missing() {
 }
 
 #[test]
-fn what_only_some_need_does_not_keep_anybody_from_beginning() {
-    // As text, this version would come before the one that is needed.
+fn missing_optional_tools_are_not_an_error() {
+    // Compared as a string, this version would be lower than the required one.
     let all = [
         ("rustc", "rustc 1.100.0-nightly"),
         ("make", "GNU Make 4.4"),
@@ -144,7 +145,7 @@ fn limits_and_folders_are_examined() {
     expect_line(&text, "missing", "temporary", "export TMPDIR=/var/tmp");
 }
 
-/// Goal: without cargo there is no lab to ask, so make says it.
+/// Without cargo, `lab` cannot be built, so make itself must report the problem.
 #[test]
 fn make_says_that_cargo_is_missing() {
     let lab = Lab::new();
@@ -168,6 +169,6 @@ fn it_takes_no_arguments() {
     contains(&refused(2, &["doctor", "2A"]), &["Usage: lab doctor"]);
     contains(
         &expect(0, &["doctor", "--help"]),
-        &["Exit codes: 0 ready to begin, 1 something is missing"],
+        &["Exit codes: 0 the machine is ready, 1 something is missing"],
     );
 }

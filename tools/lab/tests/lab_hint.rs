@@ -1,8 +1,11 @@
-//! `lab hint`, as its users call it.
+//! End-to-end tests of `lab hint`.
 
 use std::collections::BTreeSet;
 
-use protocol::{Kind, course::{Edition, edition_of}};
+use protocol::{
+    Kind,
+    course::{Edition, edition_of},
+};
 use test_support::{Lab, contains, expect, refused, text};
 
 #[test]
@@ -17,7 +20,7 @@ fn hints_come_level_by_level() {
         &expect(0, &["hint", "labgob", "--level", "all"]),
         &["TestCapital", "3. where to read about it"],
     );
-    // The whole course, whatever is in this build, and names that are there twice.
+    // Hints cover the whole course whichever suites are built, including names that occur twice.
     contains(
         &expect(0, &["hint", "4A/TestBasic", "--level", "3"]),
         &["4A TestBasic", "Lab 4 page"],
@@ -55,7 +58,7 @@ fn a_test_of_ours_prints_its_goal() {
     );
 }
 
-/// Goal: every official test has its hint, and every hint its test, under the same names. Method: ask for each part, and for each function.
+/// Compares the hints with the suites' tests, part by part and function by function.
 #[test]
 fn every_official_test_has_its_hint_and_every_hint_its_test() {
     let all = test_support::cases();
@@ -77,7 +80,7 @@ fn every_official_test_has_its_hint_and_every_hint_its_test() {
     }
 }
 
-/// Goal: every test of ours says what it is for. Method: ask for each, by its name and by its function.
+/// Every extra test has a hint, which can be found by its name and by its function.
 #[test]
 fn every_test_of_ours_says_its_goal() {
     let hint = |pattern: &str| {

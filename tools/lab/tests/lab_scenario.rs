@@ -1,4 +1,4 @@
-//! `lab scenario`, as its users call it.
+//! End-to-end tests of `lab scenario`.
 
 use std::{
     fs,
@@ -24,7 +24,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Every question, with the name it is played by.
+/// Returns the names of all scenarios.
 fn names() -> Vec<String> {
     let output = scenario(folder().path(), &[]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
@@ -33,7 +33,8 @@ fn names() -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
-/// Goal: each is printed and kept. Method: play each; its trace and its page are where it says, and the command it gives shows something.
+/// Each scenario writes its trace and page to the paths that it prints, and the command that it
+/// suggests shows some events.
 #[test]
 fn every_scenario_is_reported_and_can_be_looked_at() {
     let names = names();
@@ -62,7 +63,7 @@ fn every_scenario_is_reported_and_can_be_looked_at() {
     }
 }
 
-/// Goal: the same seed prints the same, another prints something else.
+/// The same seed gives the same output, and another seed gives different output.
 #[test]
 fn a_seed_decides_what_is_printed() {
     let folder = folder();
@@ -73,7 +74,7 @@ fn a_seed_decides_what_is_printed() {
 }
 
 #[test]
-fn what_cannot_be_played_is_refused() {
+fn invalid_arguments_are_refused() {
     let folder = folder();
     let refused = |code: i32, arguments: &[&str], words: &str| {
         let output = scenario(folder.path(), arguments);

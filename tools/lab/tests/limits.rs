@@ -1,7 +1,7 @@
-//! What takes too long, what never waits, and what the machine lacks: each is called what it is.
+//! Slow code, endless loops and a lack of resources are each reported as what they are.
 //!
-//! Goal: nobody looks for an endless loop in code that is only slow, nor for a bug of their own on a machine that lacks something. Method:
-//! the real binary, on fixtures and below limits of the shell.
+//! A student should not search for an endless loop in code that is only slow, or for a bug when the
+//! machine is at fault. These tests run the real program on fixtures, and under `ulimit`.
 
 use std::{
     fs::{self, Permissions},
@@ -13,7 +13,7 @@ use std::{
 use nix::unistd::geteuid;
 use test_support::{Lab, contains, expect, text};
 
-/// Somebody whose processes are counted, and who has none.
+/// An unprivileged user without any processes. The process limit does not apply to root.
 const NOBODY: &str = "64117";
 
 #[test]
@@ -27,7 +27,7 @@ fn a_storm_of_messages_names_its_sender_and_its_request() {
         &printed,
         &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"],
     );
-    // It depends on the seed alone, so its events are kept, and show the same.
+    // This failure is deterministic, so its trace is saved and shows the same cause.
     let file = printed
         .lines()
         .find_map(|line| line.trim().strip_prefix("events: "))
@@ -39,7 +39,7 @@ fn a_storm_of_messages_names_its_sender_and_its_request() {
 }
 
 #[test]
-fn what_never_waits_is_distinguished_from_what_blocks() {
+fn a_busy_loop_is_distinguished_from_a_blocking_call() {
     for (fixture, why) in [
         ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
         ("TestFixtureYield", "time stands still at 0.000 s: a loop whose awaits never wait"),
@@ -50,9 +50,9 @@ fn what_never_waits_is_distinguished_from_what_blocks() {
     }
 }
 
-/// Goal: what blocks is found in a submission too, whose runs see nothing of `/proc`. Method: a suite that is started without it.
+/// Blocking calls are also detected in a graded submission, which cannot read `/proc`.
 #[test]
-fn without_proc_what_blocks_is_found_all_the_same() {
+fn a_blocking_call_is_detected_without_proc() {
     let below = Below::new();
     let suite = below.lab.folder.path().join("ground-suite");
     let real = suite.with_extension("real");
@@ -80,7 +80,7 @@ fn slow_code_is_not_endless() {
     contains(
         &printed,
         &[
-            // How many, and in which time of the clock, is for the machine to say.
+            // The exact count and time depend on the machine.
             "too slow: 1 s of processor time for ",
             " operations, in 0.",
             " s of its clock",
@@ -92,7 +92,7 @@ fn slow_code_is_not_endless() {
     expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1", "--check-determinism"]);
 }
 
-/// Three servers with a processor each would need 36 ms per operation.
+/// Even with one CPU each, the three servers would need 36 ms per operation.
 #[test]
 fn the_test_of_speed_counts_work_on_the_virtual_clock() {
     let printed = expect(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
@@ -106,7 +106,7 @@ fn the_test_of_speed_counts_work_on_the_virtual_clock() {
     );
 }
 
-/// The guard would object long before the checker has used up its budget.
+/// The checker may run much longer than the time after which a busy task counts as hung.
 #[test]
 fn a_history_that_is_hard_to_check_is_no_hang() {
     let printed = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
@@ -114,7 +114,7 @@ fn a_history_that_is_hard_to_check_is_no_hang() {
     contains(&printed, &[sentence, "kind: fault of the test framework"]);
 }
 
-/// `lab` where anybody may start it, below a limit of the shell.
+/// A copy of `lab` that any user can run, under a `ulimit`.
 struct Below {
     lab: Lab,
     program: PathBuf,
@@ -141,7 +141,7 @@ impl Below {
         command.output().expect("there is a bash")
     }
 
-    /// Whatever of it there is, a run passes or the machine is to blame; and not everything is enough.
+    /// With each limit, the run must pass or blame the machine. At least one limit must be too low.
     #[track_caller]
     fn sweep(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
         let mut blamed = 0;
@@ -175,7 +175,7 @@ fn too_few_open_files_are_the_machines_fault() {
 
 #[test]
 fn too_few_processes_are_the_machines_fault() {
-    // Root's are not counted, so it has to be somebody else.
+    // The process limit does not apply to root, so use another user.
     let other = if geteuid().is_root() {
         format!("exec setpriv --reuid {NOBODY} --clear-groups")
     } else {
@@ -202,19 +202,19 @@ fn too_little_memory_is_the_machines_fault() {
     contains(&printed, &["the machine lacks memory: "]);
 }
 
-/// A part of the machine with so much memory, as containers have it. Its folder is named by the user who may make one: root.
+/// A cgroup with a memory limit, as containers have. Only root can create one.
 struct Room(PathBuf);
 
 impl Room {
     fn new(bytes: u64) -> Option<Self> {
         let name = format!("lab-limits-{}", std::process::id());
-        // The second and the first version of control groups.
+        // Try cgroup v2, and then v1.
         let groups =
             [("/sys/fs/cgroup", "memory.max"), ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")];
         groups.into_iter().find_map(|(root, limit)| {
             let room = Self(PathBuf::from(root).join(&name));
             fs::create_dir(&room.0).ok()?;
-            // In a folder that is no group, writing would make a file.
+            // If the folder is not a cgroup, writing would create an ordinary file.
             let limit = room.0.join(limit);
             (limit.exists() && fs::write(limit, bytes.to_string()).is_ok()).then_some(room)
         })
@@ -227,7 +227,7 @@ impl Drop for Room {
     }
 }
 
-/// The kernel ends a process without a word to anybody.
+/// The OOM killer prints no message, so the runner has to detect it.
 #[test]
 fn a_run_without_memory_is_distinguished_from_one_that_was_killed() {
     let Some(room) = Room::new(100 << 20) else {
@@ -239,13 +239,16 @@ fn a_run_without_memory_is_distinguished_from_one_that_was_killed() {
     assert_eq!(output.status.code(), Some(5), "{printed}");
     contains(
         &printed,
-        &["the machine lacks memory: the kernel ended the process for want of memory, ", "fix: "],
+        &[
+            "the machine lacks memory: the kernel killed the process because memory ran out; ",
+            "fix: ",
+        ],
     );
 }
 
-/// Lab 1 writes files. A file that may not grow is like a disk that is full, only that everybody can have one.
+/// Lab 1 writes files. A file size limit acts like a full disk, and needs no privileges.
 #[test]
-fn too_little_room_for_files_is_the_machines_fault() {
+fn too_little_disk_space_is_the_machines_fault() {
     let lab = Lab::new();
     let script = "ulimit -f 100; exec \"$0\" test 1/wc --seed 1";
     let mut command = Command::new("bash");

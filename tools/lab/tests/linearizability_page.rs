@@ -1,4 +1,5 @@
-//! The checker's page in a real browser. Where none is installed, the test says so on stderr and shows nothing.
+//! Tests the checker's page in a real browser. If no browser is installed, the tests print a note
+//! and pass.
 
 use std::path::Path;
 
@@ -9,10 +10,11 @@ use linearizability::{
     write_html,
 };
 
-/// The page draws in animation frames, which a browser without a screen makes only on a clock of its own, in milliseconds.
+/// The page draws in animation frames, which a headless browser produces only with a virtual time
+/// budget, in milliseconds.
 const BUDGET: &str = "--virtual-time-budget=3000";
 
-/// Markup that would show up as an error or as an element if any text were taken for markup.
+/// Markup that causes an error or an extra element if the page fails to escape it.
 const HOSTILE: &str =
     "</script><script>throw 1</script><img id='broken-out' src=x onerror='throw 2'><!--";
 
@@ -27,7 +29,7 @@ fn kv(client: usize, op: Op, text: &str, call: u64, ret: u64) -> Operation<Input
     }
 }
 
-/// A stale read among harmless operations, with texts that try to break out of the page.
+/// Returns a history with one stale read, and with values that contain markup.
 fn stale_read() -> Vec<Operation<Input, String>> {
     vec![
         kv(0, Op::Put, HOSTILE, 1, 2),
@@ -61,14 +63,15 @@ fn assert_loaded_without_errors(dom: &str, log: &str) {
     assert!(!dom.contains("<img"), "text became markup");
 }
 
-/// The start tag of the element with this id.
+/// Returns the start tag of the element with this id.
 fn tag<'a>(dom: &'a str, id: &str) -> &'a str {
     let at = dom.find(&format!("id=\"{id}\"")).unwrap_or_else(|| panic!("no element {id}"));
     let begin = dom[..at].rfind('<').expect("an element begins with <");
     &dom[begin..begin + dom[begin..].find('>').expect("and ends with >")]
 }
 
-/// Goal: the page of an illegal history loads without errors, and the operation that fits nowhere is marked on it, in sight.
+/// The page of an illegal history loads without errors, and shows the operation that no order
+/// explains.
 #[test]
 fn the_page_marks_the_first_bad_operation() {
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -83,7 +86,8 @@ fn the_page_marks_the_first_bad_operation() {
     assert!(!tag(&dom, "why").contains("hidden"), "the reason is shown");
 }
 
-/// What a reader does: look at the marked operation, zoom, move, choose another part and come back.
+/// A script that inspects the marked operation, zooms, scrolls, and switches to another key and
+/// back.
 const READER: &str = r#"<script>
 const middle = (box) => ({ clientX: box.left + box.width / 2, clientY: box.top + box.height / 2, bubbles: true, cancelable: true });
 const note = (name, text) => { document.body.dataset[name] = text; };
@@ -103,7 +107,7 @@ note("back", String(view.part === data.operations[data.first_bad].part));
 draw();
 </script>"#;
 
-/// Goal: hover, zoom, fit, part selector and keys work. Method: a script at the end of the page does what a reader does.
+/// Hovering, zooming, the part selector and the keyboard shortcuts work.
 #[test]
 fn the_page_answers_its_reader() {
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -132,7 +136,7 @@ fn the_page_answers_its_reader() {
     }
 }
 
-/// Goal: 5,000 operations load and draw, legal or not, and a legal history has nothing marked.
+/// Histories of 5,000 operations are drawn. In a legal one, no operation is marked.
 #[test]
 fn large_histories_load() {
     let shape = Shape { operations: 5_000, keys: 5, seed: 3, ..Shape::default() };

@@ -1,8 +1,8 @@
-//! The pages as their readers use them: keys, links from one to the other, what is folded, dark schemes, paper, narrow windows. Where no browser
-//! is installed, the tests say so on stderr and show nothing.
+//! Tests the pages' shortcuts, links, folding, dark mode, printing and narrow layout. If no browser
+//! is installed, the tests print a note and pass.
 //!
-//! Method: `lab` makes the pages of real runs, a browser loads them, and a script at the end does what a reader does. What it saw is noted
-//! on the page's body.
+//! `lab` writes the pages of real runs, and a browser loads them. An appended script acts as the
+//! reader, and records what it sees in attributes of the body.
 
 use std::{
     fs,
@@ -11,12 +11,12 @@ use std::{
 
 use test_support::{Lab, contains, expect, load, text};
 
-/// For the pages that draw in animation frames, which a browser without a screen makes only on a clock of its own, in milliseconds.
+/// A headless browser produces animation frames only with a virtual time budget, in milliseconds.
 const FRAMES: &str = "--virtual-time-budget=3000";
 
 const DARK: &str = "--blink-settings=preferredColorScheme=0";
 
-/// What every reader can do: press keys, and note a result.
+/// Script functions that press a key and record a result.
 const READER: &str = "
 const note = (name, value) => { document.body.dataset[name] = String(value); };
 const press = (key, target = window) => target.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true }));
@@ -24,7 +24,7 @@ const fits = () => document.documentElement.scrollWidth <= window.innerWidth
   && [...document.querySelectorAll('aside, table, nav, header')].every((one) => one.scrollWidth <= one.clientWidth + 1);
 ";
 
-/// Loads a page at `fragment`, does what `script` says, and returns the start tag of its body.
+/// Loads a page at `fragment`, runs `script`, and returns the start tag of the body.
 fn read(page: &Path, fragment: &str, script: &str, options: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let copy = page.with_extension("read.html");
@@ -60,8 +60,8 @@ fn logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
     text(&output.stdout)
 }
 
-/// Goal: the page of a history says which run it is of and how to do it again, speaks of the trace's seconds, and leads to the same moment
-/// in the view, and back.
+/// A history page names its run and replay command, uses the trace's times, and links to the same
+/// time in the diagram and back.
 #[test]
 fn history_and_view_lead_to_each_other() {
     let lab = Lab::new();
@@ -136,8 +136,8 @@ fn attribute(body: &str, name: &str) -> String {
     body[at..at + body[at..].find('"').expect("an end")].to_owned()
 }
 
-/// Goal: two minutes of elections that fail are a few lines, in the logs as on the page, and say how many they were. Method: five servers of
-/// which no majority can reach each other. Also: the keys, and five servers in a narrow window.
+/// Two minutes of failed elections are folded into a few lines with a count, in the logs and on the
+/// page. The test also covers the shortcuts and a narrow window.
 #[test]
 fn two_minutes_of_failing_elections_are_a_few_lines() {
     let lab = Lab::new();
@@ -207,7 +207,7 @@ fn two_minutes_of_failing_elections_are_a_few_lines() {
     assert!(visible < 200 && attribute(&body, "folds") != "0", "{body}");
 }
 
-/// Goal: where the system is dark, so are the pages; paper is white all the same, and one sheet is enough.
+/// The pages follow the system's dark mode, but print on one white sheet.
 #[test]
 fn dark_schemes_and_paper() {
     let lab = Lab::new();

@@ -1,5 +1,4 @@
-//! The official tests are all there, under their names and titles, in their order: none was dropped, none softened into
-//! an extra one.
+//! Every official test exists as an official test, with the course's name, title and order.
 
 use protocol::Kind;
 
@@ -195,7 +194,7 @@ fn lab_4b() {
     );
 }
 
-/// A pattern or a report that names a test must mean one test.
+/// A part and a name must identify exactly one test.
 #[test]
 fn names_are_unique_within_their_part() {
     let mut names: Vec<_> =

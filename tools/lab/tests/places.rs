@@ -200,9 +200,6 @@ fn events_that_are_not_all_kept_are_reported() {
     }
     contains(
         &printed,
-        &[
-            "a storm of messages",
-            "its events are not all kept, the last ones are missing: No space left",
-        ],
+        &["a storm of messages", "its last events could not be written: No space left"],
     );
 }

@@ -1,4 +1,4 @@
-//! Suites as `lab` finds them: programs next to it, or in the folder that `LAB_SUITES` names.
+//! `lab` finds its suites next to itself, or in the folder that `LAB_SUITES` names.
 
 use std::{
     fs::{self, File, Permissions},
@@ -25,7 +25,8 @@ fn with_suites(folder: &Path, arguments: &[&str]) -> Output {
     lab.command(arguments).env("LAB_SUITES", folder).output().expect("lab can be started")
 }
 
-/// Goal: nobody takes runs of old code for runs of what he sees. Method: a copy of a suite with a source file that is newer.
+/// A suite that is older than one of its source files causes a warning, because its results
+/// describe old code.
 #[test]
 fn a_suite_that_is_older_than_its_source_is_named() {
     let folder = folder();
@@ -44,9 +45,10 @@ fn a_suite_that_is_older_than_its_source_is_named() {
     contains(&run(), &["warning: ground-suite is older than", "rules.rs", "--bin ground-suite"]);
 }
 
-/// Goal: a program that is no suite, or speaks another version, breaks nothing. Method: scripts next to a real suite.
+/// A program that is not a suite, or uses another protocol version, does not keep the real suites
+/// from running.
 #[test]
-fn what_is_no_suite_is_a_note() {
+fn an_invalid_suite_only_causes_a_note() {
     let folder = folder();
     fs::copy(test_support::folder().join("ground-suite"), folder.path().join("ground-suite"))
         .expect("it can be copied");
@@ -58,17 +60,17 @@ fn what_is_no_suite_is_a_note() {
     let output = with_suites(folder.path(), &["test", "TestGOB"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
     let notes = text(&output.stderr);
-    contains(&notes, &["dead-suite has no tests to offer: exit status: 7", "it speaks version 99"]);
+    contains(&notes, &["dead-suite cannot list its tests: exit status: 7", "it uses version 99"]);
 }
 
-/// Goal: a user who has built `lab` alone learns what is missing. Method: a copy of it in an empty folder.
+/// If only `lab` has been built, its other commands name the program that is missing.
 #[test]
 fn commands_of_other_programs_say_which_program_is_missing() {
     let folder = folder();
     let lab = folder.path().join("lab");
     fs::copy(test_support::lab(), &lab).expect("it can be copied");
     let run = |arguments: &[&str]| {
-        // In a workspace, the programs that are built there would be found.
+        // Inside a workspace, `lab` would find the programs that are built there.
         let mut lab = Command::new(&lab);
         lab.args(arguments).current_dir(folder.path()).output().expect("lab can be started")
     };
@@ -96,7 +98,7 @@ fn commands_of_other_programs_say_which_program_is_missing() {
     assert_eq!(run(&["test", "2A"]).status.code(), Some(4), "there is no test without a suite");
 }
 
-/// Goal: a suite by itself is what a debugger runs, and it says how the run ended. Method: start one so.
+/// A debugger starts the suite directly, so the suite must report the result itself.
 #[test]
 fn a_suite_runs_one_test_in_its_own_process() {
     let run = |arguments: &[&str]| {
@@ -125,7 +127,7 @@ fn a_suite_runs_one_test_in_its_own_process() {
     }
 }
 
-/// Goal: `lab debug` opens a debugger on that. Method: a debugger that shows what it was started with, and runs it.
+/// The mock debugger prints its arguments and runs the program.
 #[test]
 fn a_debugger_gets_the_run() {
     let folder = folder();
@@ -137,7 +139,7 @@ fn a_debugger_gets_the_run() {
     let lab = Lab::new();
     let debug = |arguments: &[&str]| {
         let mut command = lab.command(&[&["debug"], arguments].concat());
-        // The workspace is built, and the shared crates are there already.
+        // Use the real workspace, whose third-party crates are already compiled.
         command.current_dir(env!("CARGO_MANIFEST_DIR")).env("DEBUGGER", &debugger);
         command.output().expect("lab can be started")
     };
@@ -154,12 +156,12 @@ fn a_debugger_gets_the_run() {
     );
     let many = debug(&["labgob"]);
     assert_eq!(many.status.code(), Some(2));
-    contains(&text(&many.stderr), &["one test is debugged at a time"]);
+    contains(&text(&many.stderr), &["only one test can be debugged at a time"]);
     assert_eq!(debug(&["labgob/TestGOBB"]).status.code(), Some(4));
     assert_eq!(debug(&[]).status.code(), Some(2));
 }
 
-/// Goal: who builds all suites for a debugger learns how to start them. Method: a cargo that has built them where they are.
+/// `--build-only` prints how to start each suite. A mock cargo reports the existing programs.
 #[test]
 fn suites_for_a_debugger_are_listed() {
     let folder = folder();
@@ -177,8 +179,8 @@ fn suites_for_a_debugger_are_listed() {
     );
 }
 
-/// Goal: the harnesses are built alike, as the documentation says: starting a server that is alive is a crash and a restart. Method: a fixture of
-/// each lab does it with all its servers; two instances under one name would break invariants, or overwrite each other's storage.
+/// In every lab, starting a running server means a crash and a restart. Two instances with one name
+/// would break invariants or overwrite each other's storage.
 #[test]
 fn a_server_that_is_alive_can_be_started_in_every_lab() {
     for part in ["3A", "4A", "4B"] {

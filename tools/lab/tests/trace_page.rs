@@ -1,6 +1,7 @@
-//! The page of `lab view` in a real browser. Where none is installed, the tests say so on stderr and show nothing.
+//! Tests the page of `lab view` in a real browser. If no browser is installed, the tests print a
+//! note and pass.
 //!
-//! Method: the command writes the page, a browser loads it, and what was drawn is read from the page's elements: counts, never times.
+//! The tests count the elements that were drawn. They never check how long drawing took.
 
 use std::{
     fmt::Write as _,
@@ -11,12 +12,13 @@ use std::{
 use tempfile::TempDir;
 use test_support::load;
 
-/// Markup that would show up as an error or as an element if any text were taken for markup.
+/// Markup that causes an error or an extra element if the page fails to escape it.
 const HOSTILE: &str = "</script><script>throw 1</script><img src=x onerror='throw 2'><!--";
 
 const HEADER: &str = r#"{"trace":1,"part":"2A","test":"TestMine","seed":7,"clock":"virtual"}"#;
 
-/// What a reader does: zoom in and out, move, fold, filter, click on the election. What is drawn then is noted on the body.
+/// A script that zooms, scrolls, folds, filters and clicks on the election. It records what is
+/// drawn in attributes of the body.
 const READER: &str = r#"<script>
 const note = (name, value) => { document.body.dataset[name] = String(value); };
 const loadMs = performance.now();
@@ -90,7 +92,7 @@ fn read(folder: &TempDir) -> Option<String> {
     Some(body[..body.find('>').expect("it ends")].to_owned())
 }
 
-/// The numbers the page notes under this name.
+/// Returns the numbers that the script recorded under this name.
 fn noted(body: &str, name: &str) -> Vec<u64> {
     let begin = format!("data-{name}=\"");
     let at =
@@ -101,8 +103,8 @@ fn noted(body: &str, name: &str) -> Vec<u64> {
         .collect()
 }
 
-/// Goal: a real run is on its page: the messages of the election are drawn as arrows, its LEADER event as a mark, and the state shows
-/// who leads.
+/// The page of a real run shows the election's messages as arrows, its LEADER event as a mark, and
+/// the leader in the state table.
 #[test]
 fn an_election_is_on_the_page() {
     let folder = folder("");
@@ -116,7 +118,7 @@ fn an_election_is_on_the_page() {
     assert_eq!(noted(&body, "filtered"), [0], "without NET there are no messages: {body}");
 }
 
-/// A cluster of five in which everybody talks: `events` lines, an election every thousand.
+/// Returns a trace of five servers with `events` lines, and an election every thousand lines.
 fn synthetic(events: u64) -> String {
     let mut trace = format!("{HEADER}\n");
     for at in 0..events {
@@ -146,10 +148,10 @@ fn synthetic(events: u64) -> String {
     trace
 }
 
-/// Goal: 200,000 events do not freeze the page. Method: what is drawn stays within what a screen can show, from afar and near by; the
-/// times are printed, and only looked at by people.
+/// Even with 200,000 events, the page draws no more than a screen can show, at any zoom level.
+/// Times are printed, but not checked.
 #[test]
-fn two_hundred_thousand_events_are_drawn_with_measure() {
+fn a_huge_trace_draws_only_what_fits() {
     let folder = folder(&synthetic(200_000));
     let Some(body) = read(&folder) else { return };
     let (all, near) = (noted(&body, "all"), noted(&body, "near"));
@@ -164,7 +166,7 @@ fn two_hundred_thousand_events_are_drawn_with_measure() {
         .expect("stderr");
 }
 
-/// Goal: a failed test opens where it failed, broken lines are named, and texts stay texts.
+/// The page of a failed test opens at the failure, lists damaged lines, and escapes markup.
 #[test]
 fn a_failure_is_where_the_page_opens() {
     let hostile = serde_json::Value::from(HOSTILE);
@@ -189,7 +191,7 @@ fn a_failure_is_where_the_page_opens() {
     assert!(!dom.contains("<img"), "text became markup");
 }
 
-/// Goal: whatever is wrong with the files is said, with code 2.
+/// Invalid files are explained, and exit with status 2.
 #[test]
 fn bad_files_are_refused() {
     let folder = folder("{\"trace\":99}\n");
@@ -210,7 +212,7 @@ fn bad_files_are_refused() {
     }
 }
 
-/// Goal: a run without events is a page without events.
+/// A trace without events gives a valid, empty page.
 #[test]
 fn an_empty_trace_is_an_empty_page() {
     let folder = folder(&format!("{HEADER}\n"));

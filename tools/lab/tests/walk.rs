@@ -1,7 +1,8 @@
-//! The way from a red test to its cause, as README's *When a test fails* has it, walked once for each kind of failure: one planted fault each, every command
-//! that is printed on the way run as it stands, and no more than four of them until the sentence that names the cause.
+//! Follows the README's *When a test fails* once for each kind of failure. Each test plants one
+//! fault and runs the printed commands unchanged. At most four commands may be needed to reach the
+//! sentence that names the cause.
 //!
-//! A change of wording, or of a field's name, that breaks this way is red here and nowhere else.
+//! Only these tests notice if a changed message or field name breaks that path.
 
 use std::{
     path::{Path, PathBuf},
@@ -10,7 +11,7 @@ use std::{
 
 use test_support::{contains, text};
 
-/// Where students type.
+/// Returns the folder in which students run commands.
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../..")
@@ -18,7 +19,7 @@ fn workspace() -> PathBuf {
         .expect("the crate is in its workspace")
 }
 
-/// Types a line, and returns whether it ended well and what there was to read.
+/// Runs a shell command, and returns whether it succeeded and what it printed.
 fn typed(line: &str) -> (bool, String) {
     let mut command = Command::new("sh");
     command.args(["-c", line]).current_dir(workspace());
@@ -33,28 +34,28 @@ fn typed(line: &str) -> (bool, String) {
     ] {
         command.env_remove(name);
     }
-    // What hangs need not hang for twenty seconds here.
+    // Use a short time limit, so that hangs are reported quickly.
     command.env("LAB_TIME_LIMIT", "4");
     let output = command.output().expect("there is a shell");
     (output.status.success(), text(&output.stdout) + &text(&output.stderr))
 }
 
-/// What follows `name: ` in a report.
+/// Returns the text after `name: ` in a report.
 fn after<'a>(report: &'a str, name: &str) -> Option<&'a str> {
     report.lines().find_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix(": "))
 }
 
-/// What is known of a planted fault.
+/// The output that a planted fault must produce.
 struct Fault {
     part: &'static str,
     test: &'static str,
-    /// What the first screen must say, whatever else.
+    /// Text that the first report must contain.
     first: &'static [&'static str],
-    /// What must be read after at most four commands.
+    /// Text that must appear after at most four commands.
     cause: &'static [&'static str],
 }
 
-/// Walks the way. The reports of all commands, one behind the other, must name the cause.
+/// Runs the suggested commands. Their combined output must name the cause.
 fn walk(fault: &Fault) {
     let Fault { part, test, first, cause } = fault;
     // 1. It fails, and prints the line that replays it.
@@ -62,16 +63,16 @@ fn walk(fault: &Fault) {
     assert!(!passed, "{report}");
     contains(&report, first);
     let mut read = report.clone();
-    // 2. The same run again: the same words but for wall times.
+    // 2. The replay prints the same report, except for wall times.
     let replay =
         after(&report, "replay").unwrap_or_else(|| panic!("no line replays it:\n{report}"));
     let (passed, again) = typed(replay);
     assert!(!passed, "{again}");
     contains(&again, first);
-    // 3. What the run has left, and the first event that is wrong by itself.
+    // 3. The saved trace shows the first wrong event.
     if let Some(events) = after(&report, "events").filter(|events| !events.starts_with("not kept"))
     {
-        // It ends with 1 if something is wrong, as grep would with 0.
+        // It exits with status 1 if it finds a wrong event.
         let (_, printed) = typed(&format!("make logs FILE={events} ARGS=--first-bad"));
         contains(&printed, &[">>> "]);
         read += &printed;
@@ -79,7 +80,7 @@ fn walk(fault: &Fault) {
         assert!(drawn, "{printed}");
     }
     contains(&read, cause);
-    // A debugger would wait for somebody to type; that it can be built is what counts.
+    // A debugger would wait for input, so only check that the build works.
     if let Some(debug) = after(&report, "debug") {
         let (_, printed) = typed(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
         contains(&printed, &["debug", test]);
@@ -168,7 +169,8 @@ fn a_history_that_is_not_linearizable() {
         part: "3A",
         test: "TestFixtureStale3A",
         first: &["history is not linearizable", "wrote history visualization to "],
-        // What it should have seen, and the moment itself, not the end of the test.
+        // The report gives the expected value, and the time of the wrong read instead of the end of
+        // the test.
         cause: &[
             "written last before that call: client 0, put('k', 'new'), answered at 0.",
             ">>> fits into no order: client 1, get('k') -> 'old' (line ",
@@ -213,10 +215,11 @@ fn code_that_is_too_slow() {
     });
 }
 
-/// Not the student's fault: exit code 5, what was missing, and the command that fixes it, which is then typed as printed.
+/// A fault of the machine exits with status 5, names the missing resource, and prints a fix that
+/// works as typed.
 #[test]
 fn a_fault_of_the_machine() {
-    // Built before anything is taken away.
+    // Build first, while there are still enough resources.
     let (passed, printed) = typed("make test-sim TEST=TestCarelessCode SEED=1");
     assert!(passed, "{printed}");
     let lab = test_support::lab().display().to_string();

@@ -30,7 +30,7 @@ pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
         for event in tick {
             match messages.of(event) {
                 Some(message) => {
-                    faults.offer_message(event, message, millisecond(order[message.sent]))
+                    faults.offer_message(event, message, millisecond(order[message.sent]));
                 }
                 None => faults.follow(event),
             }

@@ -10,7 +10,7 @@ use protocol::Start;
 use search::{Search, SearchOptions, cores};
 use serde::Serialize;
 
-use crate::program::{RunRequest, Program, message_of};
+use crate::program::{Program, RunRequest, message_of};
 
 /// The maximum number of faults that the search adds to the schedule.
 const FAULTS_MAX: usize = 2;

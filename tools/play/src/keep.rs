@@ -18,10 +18,8 @@ struct Names {
 /// Derives the names. For example, `leader dies` in part 2A becomes `TestMineLeaderDies2A` in the
 /// file `played_leader_dies_2a.rs`.
 fn names(title: &str, part: &str) -> Option<Names> {
-    let words: Vec<&str> = title
-        .split(|c: char| !c.is_ascii_alphanumeric())
-        .filter(|word| !word.is_empty())
-        .collect();
+    let words: Vec<&str> =
+        title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
     let capital = |word: &&str| word[..1].to_uppercase() + &word[1..];
     let test = format!("TestMine{}{part}", words.iter().map(capital).collect::<String>());
     let module = format!("played_{}_{part}", words.join("_")).to_lowercase();
@@ -49,7 +47,10 @@ pub(crate) fn as_test(
     }
     let text = fs::read_to_string(&list)?;
     let with_module = with_module(&text, &names.module).ok_or_else(|| {
-        error(format!("cannot add the test to {}, because its list of tests has changed too much", list.display()))
+        error(format!(
+            "cannot add the test to {}, because its list of tests has changed too much",
+            list.display()
+        ))
     })?;
     fs::write(file.with_extension("schedule"), schedule)?;
     fs::write(&file, source(case, seed, &names))?;
@@ -88,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_test_is_called_what_it_was_called() {
+    fn names_are_derived_from_the_title() {
         let found = names("the leader, dies!", "2A").expect("there are words");
         assert_eq!(
             (&*found.test, &*found.module),

@@ -84,7 +84,12 @@ impl Live {
 
     fn announce(&self, saved: &str, is_building: bool, errors: String) {
         self.status.send_modify(|status| {
-            *status = BuildStatus { number: status.number + 1, saved: saved.to_owned(), is_building, errors };
+            *status = BuildStatus {
+                number: status.number + 1,
+                saved: saved.to_owned(),
+                is_building,
+                errors,
+            };
         });
     }
 }

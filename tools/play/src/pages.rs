@@ -33,7 +33,7 @@ use trace::{Trace, diagram::Said};
 use crate::{
     faults::{Fault, faults},
     page,
-    program::{Answer, InitialRun, RunRequest, Program},
+    program::{Answer, InitialRun, Program, RunRequest},
     steps::Step,
 };
 
@@ -116,7 +116,8 @@ pub(crate) async fn all_runs(
             differences.push(difference(&parent.news, &run.news));
             waiting.push_back((!run.followers(0).is_empty()).then_some(run));
         }
-        page += &compressed(&json!({ "first": count, "lines": lines, "runs": columns(&differences) }))?;
+        page +=
+            &compressed(&json!({ "first": count, "lines": lines, "runs": columns(&differences) }))?;
         count += lines.len();
     }
     Ok(page + &compressed(&serde_json::to_value(said)?)?)
@@ -174,9 +175,10 @@ impl<'a> Run<'a> {
 /// prefix and suffix, followed by the items between them.
 fn difference(parent: &Value, run: &Value) -> Value {
     match (parent, run) {
-        (Value::Object(parent), Value::Object(fields)) => {
-            fields.iter().map(|(name, value)| (name.clone(), difference(&parent[name], value))).collect()
-        }
+        (Value::Object(parent), Value::Object(fields)) => fields
+            .iter()
+            .map(|(name, value)| (name.clone(), difference(&parent[name], value)))
+            .collect(),
         (Value::Array(parent), Value::Array(items)) => {
             let is_same = |(one, other): &(&Value, &Value)| one == other;
             let first = parent.iter().zip(items).take_while(is_same).count();

@@ -3,7 +3,9 @@
 use std::{fs, io, path::Path, time::Instant};
 
 use protocol::{
-    Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode, course::{self, Edition}, schedule::Schedule,
+    Clock, Failure, FailureKind, Kind, Play, RunSpec, TestCase, TraceMode,
+    course::{self, Edition},
+    schedule::Schedule,
 };
 use runner::{
     child,
@@ -83,16 +85,14 @@ impl InitialRun {
     pub(crate) fn new(args: &cli::Play) -> Result<InitialRun, Refusal> {
         let usage = |why: String| Refusal { why, code: USAGE };
         let all = suites::cases();
-        let playground = all
-            .iter()
-            .find(|case| case.name == format!("TestPlay{}", args.test.to_uppercase()));
-        let cases =
-            match playground {
-                Some(playground) => vec![*playground],
-                None => select(&all, std::slice::from_ref(&args.test), true).map_err(
-                    |unmatched| Refusal { why: unmatched.to_string(), code: NOTHING_MATCHED },
-                )?,
-            };
+        let playground =
+            all.iter().find(|case| case.name == format!("TestPlay{}", args.test.to_uppercase()));
+        let cases = match playground {
+            Some(playground) => vec![*playground],
+            None => select(&all, std::slice::from_ref(&args.test), true).map_err(|unmatched| {
+                Refusal { why: unmatched.to_string(), code: NOTHING_MATCHED }
+            })?,
+        };
         let [case] = cases[..] else {
             let names: Vec<String> =
                 cases.iter().map(|case| format!("{}/{}", case.part, case.name)).collect();

@@ -22,7 +22,7 @@ use crate::{
     keep,
     live::Live,
     page, pages,
-    program::{InitialRun, RunRequest, Program, SCHEDULE_BYTES_MAX},
+    program::{InitialRun, Program, RunRequest, SCHEDULE_BYTES_MAX},
     steps::Step,
 };
 
@@ -106,11 +106,7 @@ impl Shared {
             (&Method::POST, "test") => self.keep(request).await,
             (&Method::GET, "code") => self.code(request.uri().query()).await,
             _ => {
-                return response(
-                    StatusCode::NOT_FOUND,
-                    "text/plain",
-                    "Not found.",
-                );
+                return response(StatusCode::NOT_FOUND, "text/plain", "Not found.");
             }
         };
         answered.unwrap_or_else(|error| {

@@ -1,7 +1,7 @@
-//! The page's scripts, as TypeScript reads them.
+//! Type-checks the page's scripts with TypeScript.
 //!
-//! Goal: a name that is nowhere, a field that no run has, or a text in the place of a number is found here, and not by a reader who clicks. Method: `tsc --checkJs`, of
-//! one version, which npm brings. Where there is no npm, the test says so on stderr and checks nothing.
+//! This finds undefined names, missing fields and wrong types before a user does. It runs a fixed
+//! version of `tsc --checkJs`, installed with npm. Without npm, the test prints a note and passes.
 
 use std::{
     env, fs,
@@ -14,7 +14,7 @@ use test_support::text;
 
 const TYPESCRIPT: &str = "typescript@5.9.3";
 
-/// The scripts are one, put together in this order: those of the diagram, and those of the stage.
+/// The scripts form one program, in this order: first the diagram's, then the stage's.
 const FOLDERS: [&str; 2] = ["../../tests/framework/trace/src/diagram", "src/page"];
 
 #[test]
@@ -33,7 +33,7 @@ fn scripts_keep_to_their_types() {
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
 }
 
-/// TypeScript in cargo's folder for tests; npm brings it once.
+/// Returns the TypeScript compiler, which npm installs once into cargo's folder for tests.
 fn compiler() -> Option<PathBuf> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(TYPESCRIPT);
     let program = folder.join("node_modules/.bin/tsc");
@@ -49,9 +49,10 @@ fn compiler() -> Option<PathBuf> {
         Ok(output) => text(&output.stderr),
         Err(error) => error.to_string(),
     };
-    // Who works without a network has no TypeScript; where changes are checked, it must be found if npm is there.
+    // A developer without a network cannot install TypeScript. In CI, that is an error if npm
+    // exists.
     assert!(env::var_os("CI").is_none() || missing.contains("os error 2"), "{missing}");
-    // Not `eprintln`: the test runner would keep it to itself.
+    // The test runner would capture the output of `eprintln`.
     writeln!(std::io::stderr(), "SKIPPED: no {TYPESCRIPT} from npm: {missing}").expect("stderr");
     None
 }

@@ -48,7 +48,8 @@ fn from_proc(group: Pid) -> Activity {
             continue;
         };
         ticks += stat.ticks;
-        activity.is_runnable |= folders(&process.join("task")).iter().any(|thread| is_runnable(thread));
+        activity.is_runnable |=
+            folders(&process.join("task")).iter().any(|thread| is_runnable(thread));
     }
     let per_second = sysconf(SysconfVar::CLK_TCK).ok().flatten().unwrap_or(100);
     activity.used = Duration::from_secs_f64(ticks as f64 / per_second as f64);
@@ -93,14 +94,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_works_has_a_pulse_and_who_sleeps_has_none() {
+    fn a_busy_process_is_runnable_and_a_sleeping_one_is_not() {
         for (script, works) in [("while :; do :; done", true), ("exec sleep 1000", false)] {
             let mut child =
                 Command::new("sh").args(["-c", script]).process_group(0).spawn().expect("a shell");
             let group = Pid::from_raw(child.id().cast_signed());
             let start = Instant::now();
-            let is_seen =
-                |activity: Activity| activity.is_runnable == works && (!works || activity.used > Duration::ZERO);
+            let is_seen = |activity: Activity| {
+                activity.is_runnable == works && (!works || activity.used > Duration::ZERO)
+            };
             while !is_seen(of(group)) && start.elapsed() < Duration::from_secs(60) {
                 thread::sleep(Duration::from_millis(10));
             }

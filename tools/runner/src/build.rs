@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_the_tests_need_is_built() {
+    fn only_the_needed_programs_are_built() {
         assert_eq!(programs(["raft-suite", "raft-suite"]), ["raft-suite"]);
         let both = programs(["shardkv-suite", "mapreduce-suite"]);
         assert_eq!(

@@ -73,7 +73,10 @@ pub fn compare(program: &str, here: &[(&str, &str)]) {
     let official = cases.iter().filter(|case| case.kind == Kind::Official);
     let there: Vec<(&str, String)> =
         official.map(|case| (case.part, case.name.to_owned())).collect();
-    assert_eq!(here, there, "the tests listed in `official!` (left) differ from the suite's (right)");
+    assert_eq!(
+        here, there,
+        "the tests listed in `official!` (left) differ from the suite's (right)"
+    );
 }
 
 fn name(identifier: &str) -> String {

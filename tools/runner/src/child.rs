@@ -17,9 +17,9 @@ use tokio::{
 };
 
 use crate::{
+    activity::Activity,
     family::{self, Group},
     machine::{oom_kill_count, peak_child_memory},
-    activity::Activity,
     source::{Output, Source},
     verdict::{Exit, Inbox, judge, not_started},
 };

@@ -81,9 +81,7 @@ fn explained(failure: &Failure) -> String {
         }
         FailureKind::TimeLimit => "the test exceeded the course's time limit on its own clock",
         FailureKind::Deadlock => "no task can ever run again",
-        FailureKind::Hang => {
-            "no progress: an endless loop, or a blocking call that never returns"
-        }
+        FailureKind::Hang => "no progress: an endless loop, or a blocking call that never returns",
         FailureKind::Slow => "the run made progress, but exceeded its CPU time limit",
         FailureKind::Storm => "a task sends again and again without ever waiting",
         FailureKind::Died => "the process ended before the test did: exit, abort or a signal",

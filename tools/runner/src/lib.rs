@@ -24,6 +24,7 @@
 //! This crate must not depend on any lab, or decide which runs to perform. The commands `lab` and
 //! `lab-staff` do that. Start reading at [`child::run`].
 
+mod activity;
 pub mod bar;
 pub mod build;
 pub mod by_name;
@@ -34,7 +35,6 @@ pub mod family;
 pub mod machine;
 pub mod order;
 pub mod output;
-mod activity;
 pub mod replace;
 pub mod seed;
 pub mod select;

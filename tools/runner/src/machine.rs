@@ -116,7 +116,8 @@ impl Lack {
                 || text.contains(&format!("Os {{ code: {number},"))
         };
         let numbered = ERRORS.iter().find(|(error, _)| has(*error as i32));
-        let worded = || MESSAGES.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack);
+        let worded =
+            || MESSAGES.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack);
         let lack = numbered.map(|(_, lack)| *lack).or_else(worded)?;
         // A thread without memory for its stack fails with the same error as one over the limit.
         let is_memory =
@@ -149,7 +150,7 @@ impl Lack {
             Self::Processes => "processes and threads",
             Self::Files => "open files",
             Self::Memory => "memory",
-            Self::Disk => "disk space",
+            Self::Disk => "room on the disk",
         }
     }
 
@@ -245,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lack_is_found_in_the_words_of_an_error() {
+    fn a_shortage_is_recognized_in_an_error_message() {
         for (error, lack) in ERRORS {
             let error = io::Error::from_raw_os_error(error as i32);
             assert_eq!(
@@ -277,7 +278,7 @@ mod tests {
 
     /// On a machine with enough resources, a leak is the fault of the code under test.
     #[test]
-    fn a_want_in_the_middle_is_the_machines_only_if_it_gives_little() {
+    fn a_later_shortage_is_blamed_on_the_machine_only_if_its_limit_is_low() {
         let text = "panicked\n  accept: Too many open files (os error 24)\n";
         assert!(!Lack::Files.is_scarce(), "this machine gives few files");
         assert_eq!(lack_in(text, false), None);

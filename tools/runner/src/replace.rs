@@ -1,7 +1,11 @@
 //! Protects files that users name for output. A file is overwritten only if it is an earlier
 //! result.
 
-use std::{fs::File, io::{self, Read}, path::Path};
+use std::{
+    fs::File,
+    io::{self, Read},
+    path::Path,
+};
 
 /// What the first line of a trace begins with.
 pub const TRACE: &str = "{\"trace\":";

@@ -236,7 +236,8 @@ fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
         parts.iter().map(|part| score(part)).chain(cases().map(of_case)).collect();
     // The sort is stable, so equally similar names stay in the course's order.
     scored.sort_by(|a, b| b.0.total_cmp(&a.0));
-    let score_min = scored.first().map_or(0.0, |best| best.0 - SIMILARITY_GAP_MAX).max(SIMILARITY_MIN);
+    let score_min =
+        scored.first().map_or(0.0, |best| best.0 - SIMILARITY_GAP_MAX).max(SIMILARITY_MIN);
     let near = scored.into_iter().filter(|(score, _)| *score >= score_min);
     let mut names: Vec<String> = Vec::new();
     for (_, name) in near {
@@ -327,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn extra_tests_come_on_demand_or_where_there_are_no_others() {
+    fn extra_tests_are_selected_on_request_or_if_a_part_has_no_others() {
         assert_eq!(names(&["2A"], true), Ok(vec!["TestInitialElection2A", "TestVotes2A"]));
         means("sim", &["TestCarelessCode"]);
         assert_eq!(names(&[], true).map(|all| all.len()), Ok(8));
@@ -387,7 +388,8 @@ mod tests {
 
     #[test]
     fn a_filter_reads_its_pattern_only_as_a_regular_expression() {
-        let count = |expression| filter_by_name(&ALL[..7], expression).map(|cases| cases.len()).ok();
+        let count =
+            |expression| filter_by_name(&ALL[..7], expression).map(|cases| cases.len()).ok();
         // A part, a function and another letter case mean nothing to `go test -run`.
         let expressions = ["Basic", "^TestBasic$", "2A|3A", "4A", "basic_3a", "unreliable", "("];
         assert_eq!(expressions.map(count), [Some(3), Some(2), Some(3), None, None, None, None]);
@@ -411,12 +413,12 @@ mod tests {
     }
 
     #[test]
-    fn several_patterns_are_united_in_the_order_of_the_course() {
+    fn several_patterns_select_their_union_in_course_order() {
         assert_eq!(names(&["2C", "2A", "TestFigure82C"], false), names(&["2"], false));
     }
 
     #[test]
-    fn every_pattern_must_mean_something() {
+    fn every_pattern_must_match() {
         let error = names(&["2A", "TestFigure9"], false).expect_err("there is no such test");
         assert!(error.to_string().starts_with("no test matches `TestFigure9`"), "{error}");
     }

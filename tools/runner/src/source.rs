@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_long_output_the_end_is_kept_and_the_loss_is_reported() {
+    fn long_output_keeps_its_end_and_reports_the_loss() {
         let mut tail = Tail::default();
         for _ in 0..10 {
             tail.push(&[b'a'; KEPT_BYTES_MAX / 4]);

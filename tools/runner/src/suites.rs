@@ -163,7 +163,10 @@ pub fn elsewhere<'a>(
 
 /// Returns the suites in a folder. They are queried in parallel, as each takes a few milliseconds.
 pub fn in_folder(folder: &Path) -> Vec<Suite> {
-    let pending: Vec<_> = programs(folder).into_iter().map(|location| (request_listing(&location), location)).collect();
+    let pending: Vec<_> = programs(folder)
+        .into_iter()
+        .map(|location| (request_listing(&location), location))
+        .collect();
     let suites = pending.into_iter().filter_map(|(pending, location)| {
         let suite = pending.and_then(|request| request.wait(&location));
         suite.inspect_err(|error| report_unusable(&location, &error.to_string())).ok()
@@ -225,7 +228,12 @@ impl PendingListing {
         }
         let listing = Listing::from_json(&String::from_utf8_lossy(&output.stdout));
         let listing = listing.map_err(io::Error::other)?;
-        Ok(Suite { name: name(location), listing, location: location.to_owned(), image: self.image })
+        Ok(Suite {
+            name: name(location),
+            listing,
+            location: location.to_owned(),
+            image: self.image,
+        })
     }
 }
 

@@ -42,7 +42,9 @@ pub fn clock() -> impl TypedValueParser<Value = Clock> {
 /// Adds the usage to errors about a bad value, where clap omits it. The command may be only one
 /// word away from what was meant.
 fn with_usage(mut error: clap::Error, command: &mut Command) -> clap::Error {
-    let Some(name) = env::args().nth(1).filter(|_| is_invalid_value(error.kind())) else { return error };
+    let Some(name) = env::args().nth(1).filter(|_| is_invalid_value(error.kind())) else {
+        return error;
+    };
     // clap knows a subcommand's full name, for the usage line, only after it has been built.
     command.build();
     if let Some(called) = command.find_subcommand_mut(&name) {

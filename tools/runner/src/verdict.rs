@@ -173,9 +173,10 @@ fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) 
             FailureKind::Died,
             format!("the process ended with {status} and had reported no result"),
         ),
-        Exit::Ended(Err(error)) => {
-            (FailureKind::Harness, format!("the exit status of the process could not be read: {error}"))
-        }
+        Exit::Ended(Err(error)) => (
+            FailureKind::Harness,
+            format!("the exit status of the process could not be read: {error}"),
+        ),
         Exit::OutOfMemory(held) => out_of_memory(*held),
         Exit::Killed => (
             FailureKind::Hang,
@@ -260,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_record_and_a_good_end_count_as_passed() {
+    fn a_pass_needs_a_record_and_a_clean_exit() {
         assert_eq!(verdict(&[done(|_| ())], &ended(0)), None);
         assert_eq!(verdict(&[], &ended(0)), Some(FailureKind::Died));
         assert_eq!(verdict(&[done(|_| ())], &ended(6)), Some(FailureKind::Died));
@@ -269,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_takes_little_is_not_to_blame_for_a_lack_of_memory() {
+    fn a_small_run_is_not_blamed_for_an_oom_kill() {
         assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN / 4)), Some(FailureKind::Machine));
         assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN * 4)), Some(FailureKind::Died));
     }

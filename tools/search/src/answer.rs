@@ -21,7 +21,12 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    pub(crate) fn new(found: Option<FailureReport>, runs: u64, took: Duration, sentence: String) -> Self {
+    pub(crate) fn new(
+        found: Option<FailureReport>,
+        runs: u64,
+        took: Duration,
+        sentence: String,
+    ) -> Self {
         Answer { found, runs, seconds: took.as_secs_f64(), sentence }
     }
 

@@ -275,7 +275,7 @@ mod tests {
 
     /// The faults that remain when time runs out are not presented as the cause.
     #[test]
-    fn what_is_left_when_time_is_over_is_no_cause() {
+    fn an_unfinished_shrink_is_marked_as_such() {
         let report = FailureReport {
             part: "4B",
             test: "TestUnreliable2",
@@ -319,7 +319,7 @@ mod tests {
     /// A wrong value is shown with the expected value, however long both are. The test uses the
     /// message of a failed read, and a short message.
     #[test]
-    fn a_message_is_not_cut_before_what_it_announces() {
+    fn shortening_keeps_a_value_with_its_label() {
         let value = "x".repeat(500);
         let printed =
             shortened(&format!("Get(0): expected:\n{value}\nreceived:\n\nasked by client 0"));

@@ -117,7 +117,11 @@ impl<'a> Search<'a> {
             if found.is_some() || is_over {
                 return Ok(found);
             }
-            progress(format!("{}: {} schedules in {took:.1} s", with_faults(faults), grouped(runs)));
+            progress(format!(
+                "{}: {} schedules in {took:.1} s",
+                with_faults(faults),
+                grouped(runs)
+            ));
         }
         Ok(None)
     }
@@ -158,8 +162,9 @@ impl<'a> Search<'a> {
             let time = left / (count - place) as u32;
             let fraction = self.fraction(expected, time);
             let Scenario { case, suite, .. } = self.scenarios[place];
-            let outcome =
-                Level { case, suite, options: self.options, faults, fraction, time }.search().await?;
+            let outcome = Level { case, suite, options: self.options, faults, fraction, time }
+                .search()
+                .await?;
             all.tried += outcome.tried;
             if let Some(found) = outcome.found {
                 return Ok(Some((case, found)));
@@ -236,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_to_come_is_estimated() {
+    fn the_size_of_the_next_level_is_estimated() {
         assert_eq!(
             [expected(&[]), expected(&[1, 100]), expected(&[1, 100, 5000])],
             [1, 5000, 166_666]

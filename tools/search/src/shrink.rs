@@ -47,10 +47,7 @@ pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
         return Ok(USAGE);
     };
     if case.real_clock {
-        note(&format!(
-            "error: {} runs in real time, so its runs cannot be replayed",
-            case.name
-        ));
+        note(&format!("error: {} runs in real time, so its runs cannot be replayed", case.name));
         return Ok(USAGE);
     }
     let (folder, started) = (tempfile::tempdir()?, Instant::now());
@@ -58,10 +55,7 @@ pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
     let (recording, mode) = (Play::Noted(recorded.clone()), TraceMode::File(events.clone()));
     let first = run(&case, args.seed, recording, mode, Limits::default()).await;
     let Some(failure) = first.record.failure else {
-        note(&format!(
-            "{} passes with SEED={}: there is nothing to shrink",
-            case.name, args.seed
-        ));
+        note(&format!("{} passes with SEED={}: there is nothing to shrink", case.name, args.seed));
         return Ok(PASSED);
     };
     if failure.kind.is_fault() {
@@ -143,7 +137,9 @@ impl<'a> Shrinker<'a> {
     }
 
     fn schedule(&self, decisions: &[Decision]) -> Schedule {
-        self.recorded.with_decisions(decisions.to_vec()).with_only_listed_faults(self.with_test_faults)
+        self.recorded
+            .with_decisions(decisions.to_vec())
+            .with_only_listed_faults(self.with_test_faults)
     }
 
     /// Returns the smallest schedule found in time, or `None` if not even the full schedule fails
@@ -152,7 +148,9 @@ impl<'a> Shrinker<'a> {
         let is_relevant =
             |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
         let all: Vec<Decision> = all.iter().filter(is_relevant).cloned().collect();
-        if self.is_out_of_time() || self.first_equivalent_failure(std::slice::from_ref(&all)).await?.is_none() {
+        if self.is_out_of_time()
+            || self.first_equivalent_failure(std::slice::from_ref(&all)).await?.is_none()
+        {
             return Ok(None);
         }
         // Shrink the faults first, because they are few and interesting, while normal delays are
@@ -231,7 +229,10 @@ impl<'a> Shrinker<'a> {
 
     /// Runs these schedules in parallel. Returns the index of the first one that fails like the
     /// original run.
-    async fn first_equivalent_failure(&self, candidates: &[Vec<Decision>]) -> io::Result<Option<usize>> {
+    async fn first_equivalent_failure(
+        &self,
+        candidates: &[Vec<Decision>],
+    ) -> io::Result<Option<usize>> {
         let mut plays = Vec::new();
         for (place, candidate) in candidates.iter().enumerate() {
             let file = self.folder.join(format!("candidate-{place}"));

@@ -161,7 +161,8 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
     if description.iter().any(|fault| fault == LOST) {
         description.retain(|fault| !fault.starts_with(HELD_UP));
     }
-    let (method, [from, to]) = (camel_case(message.method), [message.from, message.to].map(paper_name));
+    let (method, [from, to]) =
+        (camel_case(message.method), [message.from, message.to].map(paper_name));
     let text = format!("{answer}{method} from {from} to {to} {}", description.join(" and "));
     Some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
 }
@@ -211,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_schedule_does_is_reported_when_it_happens() {
+    fn faults_are_reported_at_their_time() {
         let send = |t: u64, call: u64| json!({"t": t, "topic": "NET", "call": call, "from": "1", "to": "2", "method": "RaftService.request_vote", "bytes": 9, "event": "send"});
         let events = [
             send(1, 0),
@@ -236,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn what_repeats_is_printed_once() {
+    fn repeated_events_are_merged() {
         let vote = |t: u64, server: &str| json!({"t": t, "topic": "VOTE", "event": "asked for a vote", "server": server, "term": 2, "candidate": 0, "vote_granted": true});
         let commit = |t: u64, index: u64| json!({"t": t, "topic": "COMMIT", "event": "by majority", "server": "0", "index": index, "entry_term": 1});
         let events = [

@@ -1,4 +1,4 @@
-//! `lab explore` and `lab shrink` as their users call them, on bounded scenarios whose bugs are known.
+//! End-to-end tests of `lab explore` and `lab shrink`, on scenarios with known bugs.
 
 use std::{fs, time::Duration};
 
@@ -7,7 +7,7 @@ use runner::suites;
 use search::{Search, SearchOptions};
 use test_support::{Lab, contains, refused, saved, text};
 
-/// Runs `lab`, checks how it ends, and returns all that it has printed.
+/// Runs `lab`, checks its exit code, and returns everything that it printed.
 #[track_caller]
 fn output_of(lab: &Lab, code: i32, arguments: &[&str]) -> String {
     let output = lab.run(arguments);
@@ -16,14 +16,15 @@ fn output_of(lab: &Lab, code: i32, arguments: &[&str]) -> String {
     printed
 }
 
-/// The words in front of a file's name in a line of a report.
+/// Returns the file name that follows the label `before` in a report.
 #[track_caller]
 fn file(printed: &str, before: &str) -> String {
     let line = printed.lines().find_map(|line| line.trim().strip_prefix(before));
     line.unwrap_or_else(|| panic!("no `{before}` in:\n{printed}")).to_owned()
 }
 
-/// Goal: the smallest schedule that breaks something is found, reported, and can be played. Method: a counter that one lost answer deceives.
+/// The smallest failing schedule is found, reported and replayed. One lost reply makes the counter
+/// count twice.
 #[test]
 fn one_fault_is_found_and_can_be_played_again() {
     let lab = Lab::new();
@@ -65,7 +66,8 @@ fn one_fault_is_found_and_can_be_played_again() {
     );
 }
 
-/// Goal: a schedule is a file that people write. Method: another decision does no harm, one that never comes about is named, and a slip is refused.
+/// In a handwritten schedule, a harmless line passes, a line without effect is reported, and a typo
+/// is refused.
 #[test]
 fn a_schedule_can_be_written_by_hand() {
     let lab = Lab::new();
@@ -98,7 +100,7 @@ fn a_schedule_can_be_written_by_hand() {
     );
 }
 
-/// Goal: the first decision counts like the others, however an editor saves the file. Method: each form must break what one lost answer breaks.
+/// The first line of a schedule takes effect in every encoding, with or without a byte order mark.
 #[test]
 fn a_schedule_is_read_however_it_is_saved() {
     let lab = Lab::new();
@@ -122,12 +124,13 @@ fn a_schedule_is_read_however_it_is_saved() {
     contains(&refused(2, &play), &["by-hand cannot be read: larger than the limit of 64 MB"]);
 }
 
-/// Goal: fewest faults first, and all of them. Method: a client that only two losses of a certain kind deceive, asked with one and with two.
+/// The client fails only after two particular losses, so a search with one fault finds nothing.
 #[test]
 fn two_faults_are_found_where_one_is_not_enough() {
     let lab = Lab::new();
     let all = output_of(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
-    // Three calls; of each the request is lost, late or doubled, soon or late, and the answer lost or late.
+    // There are three calls with six faults each: a lost, late or duplicated (early or late)
+    // request, and a lost or late reply.
     contains(
         &all,
         &[
@@ -138,8 +141,8 @@ fn two_faults_are_found_where_one_is_not_enough() {
     contains(&report, &["2 decisions", "both answers are missing after the first"]);
 }
 
-/// Goal: servers crash in a search, if their solution saves, and are cut off in any case. Method: moments with each kind of fault; of a crash there is a short one and
-/// a long one.
+/// A search cuts servers off, and crashes those that save their state, once briefly and once for
+/// long.
 #[test]
 fn servers_crash_and_are_cut_off() {
     let all = output_of(&Lab::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
@@ -149,9 +152,9 @@ fn servers_crash_and_are_cut_off() {
     );
 }
 
-/// Goal: nobody takes a scenario for tried that the solution cannot play. Method: one that is skipped, alone and with another one.
+/// A scenario that is skipped for this solution is reported as not tried.
 #[test]
-fn what_is_skipped_is_not_tried() {
+fn a_skipped_scenario_is_reported() {
     let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
     let alone = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
     contains(&alone, &["TestWorldAbsent: no scenario fits this solution", skipped]);
@@ -166,8 +169,8 @@ fn what_is_skipped_is_not_tried() {
     );
 }
 
-/// Goal: what has just been said, in a state that is the same, is not tried again, nor what a test has done before; a user who doubts that can have all. Method:
-/// three equal calls and one that is said to be nothing new.
+/// A message that repeats an earlier one in the same state gets no faults, unless `--unreduced` is
+/// given. The scenario has three equal calls, and one that is marked as redundant.
 #[test]
 fn repetitions_are_tried_on_demand() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
@@ -182,8 +185,8 @@ fn repetitions_are_tried_on_demand() {
     contains(&all, &["all 25 schedules"]);
 }
 
-/// Goal: a search that begins in the middle of a run leaves alone what has happened by then, and keeps to the run's schedule. Method: the first fault that
-/// deceives the counter, from several moments on; a call and its answer take two milliseconds.
+/// A search from the middle of a run keeps the earlier events and the run's schedule. A call and
+/// its reply take two milliseconds.
 #[tokio::test]
 async fn a_search_begins_in_the_middle_of_a_run() {
     let (folder, suites) = (
@@ -217,18 +220,20 @@ async fn a_search_begins_in_the_middle_of_a_run() {
     }
 }
 
-/// Goal: code that never comes back is a finding, and ends no search. Method: a client that loops when it gets no answer.
+/// An endless loop is a finding, and does not block the search. The client loops when it gets no
+/// reply.
 #[test]
-fn what_loops_is_found_too() {
+fn an_endless_loop_is_found() {
     contains(
         &output_of(&Lab::new(), 1, &["explore", "TestWorldLoop"]),
         &["1 decision", "a loop that never waits"],
     );
 }
 
-/// Goal: of all that chance did, what matters remains. Method: a hundred calls over an unreliable network, of which one answer too many is lost.
+/// Of the random faults in a hundred calls, only the one lost reply that causes the failure
+/// remains.
 #[test]
-fn a_failure_by_chance_shrinks_to_its_cause() {
+fn a_random_failure_shrinks_to_its_cause() {
     let lab = Lab::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
     contains(&report, &["1 decision", ": lost\n", "times asked to add"]);
@@ -237,7 +242,7 @@ fn a_failure_by_chance_shrinks_to_its_cause() {
     contains(&passes, &["passes with SEED=1: there is nothing to shrink"]);
 }
 
-/// Goal: a test that was saved with a schedule is shrunk as it was saved. Method: one that fails with so many servers only.
+/// Shrinking keeps the schedule's number of servers. The fixture fails only with five.
 #[test]
 fn a_saved_test_keeps_its_servers_while_it_shrinks() {
     let lab = Lab::new();
@@ -247,7 +252,7 @@ fn a_saved_test_keeps_its_servers_while_it_shrinks() {
     assert!(smallest.contains("servers: 5\n"), "{smallest}");
 }
 
-/// Goal: a user who comes back to a soak that has failed finds the cause, and not a seed only. Method: some seeds of the same.
+/// A soak that fails ends with the cause, not just a seed.
 #[test]
 fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
     let soaked = output_of(
@@ -268,7 +273,7 @@ fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
     );
 }
 
-/// Goal: a page shows what matters. Method: the page of a failed run, before it is shrunk, after it, and whole all the same.
+/// Once a run has been shrunk, `lab view` shows the shrunk run, unless `--whole` is given.
 #[test]
 fn the_page_of_a_run_is_that_of_its_smallest_cause() {
     let lab = Lab::new();
@@ -286,7 +291,7 @@ fn the_page_of_a_run_is_that_of_its_smallest_cause() {
 }
 
 #[test]
-fn wrong_questions_are_refused() {
+fn invalid_arguments_are_refused() {
     contains(
         &refused(4, &["explore", "9Z"]),
         &["there is no scenario to explore for `9Z`", "TestWorldCounter"],

@@ -143,7 +143,8 @@ impl Watch {
                 line(&format!("ok    {name}"))?;
             }
         }
-        let mut summary = format!("{} of {} tests passed", tests.len() - skipped.len(), tests.len());
+        let mut summary =
+            format!("{} of {} tests passed", tests.len() - skipped.len(), tests.len());
         if !skipped.is_empty() {
             summary += &format!(", {} skipped", skipped.len());
         }
@@ -160,7 +161,10 @@ impl Watch {
     }
 
     fn print_saved(&self, file: &Path) {
-        print_status(&format!("saved: {}", file.strip_prefix(&self.root).unwrap_or(file).display()));
+        print_status(&format!(
+            "saved: {}",
+            file.strip_prefix(&self.root).unwrap_or(file).display()
+        ));
     }
 }
 

@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failed_comes_first_and_with_its_seed() {
+    fn the_failed_run_comes_first_with_its_seed() {
         let mut memory = FailureMemory::default();
         assert!(memory.record_result(&run("2A/A", 7), true));
         assert!(!memory.record_result(&run("2A/B", 7), false), "the first failure ends the round");

@@ -1,7 +1,7 @@
-//! `lab watch` as a program.
+//! End-to-end tests of `lab watch`.
 //!
-//! Goal: at every save it builds, runs what failed first, with its seed, and goes on. Method: the real command in a small
-//! workspace, with scripts in place of cargo and of `lab`; a source file says what they do.
+//! The real command runs in a small workspace, with scripts in place of cargo and `lab`. The
+//! content of one source file tells the scripts what to do.
 #![cfg(target_os = "linux")]
 
 use std::{
@@ -23,8 +23,8 @@ use nix::{
 };
 use tempfile::TempDir;
 
-/// How long anything may take here, on a machine that is busy with other tests.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The time limit for any wait. It is generous, because other tests keep the machine busy.
+const TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// A user who owns nothing.
 const NOBODY: u32 = 65534;
@@ -54,14 +54,14 @@ struct Watched {
 }
 
 impl Watched {
-    /// Begins to watch `pattern`, in a workspace in this state.
+    /// Starts to watch `pattern` in a workspace whose source file contains `state`.
     fn begin(pattern: &str, state: &str) -> Self {
         Self::begin_with(pattern, state, |_, _| {})
     }
 
-    /// The same, with more in the workspace and for the command.
+    /// Like `begin`, but lets `more` change the workspace and the command first.
     fn begin_with(pattern: &str, state: &str, more: impl FnOnce(&Path, &mut Command)) -> Self {
-        // A name that a shell would not take for one word.
+        // This name would need quoting in a shell.
         let folder = tempfile::Builder::new().prefix("pa  ths it's ü").tempdir();
         let folder = folder.expect("a temporary folder can be made");
         let root = folder.path();
@@ -74,7 +74,8 @@ impl Watched {
         script(&root.join("cargo"), CARGO);
         script(&root.join("bin/lab"), LAB);
         let program = root.join("bin/lab-watch");
-        // By a process of its own: what this one has open to write, the children of other tests have, too, and then it cannot be started.
+        // Copy with `cp`. If this process opened the file for writing, children of other tests
+        // could inherit the descriptor, and the program could not be started (ETXTBSY).
         let copied =
             Command::new("cp").arg(test_support::folder().join("lab-watch")).arg(&program).status();
         assert!(copied.is_ok_and(|status| status.success()), "it can be copied");
@@ -82,7 +83,7 @@ impl Watched {
         let mut command = Command::new(program);
         command
             .args(["watch", pattern])
-            // From any folder of the workspace.
+            // The command works in any folder of the workspace.
             .current_dir(root.join("raft"))
             .env("CARGO", root.join("cargo"))
             .env("REAL_LAB", test_support::lab())
@@ -106,24 +107,24 @@ impl Watched {
         fs::read_to_string(self.folder.path().join("output")).expect("it can be read")
     }
 
-    /// Waits until it waits for the `count`th time, and returns all it has said.
+    /// Waits until the command is idle for the `count`th time, and returns its output so far.
     #[track_caller]
     fn waiting(&self, count: usize) -> String {
-        self.says_often("waiting for a file", count)
+        self.wait_for_count("waiting for a file", count)
     }
 
-    /// Waits until it has said this, and returns all it has said.
+    /// Waits until the command has printed this text, and returns its output so far.
     #[track_caller]
-    fn says(&self, words: &str) -> String {
-        self.says_often(words, 1)
+    fn wait_for(&self, words: &str) -> String {
+        self.wait_for_count(words, 1)
     }
 
     #[track_caller]
-    fn says_often(&self, words: &str, count: usize) -> String {
+    fn wait_for_count(&self, words: &str, count: usize) -> String {
         let started = Instant::now();
         while self.output().matches(words).count() < count {
             assert!(
-                started.elapsed() < PATIENCE,
+                started.elapsed() < TIME_LIMIT,
                 "it does not say `{words}` for the {count}. time:\n{}",
                 self.output()
             );
@@ -145,13 +146,13 @@ fn script(file: &Path, text: &str) {
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
-/// The lines about runs.
+/// Returns the lines that report a run's result.
 fn runs(text: &str) -> Vec<&str> {
     text.lines().filter(|line| line.starts_with("ok  ") || line.starts_with("FAIL  ")).collect()
 }
 
 #[test]
-fn what_failed_comes_first_until_it_is_fixed() {
+fn the_failed_test_runs_first_until_it_is_fixed() {
     let watched = Watched::begin("labgob", "red");
     let first = watched.waiting(1);
     let [passed, failed] = runs(&first)[..] else { panic!("it goes on after a failure:\n{first}") };
@@ -198,7 +199,7 @@ fn a_skipped_test_has_not_passed() {
     );
 }
 
-/// Goal: one key gives a hint, and the next one more of it. Method: Enter, when a test has failed and when none has.
+/// After a failure, each Enter shows the next level of the hint. After a pass, no hint is offered.
 #[test]
 fn enter_shows_a_hint() {
     let mut watched = Watched::begin_with("labgob", "red", |_, command| {
@@ -208,9 +209,9 @@ fn enter_shows_a_hint() {
     let mut enter = || keyboard.write_all(b"\n").expect("it is read");
     assert!(watched.waiting(1).contains("Enter shows a hint"), "{}", watched.output());
     enter();
-    watched.says("1. what it checks");
+    watched.wait_for("1. what it checks");
     enter();
-    watched.says("2. what is usually broken");
+    watched.wait_for("2. what is usually broken");
     watched.save("raft/src/rules.rs", "green");
     let printed = watched.waiting(2);
     let printed = printed.split("all green").nth(1).expect("nothing fails any more");
@@ -218,8 +219,7 @@ fn enter_shows_a_hint() {
     assert_eq!(watched.end(), Some(130));
 }
 
-/// Goal: after all is green, a user who watches a part hears of faults that still break it. Method: a green part whose search meets a bounded scenario with a
-/// bug in it.
+/// After all tests of a part have passed, a search runs. Here it finds the bug in a fixture.
 #[test]
 fn after_green_it_explores() {
     let watched = Watched::begin("2A", "green");
@@ -232,7 +232,7 @@ fn after_green_it_explores() {
 }
 
 #[test]
-fn what_the_build_writes_is_no_change() {
+fn build_output_does_not_start_a_round() {
     let watched = Watched::begin("labgob/TestGOB", "green");
     watched.waiting(1);
     watched.save("target/debug/made.rs", "x");
@@ -242,8 +242,8 @@ fn what_the_build_writes_is_no_change() {
     assert_eq!(watched.end(), Some(130));
 }
 
-/// Goal: what editors leave in a folder, and folders that nobody may look into, do not end the watch, and start no round. Method: all of
-/// that at once, as a user who may not read everything.
+/// Editors' temporary files, broken links and unreadable folders neither stop the command nor start
+/// a round.
 #[test]
 fn debris_does_not_matter() {
     let watched = Watched::begin_with("labgob/TestGOB", "green", |root, command| {
@@ -258,7 +258,7 @@ fn debris_does_not_matter() {
         }
         if Uid::effective().is_root() {
             fs::set_permissions(root, Permissions::from_mode(0o755)).expect("it is ours");
-            // A user who may read everything sees no closed folders.
+            // Root could read the closed folders, so run as another user.
             command.uid(NOBODY);
         }
     });
@@ -290,7 +290,7 @@ fn there_must_be_something_to_watch() {
 }
 
 #[test]
-fn an_unknown_name_ends_it_with_4() {
+fn an_unknown_name_exits_with_4() {
     let mut watched = Watched::begin("TestGOBB", "green");
     assert_eq!(watched.child.wait().expect("it ends").code(), Some(4));
     assert!(watched.output().contains("did you mean: TestGOB"), "{}", watched.output());

@@ -33,7 +33,8 @@ pub(crate) fn run(request: &Request) -> Result {
 fn overview() -> String {
     let mut text = "make TARGET [VARIABLE=value ...]\n".to_owned();
     for edition in Edition::ALL {
-        let parts = labs::part_names(labs::present().filter(|lab| lab.edition == edition)).join(" ");
+        let parts =
+            labs::part_names(labs::present().filter(|lab| lab.edition == edition)).join(" ");
         match edition {
             _ if parts.is_empty() => {}
             Edition::Spring2022 => text += &format!("PART is one of: {parts}\n"),

@@ -96,7 +96,8 @@ fn find_target(name: &str) -> Result<(&'static targets::Target, &str)> {
     let (verb, part) = name.split_once('-').unwrap_or_default();
     let Some(target) = targets::all().find(|target| target.name == format!("{verb}-PART")) else {
         let lab = course::lab_of(name);
-        let advice = match lab.parts.iter().zip(lab.course_targets).find(|(part, _)| **part == name) {
+        let advice = match lab.parts.iter().zip(lab.course_targets).find(|(part, _)| **part == name)
+        {
             Some((_, target)) => format!("the course calls it `make {target}`"),
             None => "see `make help`".to_owned(),
         };

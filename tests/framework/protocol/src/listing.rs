@@ -33,7 +33,9 @@ impl fmt::Display for ListingError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Malformed(error) => write!(f, "it printed no list of tests: {error}"),
-            Self::Version(other) => write!(f, "it uses version {other} of the protocol, not {VERSION}"),
+            Self::Version(other) => {
+                write!(f, "it uses version {other} of the protocol, not {VERSION}")
+            }
         }
     }
 }
@@ -80,7 +82,10 @@ impl Listing {
         if listing.protocol != VERSION {
             return Err(ListingError::Version(listing.protocol));
         }
-        Ok(Listing::new(listing.seedable, listing.tests.into_iter().map(OwnedTestCase::leak).collect()))
+        Ok(Listing::new(
+            listing.seedable,
+            listing.tests.into_iter().map(OwnedTestCase::leak).collect(),
+        ))
     }
 }
 
@@ -105,7 +110,7 @@ mod tests {
     use crate::Clock;
 
     #[test]
-    fn what_a_suite_says_is_read_back() {
+    fn a_listing_round_trips() {
         let case = TestCase {
             part: "2A",
             name: "TestX",

@@ -41,7 +41,11 @@ fn disk() -> Finding {
                 )
             }
         }
-        Err(error) => Finding::optional("disk", format!("cannot determine the free space: {error}"), "df -h ."),
+        Err(error) => Finding::optional(
+            "disk",
+            format!("cannot determine the free space: {error}"),
+            "df -h .",
+        ),
     }
 }
 

@@ -102,7 +102,8 @@ fn first_target() -> String {
         page.lines().filter_map(|line| line.strip_prefix("make ")?.split_whitespace().next());
     let of_lab = |target: &&str| {
         let is_part = |part| course::LABS.iter().any(|lab| lab.is_named(part));
-        target.strip_prefix("test-").is_some_and(is_part) || course::part_of_target(target).is_some()
+        target.strip_prefix("test-").is_some_and(is_part)
+            || course::part_of_target(target).is_some()
     };
     targets.find(of_lab).unwrap_or("test-2A").to_owned()
 }

@@ -24,7 +24,9 @@ pub(super) fn all() -> Vec<Finding> {
             .iter()
             // The editions share some crates.
             .filter(|lab| lab_with(lab.solution) == Some(lab))
-            .map(|lab| (lab.solution_folder, read(&Path::new(lab.solution_folder).join("Cargo.toml"))));
+            .map(|lab| {
+                (lab.solution_folder, read(&Path::new(lab.solution_folder).join("Cargo.toml")))
+            });
         findings.extend(manifests.filter_map(|(name, manifest)| plain_tokio(name, &manifest)));
     }
     findings

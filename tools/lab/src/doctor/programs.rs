@@ -60,7 +60,9 @@ fn linker() -> Finding {
     };
     match version_line(&wanted) {
         Some(version) => Finding::ok("cc", version),
-        None => Finding::missing("cc", "no C compiler was found; Rust needs one to link programs", fix),
+        None => {
+            Finding::missing("cc", "no C compiler was found; Rust needs one to link programs", fix)
+        }
     }
 }
 

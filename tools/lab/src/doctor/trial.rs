@@ -44,7 +44,9 @@ fn determinism() -> Finding {
     }
     match lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
         Ok(()) => Finding::ok("determinism", "the same seed twice gives the same events"),
-        Err(error) => Finding::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1"),
+        Err(error) => {
+            Finding::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1")
+        }
     }
 }
 
@@ -56,7 +58,8 @@ fn lab_test(arguments: &[&str]) -> io::Result<()> {
     for name in ["LAB_RUNS", "LAB_SEED", "LAB_CLOCK", "LAB_JOBS", "LAB_TIME_LIMIT"] {
         command.env_remove(name);
     }
-    let output = command.output().map_err(|error| io::Error::other(format!("cannot start lab: {error}")))?;
+    let output =
+        command.output().map_err(|error| io::Error::other(format!("cannot start lab: {error}")))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let failed =
         || text.lines().find(|line| line.starts_with("--- FAIL")).unwrap_or("no result").to_owned();

@@ -178,9 +178,7 @@ fn refuse(unmatched: &Unmatched) -> u8 {
     };
     let patterns = [pattern.clone()];
     if let Ok(ours) = select(&suites::cases(), &patterns, true) {
-        note(&format!(
-            "error: `{pattern}` is not one of the course's tests, so it has no hint"
-        ));
+        note(&format!("error: `{pattern}` is not one of the course's tests, so it has no hint"));
         if let Some(case) = ours.first() {
             let function = case.function_name();
             note(&format!("  the comment on `fn {function}` in the folder tests explains it"));
@@ -213,7 +211,11 @@ mod tests {
                     hint.part,
                     hint.name
                 );
-                assert!(paragraph.ends_with('.') && !paragraph.contains("  "), "{}: {paragraph}", hint.name);
+                assert!(
+                    paragraph.ends_with('.') && !paragraph.contains("  "),
+                    "{}: {paragraph}",
+                    hint.name
+                );
             }
         }
     }
@@ -228,7 +230,10 @@ mod tests {
     #[test]
     fn no_hint_contains_code() {
         for paragraph in HINTS.iter().flat_map(|hint| &hint.levels) {
-            assert!(!paragraph.contains(['{', '}', ';', '=', '`']) || !paragraph.contains("=="), "{paragraph}");
+            assert!(
+                !paragraph.contains(['{', '}', ';', '=', '`']) || !paragraph.contains("=="),
+                "{paragraph}"
+            );
             assert!(!paragraph.contains("()") && !paragraph.contains('`'), "{paragraph}");
         }
     }

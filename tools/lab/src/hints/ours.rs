@@ -77,7 +77,8 @@ fn documentation(text: &str, function: &str) -> Option<String> {
         lines.map_while(|line| line.strip_prefix("///")).map(str::trim).collect();
     description.reverse();
     // Hints have no code formatting.
-    Some(description.join(" ").replace('`', "")).filter(|description| !description.trim().is_empty())
+    Some(description.join(" ").replace('`', ""))
+        .filter(|description| !description.trim().is_empty())
 }
 
 /// Returns all Rust files below a folder, sorted by name.

@@ -1,4 +1,4 @@
-// The code is being edited: at every save it is built, and the same schedule runs with the new one.
+// Follows the code. Whenever a saved file has been built, the same schedule runs again.
 let edition = 0;
 
 async function followCode() {
@@ -7,11 +7,11 @@ async function followCode() {
     try {
       news = await (await fetch(`code?${edition}`)).json();
     } catch {
-      return say("`lab play` has ended: this is the last run.", "");
+      return say("`lab play` has exited, so no further runs are possible.", "");
     }
     edition = news.number;
     if (news.is_building) say(`${news.saved} was saved: building …`, "");
-    else if (news.errors) say(`${news.saved} was saved, and does not build. The stage shows the code before it.`, news.errors);
+    else if (news.errors) say(`${news.saved} was saved, but does not build. The stage still shows the previous code.`, news.errors);
     else {
       say("", "");
       await change(`${news.saved} saved`, () => {});

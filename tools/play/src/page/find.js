@@ -1,13 +1,14 @@
-// A fault that breaks something, looked for from the moment on that is shown: what is found is a branch like any other.
+// Searches for faults that cause a failure, starting at the time that is shown. The result becomes
+// a new branch in the tree of tries.
 const FIND = "find a fault from here", finder = element("find"), searched = element("searched");
-/** @type {AbortController | null} What ends the search that goes on. */
+/** @type {AbortController | null} Cancels the running search. */
 let finding = null;
-// Other tests do things themselves that no fault may come between.
+// Other tests inject their own faults, and may fail for no good reason if we add more.
 element("finding").hidden = element("save-all").hidden = !/^Test(Play|World)/.test(played.test);
 finder.textContent = FIND;
 finder.addEventListener("click", () => (finding ? finding.abort() : findFault()));
 
-/** @typedef {{ tried?: string, found?: { schedule: string, failure: string }, nothing?: string, failed?: string }} News What `find.rs` says. */
+/** @typedef {{ tried?: string, found?: { schedule: string, failure: string }, nothing?: string, failed?: string }} News An update from `find.rs`. */
 async function findFault() {
   const begun = current, begin = performance.now(), from = `From ${seconds(stage.now)} on`;
   const passed = () => `${Math.round((performance.now() - begin) / 1000)} s`;
@@ -20,9 +21,9 @@ async function findFault() {
   try {
     const response = await fetch("find", { method: "POST", body, signal: finding.signal });
     if (!response.ok) throw new Error(await response.text());
-    for await (const news of newsOf(response)) await hear(news, begun, from);
+    for await (const news of updatesOf(response)) await hear(news, begun, from);
   } catch (error) {
-    searched.textContent = error.name === "AbortError" ? `Stopped after ${passed()}. ${searched.textContent}` : `No search: ${error.message || "lab play has ended"}`;
+    searched.textContent = error.name === "AbortError" ? `Stopped after ${passed()}. ${searched.textContent}` : `The search failed: ${error.message || "lab play has exited"}`;
   }
   clearInterval(clock);
   finding = null;
@@ -30,8 +31,8 @@ async function findFault() {
   showLines();
 }
 
-/** One line for each piece of news. @type {(response: Response) => AsyncGenerator<News>} */
-async function* newsOf(response) {
+/** Yields the update in each line of the response. @type {(response: Response) => AsyncGenerator<News>} */
+async function* updatesOf(response) {
   const reader = response.body.getReader(), decoder = new TextDecoder();
   let rest = "";
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
@@ -48,11 +49,11 @@ async function hear({ tried, found, nothing, failed }, begun, from) {
   if (nothing) searched.textContent = `${from}: ${nothing}.`;
   if (!found) return;
   const faults = linesOf(found.schedule), failure = found.failure.split("\n")[0];
-  await inTurn(() => {
-    // Something else may have been tried meanwhile.
+  await enqueue(() => {
+    // The user may have switched to another branch during the search.
     current = begun;
     return run([...linesOf(tries[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
   });
-  searched.textContent = answer.failure ? `Found: ${failure}` : `Found, but not when it is done again: ${failure}`;
+  searched.textContent = answer.failure ? `Found: ${failure}` : `Found a failure that did not recur in a replay: ${failure}`;
   if (data.suspects.length) goTo(data.suspects[0].at);
 }

@@ -1,9 +1,9 @@
-// What can be done to a server, to a message, to a link, at the moment that is shown: each act is a line of the schedule.
+// The menus of actions on a server, a message or a link. Each action adds a line to the schedule.
 const acts = element("acts");
-/** @type {HTMLElement | null} What the list of acts has been opened from. */
+/** @type {HTMLElement | null} The element that opened the menu. */
 let actor = null;
 
-// The past must stay as it was, so things happen from the next tick of the run's clock on.
+// An action takes effect at the next tick of the run's clock, so that earlier events stay the same.
 const nextMoment = () => Math.floor(stage.now / TICK) + 1;
 const momentText = () => `${nextMoment()} ms`;
 
@@ -12,27 +12,27 @@ function nameOfMessage(m, isReply) {
   return isReply ? `reply to ${name}` : name;
 }
 
-const messageActs = (m, isReply) => [
-  ["lose it", `${nameOfMessage(m, isReply)}: lost`],
-  ["hold it up for 100 ms", `${nameOfMessage(m, isReply)}: waits 100 ms`],
-  ["hold it up for a second", `${nameOfMessage(m, isReply)}: waits 1000 ms`],
+const messageActions = (m, isReply) => [
+  ["drop it", `${nameOfMessage(m, isReply)}: lost`],
+  ["delay it by 100 ms", `${nameOfMessage(m, isReply)}: waits 100 ms`],
+  ["delay it by a second", `${nameOfMessage(m, isReply)}: waits 1000 ms`],
   ...(isReply ? [] : [["deliver it again 400 ms later", `${nameOfMessage(m, false)}: again after 400 ms`]]),
 ];
 
-function serverActs(lane) {
+function serverActions(lane) {
   const name = data.lanes[lane].name, known = serverAt(lane, stage.now), at = `${name} at ${momentText()}`;
   if (known.isDown) return [["start it again", `${at}: restart`]];
   return [
     ["crash it", `${at}: crash`],
     ["crash it for half a second", `${at}: crash for 500 ms`],
     known.isCut ? ["connect it again", `${at}: reconnect`] : ["cut it off", `${at}: cut`],
-    ["let it be slow for a second", `${at}: slow for 1000 ms`],
+    ["slow it down for a second", `${at}: slow for 1000 ms`],
     ["restart it at once", `${at}: restart`],
     ...(played.part.startsWith("2") ? [["ask it to write a command", `client at ${momentText()}: calls start ${nextCommand()} on ${name}`]] : []),
   ];
 }
 
-function linkActs(one, other) {
+function linkActions(one, other) {
   const way = (from, to) => {
     const [a, b] = [data.lanes[from].name, data.lanes[to].name], isCut = isLinkCut(a, b, stage.now);
     return [`${isCut ? "restore" : "cut"} ${shortName(from)} → ${shortName(to)}`, `${a} to ${b} at ${momentText()}: ${isCut ? "reconnect" : "cut"}`];
@@ -40,11 +40,11 @@ function linkActs(one, other) {
   return [way(one, other), way(other, one)];
 }
 
-// a, b, c … by how many there are already.
+// Returns the next unused command: a, b, c and so on.
 const nextCommand = () => String.fromCharCode(97 + (order.lines.filter(({ text }) => text.includes(": calls ")).length % 26));
 
-async function openActs(event, title, list, details = []) {
-  // The same Enter would press the button that has the focus by then.
+async function openMenu(event, title, list, details = []) {
+  // Otherwise the Enter that opens the menu would also press its first button.
   event.preventDefault();
   event.stopPropagation();
   setPlaying(false);
@@ -59,14 +59,14 @@ async function openActs(event, title, list, details = []) {
   }), ...(isSaved ? [line("small", ELSEWHERE)] : []));
   acts.hidden = false;
   const box = actor.getBoundingClientRect(), left = Math.max(8, Math.min(box.right + 6, window.innerWidth - acts.offsetWidth - 8));
-  // Where there is no room on the right, it does not hide what was touched.
+  // If the menu does not fit on the right, open it below, so that it does not hide its target.
   const top = left < box.right ? box.bottom + 6 : box.top;
   acts.style.left = `${left}px`;
   acts.style.top = `${Math.max(8, Math.min(top, window.innerHeight - acts.offsetHeight - 8))}px`;
   acts.querySelector("button")?.focus();
 }
 
-function closeActs() {
+function closeMenu() {
   if (acts.hidden) return;
   acts.hidden = true;
   if (actor?.isConnected) actor.focus({ preventScroll: true });
@@ -76,9 +76,9 @@ acts.addEventListener("keydown", (event) => {
   const buttons = [...acts.querySelectorAll("button")], here = buttons.indexOf(document.activeElement);
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (step) buttons[(here + step + buttons.length) % buttons.length].focus();
-  if (event.key === "Escape") closeActs();
+  if (event.key === "Escape") closeMenu();
   if (step || event.key === "Escape") event.preventDefault();
-  // The keys of the diagram mean something else here.
+  // The diagram's shortcuts must not react to keys that are pressed in the menu.
   event.stopPropagation();
 });
 document.addEventListener("click", (event) => { if (!acts.contains(event.target)) acts.hidden = true; });
@@ -91,7 +91,8 @@ element("ask").addEventListener("submit", (event) => {
 
 // --- The end of an arrow in the diagram can be dragged to a later moment ---
 
-// Shorter arrows are pointed at, but not taken hold of: from afar, everything is close to the end of one.
+// The minimum length of a draggable arrow, in pixels. When zoomed out, every point is close to the
+// end of some arrow.
 const HOLD = 16;
 let held = null;
 
@@ -101,16 +102,16 @@ function endUnder(event) {
     : nearest(arrowsDrawn.filter(({ x0, x1, isLost }) => !isLost && x1 - x0 > HOLD), ({ x1, y1 }) => Math.hypot(x1 - px, y1 - py));
 }
 
-// By so many milliseconds the message that is held arrives later.
+// Returns how many milliseconds later the dragged message would arrive.
 const laterBy = () => Math.round((timeAt(view.left + (held.x1 - GUTTER) / view.scale) - held.time) / 1000);
 
 canvas.addEventListener("pointerdown", (event) => {
-  // With a second finger it is the diagram that is held.
+  // A second finger cancels the drag and starts to zoom the diagram.
   if (held) grips.set(held.finger, held.at);
   const end = held || grips.size ? null : endUnder(event);
   held = null;
   if (!end) return;
-  // The diagram would move along.
+  // Keep the diagram from scrolling during the drag.
   event.stopImmediatePropagation();
   canvas.setPointerCapture(event.pointerId);
   held = { ...end, finger: event.pointerId, at: within(event), begin: end.x1, time: timeAt(view.left + (end.x1 - GUTTER) / view.scale), isReply: end.y1 === middle(messages.from[end.m]) };
@@ -139,7 +140,7 @@ document.addEventListener("drawn", () => {
   if (held) arrow(canvas.getContext("2d"), { ...held, style: colours.ink, width: 2.6 });
 });
 
-// It may be held up already; what is dragged back to where it came from needs no line.
+// Adds to the message's existing delay. If no delay remains, its line is removed.
 const arrivesLater = (name, by) => change(`${name} arrives ${Math.abs(by)} ms ${by < 0 ? "earlier" : "later"}`, (lines) => {
   const before = lines.findIndex(({ text, isOn }) => isOn && text.startsWith(`${name}: waits `));
   const waits = by + (before < 0 ? 0 : parseFloat(lines[before].text.split(": waits ")[1]));

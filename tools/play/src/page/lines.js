@@ -1,7 +1,8 @@
-// The schedule: a line for each fault, and for each call of a client. The run is done again by it, from its beginning.
+// The schedule has a line for each fault and each client call. Every change repeats the run from
+// its beginning.
 /**
  * @typedef {{ text: string, isOn: boolean }} Line
- * @typedef {{ failure: string | null, never: string[], error: [number, string] | null, milliseconds: number }} Answer What `program.rs` says of a run.
+ * @typedef {{ failure: string | null, never: string[], error: [number, string] | null, milliseconds: number }} Answer The result of a run, from `program.rs`.
  * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, chance: number, outline: Step, isSaved: boolean, moment?: number }}
  */
 const played = JSON.parse(element("played").textContent);
@@ -12,24 +13,25 @@ let answer = played.answer;
 /** @type {(text: string) => Line[]} */
 function linesOf(text) {
   return text.split("\n").map((one) => one.trim()).filter(Boolean)
-    // A line that was switched off is a comment that could be a line.
+    // A comment that looks like a schedule line is a line that was switched off.
     .map((one) => (/^#.*: /.test(one) ? { text: one.replace(/^#\s*/, ""), isOn: false } : { text: one, isOn: true }));
 }
 
 const textOf = (lines) => lines.map(({ text, isOn }) => `${isOn ? "" : "# "}${text}\n`).join("");
 
-// A seed may be larger than JavaScript can count, so it is text.
+// The seed stays a string, because it may be too large for a JavaScript number.
 const bodyOf = (lines, more = {}) => `{"seed":${order.seed},${JSON.stringify({ schedule: textOf(lines), ...more }).slice(1)}`;
 
-// One thing after the other: each begins with the schedule that the one before has left.
+// Changes are queued, so that each starts from the schedule that the previous one produced.
 let turn = Promise.resolve();
-const inTurn = (work) => (turn = turn.catch(() => {}).then(work));
+const enqueue = (work) => (turn = turn.catch(() => {}).then(work));
 
-// Sends the schedule, and shows what comes back. `about` says in words what was done, `at` which moment is shown then.
+// Runs the schedule and shows the result. `about` describes the change, and `at` returns the time
+// to show.
 async function run(lines, about, at = () => stage.now) {
   const begin = performance.now();
   try {
-    const news = await runBy(lines);
+    const news = await runSchedule(lines);
     order.lines = lines;
     answer = news.answer;
     shownRun = news.number ?? 0;
@@ -37,37 +39,37 @@ async function run(lines, about, at = () => stage.now) {
     showLines();
     document.addEventListener("drawn", () => { document.body.dataset.latency = String(Math.round(performance.now() - begin)); }, { once: true });
   } catch (error) {
-    element("outcome").textContent = `No run: ${error.message || "lab play has ended"}`;
+    element("outcome").textContent = `The run failed to start: ${error.message || "lab play has exited"}`;
     element("outcome").className = "wrong";
   }
 }
 
-// What another run is compared with.
+// Returns the data of the current run that is needed to compare it with another.
 const runNow = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, leaders: leadersOf() });
 
-// Another run takes the place of this one.
+// Replaces the current run with a new one.
 function showRun(page, about, at) {
   const before = runNow(), looked = [view.left, view.left + (view.width - GUTTER) / view.scale];
   const isNear = !view.fold && looked[1] - looked[0] < end.plain;
   take(page);
   study();
-  const parted = partingOf(before);
+  const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
   remember(about, page, before);
   makeHeader();
   makeFilters();
   layLanes();
-  // Mostly the same servers do something else. What shows them stays, and so does what has the focus.
-  if (isAlike(before.lanes, data.lanes)) clearStage(); else buildStage();
-  // A reader who has zoomed in stays there.
+  // If the servers are the same, keep their elements, so that the keyboard focus stays where it is.
+  if (areSameLanes(before.lanes, data.lanes)) clearStage(); else buildStage();
+  // Keep the zoom level if the user has zoomed in.
   if (isNear) showRange(looked[0], looked[1]); else fit();
   goToMoment(at());
 }
 
-const isAlike = (some, others) => some.length === others.length && some.every(({ name, group }, at) => name === others[at].name && group === others[at].group);
+const areSameLanes = (some, others) => some.length === others.length && some.every(({ name, group }, at) => name === others[at].name && group === others[at].group);
 
-// The first event that is another one than in the run before.
-function partingOf(before) {
+// Returns the first event that differs from the previous run, or null if none does.
+function firstDifference(before) {
   const same = (at) => before.ev.t[at] === ev.t[at] && before.ev.lane[at] === ev.lane[at]
     && ["name", "label", "detail"].every((column) => before.strings[before.ev[column][at]] === strings[ev[column][at]]);
   for (let at = 0; at < Math.max(COUNT, before.COUNT); at++) if (at >= COUNT || at >= before.COUNT || !same(at)) return at;
@@ -76,26 +78,28 @@ function partingOf(before) {
 
 const leadersOf = () => spans.filter((span) => span.kind === "leader").map((span) => `${shortName(span.lane)} in term ${span.term}`);
 
-const change = (about, edit, at) => inTurn(() => {
+const change = (about, edit, at) => enqueue(() => {
   const lines = order.lines.map((one) => ({ ...one }));
   edit(lines);
   return run(lines, about, at);
 });
 
-// A new line, and on with the play: a reader who did something wants to see what comes of it. But nothing moves by itself for readers who do not want that.
-const isStill = window.matchMedia("(prefers-reduced-motion: reduce)");
+// Adds lines to the schedule and plays on to show their effect, unless the user prefers reduced
+// motion.
+const prefersReducedMotion = window.matchMedia("(prefers-reduced-motion: reduce)");
 async function act(about, added = linesOf(about)) {
-  closeActs();
-  // A page without a server may not have had that very moment, and a step may come later.
+  closeMenu();
+  // A saved page may apply the action at another time, and a step may start later. In both cases,
+  // go to where the runs diverge.
   const at = () => ((isSaved || added.length > 1) && view.parted !== null ? view.parted - 1 : stage.now);
   await change(about, (lines) => lines.push(...added), at);
-  if (!answer.error && !isStill.matches) setPlaying(true);
+  if (!answer.error && !prefersReducedMotion.matches) setPlaying(true);
 }
 
-// How many servers there are is a line, too, where a test leaves it open.
+// For tests that do not fix the number of servers, a line of the schedule sets it.
 const SERVERS_MAX = 15, hasSize = played.test.startsWith("TestPlay") && played.part !== "4B";
 async function resize(by) {
-  await change(by > 0 ? "one server more" : "one server less", (lines) => {
+  await change(by > 0 ? "one more server" : "one server fewer", (lines) => {
     const text = `servers: ${serverLanes().length + by}`, known = lines.find((one) => one.isOn && /^servers:/i.test(one.text));
     if (known) known.text = text; else lines.unshift({ text, isOn: true });
   });
@@ -112,7 +116,7 @@ function showLines() {
   element("more").disabled = size >= SERVERS_MAX;
   element("lines").replaceChildren(...order.lines.map(lineItem));
   element("empty").hidden = order.lines.length > 0;
-  // What is broken already would be found at once.
+  // A search would only find the failure that the run already has.
   finder.disabled = !finding && answer.failure !== null;
   showSteps();
   element("undo").disabled = !hasUndo();
@@ -124,19 +128,19 @@ function lineItem({ text, isOn }, place) {
   Object.assign(box, { type: "checkbox", checked: isOn, title: "on or off" });
   Object.assign(words, { type: "text", value: text, spellcheck: false, title: "Enter runs it; Alt+↑ and Alt+↓ move it" });
   words.setAttribute("aria-label", `Line ${place + 1} of the schedule`);
-  Object.assign(away, { type: "button", title: "take it out" });
+  Object.assign(away, { type: "button", title: "remove this line" });
   box.addEventListener("change", () => change(`${isOn ? "without" : "with"} ${text}`, (lines) => { lines[place].isOn = !isOn; }));
   words.addEventListener("change", () => change(words.value, (lines) => { lines[place].text = words.value.trim(); }));
   words.addEventListener("keydown", (event) => moveLine(event, place));
   away.addEventListener("click", () => change(`without ${text}`, (lines) => lines.splice(place, 1)));
-  // Without a server, what the page has can be taken back, and nothing can be written.
+  // On a saved page, added lines can be removed, but no line can be edited.
   words.disabled = isSaved;
   box.disabled = away.disabled = isSaved && linesOf(played.schedule).some((one) => one.text === text);
   item.append(box, words, away);
   const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.[0] === place + 1;
   item.className = [!isOn && "off", isNever && "never", isWrong && "wrong"].filter(Boolean).join(" ");
   if (isWrong) item.append(line("small", answer.error[1]));
-  if (isNever) item.append(line("small", "never came about in this run"));
+  if (isNever) item.append(line("small", "had no effect in this run"));
   return item;
 }
 
@@ -144,5 +148,5 @@ function moveLine(event, place) {
   const other = place + { ArrowUp: -1, ArrowDown: 1 }[event.key];
   if (!event.altKey || !(other in order.lines)) return;
   event.preventDefault();
-  change("another order", (lines) => { [lines[place], lines[other]] = [lines[other], lines[place]]; });
+  change("lines reordered", (lines) => { [lines[place], lines[other]] = [lines[other], lines[place]]; });
 }

@@ -1,21 +1,21 @@
-// Where runs come from: `lab play` does them, or the page has them in itself, as `pages.rs` writes them.
-/** @typedef {{ answer: Answer, data: Run | null, number?: number }} Outcome Also which run it is, if the page has it in itself. */
-/** @type {Promise<string[]>} What each run is followed by, compressed; the last line has what all of them say. The stage is there before them. */
+// Gets runs from `lab play`, or, on a saved page, from the data that `pages.rs` has embedded.
+/** @typedef {{ answer: Answer, data: Run | null, number?: number }} Outcome On a saved page, `number` identifies the run. */
+/** @type {Promise<string[]>} The compressed followers of each run, then their shared strings. */
 const kept = new Promise((done) => document.addEventListener("DOMContentLoaded", () => done(element("runs").textContent.trimStart().split("\n").slice(0, -1))));
-/** @type {any[]} The same, as it was needed. */
+/** @type {any[]} The lines of `kept` that have been decompressed. */
 const opened = [];
 const isSaved = played.isSaved;
 document.body.classList.toggle("saved", isSaved);
 /** @type {Outcome} */
 const firstRun = { answer: played.answer, data };
-/** Which of them is shown. */
+/** The number of the embedded run that is shown. */
 let shownRun = 0;
 
 /** @type {(lines: Line[]) => Promise<Outcome>} */
-const runBy = (lines) => (isSaved ? fromPage(lines) : fromServer(lines));
+const runSchedule = (lines) => (isSaved ? fromPage(lines) : fromServer(lines));
 
-// What the page cannot do.
-const ELSEWHERE = `Any other fault, at any moment: make play${played.test.startsWith("TestPlay") ? `-${played.part}` : ` TEST=${played.test}`} SEED=${played.seed}`;
+// Tells the reader of a saved page how to try faults that it does not contain.
+const ELSEWHERE = `To try any other fault: make play${played.test.startsWith("TestPlay") ? `-${played.part}` : ` TEST=${played.test}`} SEED=${played.seed}`;
 
 async function fromServer(lines) {
   const response = await fetch("run", { method: "POST", body: bodyOf(lines) });
@@ -31,7 +31,8 @@ async function fromPage(lines) {
   return { answer: found.news.answer, data: { ...found.news.data, ...said }, number: found.number };
 }
 
-// The run in which all this happens too, whatever was wished for first; null: it is not on this page.
+// Finds the embedded run that has all of the `wanted` lines, in any order. Returns null if there is
+// none.
 async function runAfter(number, news, wanted) {
   if (!wanted.length) return { number, news };
   const { first, lines, runs } = await followersOf(number);
@@ -51,10 +52,11 @@ async function openLine(place) {
   const read = async () => (await fetch(`data:;base64,${(await kept)[place]}`)).body.pipeThrough(new DecompressionStream("deflate-raw"));
   return opened[place] ??= await new Response(await read()).json();
 }
-// The first click finds them open.
+// Decompress these now, so that the first click is fast.
 followersOf(0);
 
-// One of the runs that are packed together: of a list, so many items at its beginning and at its end are as in the run before.
+// Rebuilds one run from its difference to its parent. A list is stored as the lengths of the common
+// prefix and suffix, followed by the items between them.
 function unpacked(before, packed, at) {
   if (!Array.isArray(packed)) return Object.fromEntries(Object.entries(packed).map(([name, values]) => [name, unpacked(before[name], values, at)]));
   if (!Array.isArray(before) || !Array.isArray(packed[at])) return packed[at];
@@ -62,7 +64,8 @@ function unpacked(before, packed, at) {
   return [...before.slice(0, first), ...own, ...before.slice(before.length - last)];
 }
 
-// What of these acts can be seen on this page: now, or at the next moment for which it has a run, or at the last one.
+// Returns the available actions. A saved page substitutes the next time for which it has a run, or
+// else the last such time.
 async function offered(acts) {
   if (!isSaved) return acts;
   const { lines } = await followersOf(shownRun);
@@ -73,7 +76,7 @@ async function offered(acts) {
   });
 }
 
-// A line without the moment, or the number of its message, that it names.
+// Splits a line into its time or message number, and the rest.
 function numbered(text) {
   const [number] = /(?<= at )\d+(?= ms: )|(?<=^(?:reply to )?\w+ )\d+(?= from )/.exec(text) ?? [""];
   return { number: Number(number), rest: text.replace(number, "") };

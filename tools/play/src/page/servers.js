@@ -1,34 +1,35 @@
-// What is known of every server at a moment: its role, its log, what it has applied, and since when it has heard of no leader.
+// Reconstructs each server's state at any time: its role, its log, what it has applied, and when it
+// last heard from a leader.
 
 let heard, applied, logsAt, seenUntil, scenes;
-/** @type {Map<string, { at: number, isCut: boolean }[]>} What has happened to the link from one server to another one, by both names. */
+/** @type {Map<string, { at: number, isCut: boolean }[]>} The history of each link. */
 let cutLinks;
 
-// All that is worth remembering of a run, once.
+// Indexes the run's events. Called once for each run.
 function study() {
   const none = () => data.lanes.map(() => []);
   [heard, applied, logsAt, cutLinks] = [none(), none(), none(), new Map()];
   messages.deliver.forEach((at, m) => {
     if (at >= 0 && messages.to[m] >= 0 && /append|heartbeat|install/i.test(strings[messages.method[m]])) heard[messages.to[m]].push(plain[at]);
   });
-  for (let at = 0; at < COUNT; at++) studyEvent(at);
+  for (let at = 0; at < COUNT; at++) indexEvent(at);
   heard.forEach((list) => list.sort((one, other) => one - other));
   seenUntil = Float64Array.from(messages.send, (_, m) => lastSeen(m));
   scenes = whole.filter((at) => strings[ev.name[at]] === "scene");
-  studyShards();
+  indexShards();
 }
 
-function studyEvent(at) {
+function indexEvent(at) {
   const lane = ev.lane[at], name = strings[ev.name[at]], topic = topicOf(at);
   if (lane < 0 && name.startsWith("link")) noteLink(at, fieldsOf(at).from, fieldsOf(at).to, name === "link cut");
   if (lane < 0 && name === "partition") notePartition(at);
   if (lane < 0) return;
-  // A server that is connected again reaches everybody.
+  // Reconnecting a server restores all of its links.
   if (name === "connect") for (const other of data.lanes) noteLinks(at, data.lanes[lane].name, other.name, false);
   if (ev.state[at] >= 0) follow(lane, at);
   if (topic === "APPLY") applied[lane].push({ at, index: Number(fieldsOf(at)[name === "commands" ? "to" : "index"]) });
   if (topic === "SNAP") snapshot(lane, at);
-  // A server that starts again applies from the start.
+  // A restarted server applies its log from the beginning.
   if (topic === "CRASH") { applied[lane].push({ at, index: 0 }); if (name === "start") heard[lane].push(plain[at]); }
 }
 
@@ -39,7 +40,8 @@ const fieldsOf = (at) => Object.fromEntries(strings[ev.detail[at]].split("\n").f
 
 const latest = (list) => list[list.length - 1];
 
-// A trace has the last entries of a log only. So what is kept of each moment is these, from the index `first` on; the ones before are those of earlier moments.
+// An event contains only the end of the log, from the index `first` on. Earlier entries are looked
+// up in earlier events.
 function follow(lane, at) {
   const tail = strings[data.states[ev.state[at]][4]], before = latest(logsAt[lane]);
   if (tail === undefined || before?.tail === tail) return;
@@ -52,14 +54,15 @@ function snapshot(lane, at) {
   logsAt[lane].push({ ...before, at, length: Math.max(before.length, index), snapshot: index });
 }
 
-// The term of an entry, as the last event by then has it; null: never.
+// Returns an entry's term according to the latest event up to `moment`, or null if no event shows
+// it.
 function termAt(lane, moment, index) {
   const list = logsAt[lane];
   for (let place = lastOf(list, moment); place >= 0; place--) if (index >= list[place].first) return list[place].terms[index - list[place].first] ?? null;
   return null;
 }
 
-// The place of the last thing that has come by then, in a list in the order of time; -1: none.
+// Returns the index of the last item up to `moment` in a list that is sorted by time, or -1.
 const lastOf = (list, moment) => firstNot(list.length, (one) => plain[list[one].at] <= moment) - 1;
 
 function serverAt(lane, moment) {
@@ -80,7 +83,7 @@ function noteLink(at, from, to, isCut) {
 }
 const noteLinks = (at, one, other, isCut) => { noteLink(at, one, other, isCut); noteLink(at, other, one, isCut); };
 
-// The sides are given by numbers. Of several groups nobody knows which one it is.
+// A partition names servers by number. With several groups that is ambiguous, so it is ignored.
 function notePartition(at) {
   const groups = groupsOfServers(), { one, other } = fieldsOf(at);
   if (groups.length !== 1) return;

@@ -1,13 +1,14 @@
-// Lab 4: who has which shard by the newest configuration, and whether it has arrived there.
+// Lab 4: shows which group owns each shard in the newest configuration, and whether the shard has
+// arrived there.
 let configurations, steps;
 
-function studyShards() {
+function indexShards() {
   [configurations, steps] = [[], []];
   for (let at = 0; at < COUNT; at++) {
     const name = strings[ev.name[at]], isAnswer = topicOf(at) === "CLIENT" && name === "return";
     if (topicOf(at) !== "SHARD" && !isAnswer) continue;
     const fields = fieldsOf(at);
-    // The controller's own answers are lists of ten groups, too.
+    // The controller's replies to clients also list the groups of the ten shards.
     const list = name === "configuration" ? fields.shards : isAnswer ? fields.output : null;
     if (list && /^\[\d+(, \d+){9}\]$/.test(list)) configurations.push({ at, num: Number(fields.num ?? 0), owners: list.match(/\d+/g) });
     else if (fields.shard !== undefined) steps.push({ at, name, gid: fields.gid, shard: Number(fields.shard), num: Number(fields.num) });
@@ -27,7 +28,7 @@ function showShards(now) {
       && step.num === newest.num && /installed|served|settled/.test(step.name));
     mark.className = hasArrived ? "entry committed" : "entry";
     mark.style.background = gid === "0" ? "" : termColour(Number(gid));
-    mark.title = gid === "0" ? "nobody has it" : hasArrived ? `group ${gid} has it` : `on its way from group ${source} to group ${gid}`;
+    mark.title = gid === "0" ? "no group owns it" : hasArrived ? `group ${gid} has it` : `on its way from group ${source} to group ${gid}`;
     cellOfShard.append(mark);
     return cellOfShard;
   }));

@@ -1,4 +1,4 @@
-// Servers in a ring, messages as dots between them.
+// The stage: servers are drawn in a ring, and messages as dots that move between them.
 const scene = element("scene");
 const WIDE = 500, TALL = 400;
 let spots = [], nodes = [], dots = new Map(), drawn = "";
@@ -13,22 +13,22 @@ function svg(name, attributes = {}, ...children) {
 const serverLanes = () => data.lanes.map((_, lane) => lane).filter((lane) => data.lanes[lane].kind === "server");
 const shortName = (lane) => data.lanes[lane].name.replace(/^server-/, "");
 
-// The servers of each group, by their lanes.
+// Returns the lanes of each group's servers.
 function groupsOfServers() {
   const names = [...new Set(serverLanes().map((lane) => data.lanes[lane].group))];
   return names.map((name) => serverLanes().filter((lane) => data.lanes[lane].group === name));
 }
 
-// Each group has a ring of its own; clients are in the corner.
-function layStage() {
+// Places each group in its own ring, and the clients in the corner.
+function layOutStage() {
   const groups = groupsOfServers(), columns = Math.ceil(Math.sqrt(groups.length));
   const rowsOfRings = Math.ceil(groups.length / columns), [w, h] = [WIDE / columns, TALL / rowsOfRings];
   spots = [];
   groups.forEach((members, index) => {
     const count = members.length, half = Math.min(w, h) / 2, gap = 2 * Math.sin(Math.PI / Math.max(2, count));
-    // The largest circles that leave room for a message between neighbours.
+    // Use the largest circles that leave room for a message between neighbours.
     const room = count > 6 ? 26 : 40, radius = Math.min(60, (gap * (half - 8) - room) / (gap + 2)), ring = half - radius - 8;
-    // Three in a ring have more room below them than above.
+    // A ring of three has unused space at the bottom, so move it down.
     const [cx, cy] = [(index % columns) * w + w / 2, Math.floor(index / columns) * h + h / 2 + (count === 3 ? ring / 4 : 0)];
     members.forEach((lane, place) => {
       const angle = (place / count) * 2 * Math.PI - Math.PI / 2, wide = w > h * 1.2 ? 1.22 : 1;
@@ -40,7 +40,7 @@ function layStage() {
 }
 
 function buildStage() {
-  layStage();
+  layOutStage();
   scene.setAttribute("viewBox", `0 0 ${WIDE} ${TALL}`);
   scene.replaceChildren();
   scene.classList.toggle("crowd", serverLanes().length > 6);
@@ -52,7 +52,7 @@ function buildStage() {
   nodes = data.lanes.map((lane, at) => (spots[at] ? (lane.kind === "server" ? buildServer(at) : buildClients(at)) : null));
 }
 
-// Without messages; and whatever else there is, is shown again.
+// Removes all messages, and makes the next frame redraw everything else.
 function clearStage() {
   element("caption").classList.toggle("scene", scenes.length > 0);
   dots.forEach((dot) => dot.remove());
@@ -63,7 +63,7 @@ function clearStage() {
 function buildLink(one, other) {
   const ends = { x1: spots[one].x, y1: spots[one].y, x2: spots[other].x, y2: spots[other].y };
   const hit = svg("line", { ...ends, class: "link-hit" });
-  hit.addEventListener("click", (event) => openActs(event, `between ${shortName(one)} and ${shortName(other)}`, linkActs(one, other)));
+  hit.addEventListener("click", (event) => openMenu(event, `between ${shortName(one)} and ${shortName(other)}`, linkActions(one, other)));
   return [svg("line", { ...ends, class: "link", "data-link": `${one}-${other}` }), hit];
 }
 
@@ -84,7 +84,7 @@ function buildServer(lane) {
     svg("text", { class: name, y: (row - 0.9) * size * 1.3 + size * 0.3, "font-size": row ? size : size * 1.15 }));
   const waiting = svg("path", { class: "waiting" });
   node.append(svg("circle", { r: radius, class: "body" }), waiting, ...texts);
-  const open = (event) => openActs(event, `server ${shortName(lane)}`, serverActs(lane));
+  const open = (event) => openMenu(event, `server ${shortName(lane)}`, serverActions(lane));
   node.addEventListener("click", open);
   node.addEventListener("keydown", (event) => { if (event.key === "Enter") open(event); });
   scene.append(node);
@@ -106,7 +106,7 @@ function showServer(lane, known) {
   waiting.setAttribute("d", known.isDown || known.role === "leader" ? "" : arc(radius + 5, Math.min(0.999, known.silence / 1e6)));
 }
 
-// So much of a circle, from the top.
+// Returns the path of this fraction of a circle, starting at the top.
 function arc(radius, share) {
   if (share < 0.01) return "";
   const angle = share * 2 * Math.PI;
@@ -115,22 +115,24 @@ function arc(radius, share) {
 
 // --- Messages ---
 
-// When a message is sent and delivered, when its answer is sent and arrives, and when it is lost; null where that does not happen.
-const stationsOf = (m) => [messages.send, messages.deliver, messages.reply, messages.back, messages.lost].map((column) => (column[m] >= 0 ? plain[column[m]] : null));
+// Returns the times at which a message is sent, delivered, answered, returned and lost. A step that
+// does not happen is null.
+const timesOf = (m) => [messages.send, messages.deliver, messages.reply, messages.back, messages.lost].map((column) => (column[m] >= 0 ? plain[column[m]] : null));
 
-// The end of its last way; none if it leads from or to somebody who is not on the stage.
+// Returns the time at which a message or its reply leaves the stage, or -1 if its sender or
+// receiver is not shown.
 function lastSeen(m) {
   if (messages.to[m] < 0 || messages.from[m] < 0) return -1;
-  const [sent, delivered, replied, back, lost] = stationsOf(m);
-  // What leads to nobody is gone at once, even if its sender learns it seconds later.
+  const [sent, delivered, replied, back, lost] = timesOf(m);
+  // An undeliverable message disappears at once, even if its sender finds out only seconds later.
   if (delivered === null) return lost === null ? end.plain : strings[messages.why[m]] === "undeliverable" ? sent + 1.5 * TICK : Math.max(lost, sent + TICK);
   if (replied === null) return delivered;
   return back ?? (lost === null ? delivered : replied + TICK);
 }
 
-// Where a message is: on its way there, or back; lost on the way, or not there at all.
+// Returns how far a request or its reply has travelled, or null while the request is being handled.
 function whereIs(m, moment) {
-  const [sent, delivered, replied, , lost] = stationsOf(m), until = seenUntil[m];
+  const [sent, delivered, replied, , lost] = timesOf(m), until = seenUntil[m];
   const way = (from, to, isReply) => ({ share: Math.min(1, (moment - from) / (to - from || 1)), isReply, isLost: lost !== null });
   if (delivered === null) return way(sent, until, false);
   if (moment < delivered) return { ...way(sent, delivered, false), isLost: false };
@@ -139,8 +141,9 @@ function whereIs(m, moment) {
 
 const letterOf = (method) => (/submit/i.test(method) ? "C" : /vote/i.test(method) ? "V" : /append_entries|heartbeat/i.test(method) ? "A" : /snapshot/i.test(method) ? "S" : method.split(".").pop()[0].toUpperCase());
 
-// What a message says, as far as its kind and its size show it. Only with entries an append is long.
-function wordsIn(m, isReply) {
+// Returns a caption for a message, guessed from its method and size. An AppendEntries is long only
+// if it has entries.
+function captionOf(m, isReply) {
   const method = strings[messages.method[m]], isLong = messages.bytes[m] > 15;
   if (/vote/i.test(method)) return isReply ? "my vote" : "vote for me";
   if (/append_entries|heartbeat/i.test(method)) return isReply ? "ok" : isLong ? "write this" : "I lead";
@@ -150,7 +153,7 @@ function wordsIn(m, isReply) {
 function showMessages(moment) {
   const seen = new Set();
   for (let m = 0; m < messages.send.length && plain[messages.send[m]] <= moment; m++) {
-    // All that ever was is looked at in each frame.
+    // This loop visits every earlier message in each frame, so skip finished ones cheaply.
     if (seenUntil[m] <= moment || !spots[messages.to[m]] || !spots[messages.from[m]]) continue;
     const place = whereIs(m, moment);
     if (!place) continue;
@@ -170,9 +173,9 @@ function buildDot(m, isReply) {
   text.style.fill = isReply ? colours.ink : colours.panel;
   const circle = svg("circle", { r: 8.5 });
   Object.assign(circle.style, { fill: isReply ? colours.panel : colour, stroke: colour });
-  const open = (event) => openActs(event, nameOfMessage(m, isReply), messageActs(m, isReply), messageLines(m).slice(1));
+  const open = (event) => openMenu(event, nameOfMessage(m, isReply), messageActions(m, isReply), messageLines(m).slice(1));
   const words = svg("text", { y: 20, class: "words" });
-  words.textContent = wordsIn(m, isReply);
+  words.textContent = captionOf(m, isReply);
   dot.append(svg("circle", { r: 17, class: "hit" }), circle, text, words, svg("path", { class: "cross" }));
   dot.addEventListener("click", open);
   dot.addEventListener("keydown", (event) => { if (event.key === "Enter") open(event); });
@@ -180,7 +183,8 @@ function buildDot(m, isReply) {
   return dot;
 }
 
-// From edge to edge, a little to the right of the line, so that what goes there and back does not meet.
+// Moves a dot from one server's edge to the other's. It keeps to the right of the line, so that
+// opposite messages do not overlap.
 function moveDot(dot, m, { share, isReply, isLost }) {
   const [a, b] = isReply ? [spots[messages.to[m]], spots[messages.from[m]]] : [spots[messages.from[m]], spots[messages.to[m]]];
   const [dx, dy] = [b.x - a.x, b.y - a.y], far = Math.hypot(dx, dy) || 1, [ux, uy] = [dx / far, dy / far];
@@ -190,7 +194,7 @@ function moveDot(dot, m, { share, isReply, isLost }) {
   dot.lastChild.setAttribute("d", isLost && share >= 0.5 ? "M -10 -10 L 10 10 M 10 -10 L -10 10" : "");
 }
 
-// What passes a server on its way does not hide its name.
+// Moves a dot aside if it would cover a server that it passes.
 function aside(left, top, ends) {
   const over = spots.find((spot) => spot && !ends.includes(spot) && Math.hypot(left - spot.x, top - spot.y) < spot.radius + 9);
   if (!over) return [left, top];
@@ -198,7 +202,7 @@ function aside(left, top, ends) {
   return [over.x + dx * stretch, over.y + dy * stretch];
 }
 
-// --- All of it ---
+// --- The whole stage ---
 
 function showStage() {
   const moment = stage.now, now = nextAfter(moment);
@@ -206,7 +210,7 @@ function showStage() {
   showMessages(moment);
   const known = data.lanes.map((lane, at) => (lane.kind === "server" ? serverAt(at, moment) : null));
   known.forEach((server, lane) => { if (server) showServer(lane, server); });
-  // Tables change with events only.
+  // The tables change only when another event has passed.
   const key = `${now} ${COUNT}`;
   if (key === drawn) return;
   drawn = key;
@@ -220,13 +224,13 @@ function showStage() {
   showRecent(now);
 }
 
-// What a scenario says of itself: its text stays until the next one.
+// Returns a scenario's current narration, which stays until the next one.
 function sceneAt(now) {
   const last = scenes.findLast((at) => at < now);
   return last === undefined ? "" : strings[ev.label[last]];
 }
 
-// What servers did last, in words, the latest on top. A click goes there.
+// Lists the latest notable events, newest first. Clicking one jumps to it.
 const NOTABLE = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
 const wordsOf = (at) => `${ev.lane[at] >= 0 ? `${nameOf(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
 function showRecent(now) {
@@ -245,16 +249,17 @@ function showRecent(now) {
 }
 
 const CELL = 26, COLUMNS = 245;
-// How many entries of a log there is room for. Measured once: to measure again and again would lay out the page for each event.
+// The number of log entries that fit. It is cached, because measuring forces the browser to lay out
+// the page.
 let cells = 4;
 const measureLogs = () => { cells = Math.max(4, Math.floor((element("inside").clientWidth - COLUMNS) / CELL)); };
 function showLogs(known) {
   const hasEntries = known.some((server) => server?.length);
   element("logs").replaceChildren(...groupsOfServers().flatMap((lanes, place) => logOfGroup(lanes, known, place === 0)));
-  element("logs-legend").textContent = hasEntries ? "A number is the term of an entry. Thick below: committed, as far as this server knows. With a dot: applied." : "";
+  element("logs-legend").textContent = hasEntries ? "A number is the term of an entry. A thick bottom border means that this server knows it is committed, and a dot that it is applied." : "";
 }
 
-// Each group has a log of its own, and so the indices of its last entries.
+// Returns the table rows of one group, with its own header of log indexes.
 function logOfGroup(lanes, known, isFirst) {
   const longest = Math.max(...lanes.map((lane) => known[lane].length)), first = Math.max(1, longest - cells + 1);
   const indices = Array.from({ length: Math.min(longest, cells) }, (_, place) => first + place), head = document.createElement("tr");
@@ -290,9 +295,9 @@ function showClients(now) {
   operations.forEach((operation, at) => { if (operation.from < now) last.set(strings[operation.client], at); });
   element("clients").replaceChildren(...[...last].sort().map(([client, at]) => {
     const operation = operations[at], isOver = operation.to !== null && operation.to < now, item = document.createElement("li");
-    // A trace keeps the end of long answers.
+    // A trace keeps only the end of a long answer.
     const output = isOver ? (fieldsOf(operation.to).output ?? "").replace(/^(?!\[)(.*\])$/, "… $1") : "", value = fieldsOf(operation.from).value;
-    item.append(line("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, isOver ? `✓ ${output}` : "… waits for an answer");
+    item.append(line("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, isOver ? `✓ ${output}` : "… waiting for an answer");
     return item;
   }));
 }

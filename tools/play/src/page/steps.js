@@ -1,10 +1,10 @@
-// What is said of the run, and the choices of a schedule that is played step by step.
+// Shows the description of the run, and the choices of a schedule that is played step by step.
 /** @typedef {{ text: string, schedule: string, next: Step[] }} Step As `steps.rs` reads it. */
 
 /** The first sentence is a title. @type {(text: string) => string[]} */
 const sentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
 
-// The last step of which all lines are in the schedule.
+// Returns the last step whose lines are all in the schedule.
 /** @type {(step?: Step) => Step} */
 function stepNow(step = played.outline) {
   const isDone = (next) => linesOf(next.schedule).every(({ text }) => order.lines.some((one) => one.isOn && one.text === text));
@@ -23,7 +23,8 @@ function showSteps() {
   }));
 }
 
-// Whatever is shown is called so; without steps, by its test.
+// Uses the description's first sentence as the title. Without a description, the title stays the
+// test's name.
 function introduce() {
   const [title, ...text] = sentences(played.outline.text);
   if (title) element("title").textContent = document.title = title.replace(/\.$/, "");

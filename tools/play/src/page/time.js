@@ -1,26 +1,27 @@
-// The moment on the stage. It is a place in the order of events (`plain`), and the same moment as the diagram's cursor.
+// Playback. `stage.now` is a time on the scale of `plain`, and always matches the diagram's cursor.
 const stage = { now: 0, playing: false, last: 0 };
-// One millisecond of the run, which is how long a message takes without faults, lasts so long on the screen; and any longer time without an event this.
+// In screen milliseconds: HOP is one millisecond of the run (a message's usual delay), and PAUSE is
+// any longer gap between events.
 const HOP = 220, PAUSE = 70;
-// What only repeats is played so many times faster.
-const HURRY = 5;
+// Repetitive periods are played this many times faster.
+const REPETITION_SPEEDUP = 5;
 
 const speed = () => 2 ** Number(element("speed").value);
 
-// The first event after a moment.
+// Returns the first event after a time.
 const nextAfter = (moment) => firstNot(COUNT, (at) => plain[at] <= moment);
 
-// How long the time between an event and the one before it lasts on the screen.
-function lasting_ms(at) {
+// Returns how many screen milliseconds the gap before an event lasts.
+function screenMilliseconds(at) {
   const gap = plain[at] - (plain[at - 1] ?? 0);
-  return (gap > TICK ? PAUSE : (gap / TICK) * HOP) / (foldOf[at] >= 0 ? HURRY : 1) / speed();
+  return (gap > TICK ? PAUSE : (gap / TICK) * HOP) / (foldOf[at] >= 0 ? REPETITION_SPEEDUP : 1) / speed();
 }
 
-// Where the stage is so many milliseconds of the screen later.
+// Returns the time in the run after playing for this many screen milliseconds.
 function later(moment, milliseconds) {
   let left = milliseconds;
   for (let at = nextAfter(moment); at < COUNT; at++) {
-    const before = plain[at - 1] ?? 0, gap = plain[at] - before || 1, whole = lasting_ms(at);
+    const before = plain[at - 1] ?? 0, gap = plain[at] - before || 1, whole = screenMilliseconds(at);
     const rest = (whole * (plain[at] - moment)) / gap;
     if (rest > left) return moment + (left / whole) * gap;
     left -= rest;
@@ -43,7 +44,7 @@ function goToMoment(moment) {
   showStage();
 }
 
-// The cursor is an element above the diagram, which need not be drawn again for it.
+// The cursor is a separate element, so moving it does not redraw the diagram.
 function showCursor() {
   const left = view.cursor === null ? -1 : x(view.cursor), cursor = element("cursor");
   cursor.hidden = left < GUTTER || left > view.width;
@@ -65,12 +66,12 @@ function setPlaying(playing) {
   stage.playing = playing;
   element("play").textContent = playing ? "❚❚ stop" : "▶ play";
   if (!playing) return showState();
-  closeActs();
+  closeMenu();
   stage.last = performance.now();
   requestAnimationFrame(frame);
 }
 
-// Whatever moves the diagram's cursor moves the stage.
+// Moving the diagram's cursor also moves the stage.
 document.addEventListener("moment", () => {
   if (view.cursor === null) return;
   stage.playing = false;

@@ -1,11 +1,12 @@
-// Every schedule that was tried, and what came of it: a tree, because one can go back and do something else.
+// The schedules that have been tried, and their outcomes. They form a tree, because the user can
+// undo a change and try another.
 /** @type {{ about: string, outcome: string, whole: string, isWrong: boolean, text: string, edition: number, parent: number }[]} */
 const tries = [];
 let current = -1;
 
 function remember(about, page, before) {
   const led = leadersOf(), and = groupsOfServers().length > 1 ? ", " : ", then ", isKnown = data.states.length > 0, isSame = isKnown && before && before.leaders.join() === led.join();
-  const leads = led.length > 3 ? `${led.length} leaders, at last ${latest(led)}` : led.length ? `leads: ${led.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
+  const leads = led.length > 3 ? `${led.length} leaders, finally ${latest(led)}` : led.length ? `leads: ${led.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
   const failure = answer.failure?.split("\n")[0], outcome = failure ?? (isSame ? "the same servers lead" : leads);
   const known = tries.findIndex((one) => one.text === textOf(order.lines) && one.edition === edition);
   if (known >= 0) current = known;
@@ -17,7 +18,7 @@ const depthOf = (at) => (tries[at].parent < 0 ? 0 : 1 + depthOf(tries[at].parent
 const hasUndo = () => current >= 0 && tries[current].parent >= 0;
 const childOf = (at) => tries.findLastIndex((one) => one.parent === at);
 const hasRedo = () => childOf(current) >= 0;
-const goToTry = (which) => inTurn(() => {
+const goToTry = (which) => enqueue(() => {
   const at = which();
   return tries[at] && run(linesOf(tries[at].text), tries[at].about);
 });
@@ -29,11 +30,11 @@ function showTries() {
     outcome.className = one.isWrong ? "wrong" : "";
     button.append(outcome);
     button.setAttribute("aria-current", String(at === current));
-    // Deep trees would leave no room for words.
+    // Limit the indentation, so that there is room for the text.
     button.style.marginLeft = `${Math.min(depthOf(at), 8) * 8}px`;
     button.addEventListener("click", () => goToTry(() => at));
     const other = line("button", "≠");
-    Object.assign(other, { title: "From when on is it another run than the one that is shown?", hidden: at === current });
+    Object.assign(other, { title: "Show when this run diverges from the current one", hidden: at === current });
     other.setAttribute("aria-label", `Compare with ${one.about}`);
     other.addEventListener("click", () => compare(one));
     item.append(button, other);
@@ -45,13 +46,14 @@ function showTries() {
   element("outcome").className = isWrong ? "wrong" : "";
 }
 
-// Until when the run that is shown was the same as another one, and what came of each. The other one is done again, and not shown.
-const compare = (other) => inTurn(async () => {
-  const news = await runBy(linesOf(other.text)), here = data;
+// Shows when the current run diverges from another, and the outcomes of both. The other run is
+// repeated for this, but not shown.
+const compare = (other) => enqueue(async () => {
+  const news = await runSchedule(linesOf(other.text)), here = data;
   take(news.data);
   const before = runNow();
   take(here);
-  const parted = partingOf(before);
+  const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
   const same = parted === null ? "Both runs are the same." : `The same until ${seconds(view.parted)}.`;
   element("compared").textContent = `${same} There: ${other.whole}. Here: ${tries[current].whole}.`;
@@ -63,7 +65,7 @@ element("undo").addEventListener("click", () => goToTry(() => tries[current]?.pa
 element("redo").addEventListener("click", () => goToTry(() => childOf(current)));
 Object.assign(KEYS, { u: () => element("undo").click(), r: () => element("redo").click() });
 
-// --- Keeping it ---
+// --- Saving ---
 
 function download(name, text, kind) {
   const link = document.createElement("a");
@@ -86,19 +88,19 @@ element("copy").addEventListener("click", async () => {
 element("save").addEventListener("click", () => download(scheduleName(), scheduleFile(), "text/plain"));
 element("save-page").addEventListener("click", () => download(`${played.test}.html`, savedPage(), "text/html"));
 element("save-all").addEventListener("click", async () => {
-  element("kept").textContent = "Every fault is being tried …";
+  element("kept").textContent = "Running every fault …";
   const reply = await allRuns().then((runs) => { download(`${played.test}.html`, savedPage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
   element("kept").textContent = reply;
 });
 
-// All that somebody may want to try who has the page and no server.
+// Fetches the runs for every single fault, which a saved page needs.
 async function allRuns() {
   const response = await fetch("all-runs", { method: "POST", body: bodyOf(order.lines, { faults: 1 }) }), runs = await response.text();
   if (!response.ok) throw new Error(runs);
   return runs;
 }
 
-// A test of one's own is called what it shows.
+// Asks for a name before the run is saved as a test.
 const naming = element("naming"), testName = element("test-name");
 element("save-test").addEventListener("click", () => {
   naming.hidden = !naming.hidden;
@@ -108,11 +110,12 @@ element("save-test").addEventListener("click", () => {
 naming.addEventListener("submit", async (event) => {
   event.preventDefault();
   const response = await fetch("test", { method: "POST", body: bodyOf(order.lines, { name: testName.value }) }), reply = await response.text();
-  element("kept").textContent = response.ok ? `Saved. It runs by: ${reply}` : `Not saved: ${reply}`;
+  element("kept").textContent = response.ok ? `Saved. To run it: ${reply}` : `Not saved: ${reply}`;
   naming.hidden = response.ok;
 });
 
-// This page as it was sent, with the run that is shown now in the place of the first one. `runs`: those that can follow it.
+// Returns a copy of this page that opens with the current run. `runs` holds the runs that can
+// follow it.
 function savedPage(runs = "") {
   const copy = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)), safe = (value) => JSON.stringify(value).replaceAll("<", "\\u003c");
   copy.querySelector("#data").textContent = safe(data);

@@ -1,22 +1,23 @@
-//! Pages that need no server: opened from disk, with the network off.
+//! Tests saved pages, which are opened from disk with the network turned off.
 
 use std::{fs, path::Path};
 
 use test_support::{Served, Stage, expect};
 
-/// Every event of the run that is shown, with its time, its server, and all that is said of it.
+/// A JavaScript expression for all events of the current run, with their times, servers and
+/// details.
 const EVENTS: &str = "Array.from({ length: COUNT }, (_, at) => [ev.t[at], ev.lane[at], ...[ev.name, ev.label, ev.detail].map((column) => strings[column[at]])].join())";
 
-/// A file as somebody opens it who has nothing else. `None`, said on stderr, without a browser.
+/// Opens a file without a network. If there is no browser, prints a note and returns `None`.
 fn opened(file: &Path) -> Option<Stage> {
     let mut stage = Stage::at(&format!("file://{}", file.display()))?;
-    stage.visit.suffers(true, 1);
-    stage.stands_still();
+    stage.visit.throttle(true, 1);
+    stage.disable_autoplay();
     Some(stage)
 }
 
-/// Goal: a reader who has a browser and one file of a megabyte can crash the leader, lose a vote, do both, and go back; and sees what the code does. Method: the
-/// events are those of `lab play` by the same schedule.
+/// With one file of a megabyte, a reader can crash the leader, drop a vote, do both, and undo. The
+/// events equal those of `lab play` with the same schedule.
 #[test]
 fn two_faults_need_no_server() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
@@ -47,18 +48,18 @@ fn two_faults_need_no_server() {
     assert_eq!(schedule.as_str().map(|text| text.lines().count()), Some(2), "{schedule}");
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 2 && order.lines.length === 1");
-    stage.is_well();
+    stage.assert_no_errors();
 
     let by_hand = folder.path().join("by-hand.schedule");
     fs::write(&by_hand, schedule.as_str().expect("a text")).expect("it can be written");
     let served =
         Served::new(&["TestPlay2A", "--seed=1", "--schedule", &by_hand.display().to_string()]);
-    stage.visit.suffers(false, 1);
+    stage.visit.throttle(false, 1);
     stage.go(&served.address);
     assert_eq!(stage.visit.ask(EVENTS), both);
 }
 
-/// Goal: a student's run can be handed in, or sent to a friend. Method: what the two buttons save is opened without the server.
+/// The files from both save buttons open without the server.
 #[test]
 fn a_saved_page_opens_from_disk() {
     let served = Served::new(&["2B"]);
@@ -83,8 +84,8 @@ fn a_saved_page_opens_from_disk() {
     }
 }
 
-/// Goal: what the documentation says of Figure 8 is what happens. Method: each choice is clicked on, and the logs at the end have entries of these terms; a
-/// star: committed.
+/// Clicks through each choice of Figure 8, and compares the final logs with the documentation. A
+/// log is written as the terms of its entries, and a star marks a committed entry.
 #[test]
 fn figure_8_ends_as_its_text_says() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");

@@ -1,15 +1,15 @@
-//! Phones: what a mouse does on the page, fingers do.
+//! Everything that works with a mouse also works on a touch screen.
 
 use test_support::{Served, Stage};
 
 use crate::drag_arrival;
 
-/// Goal: who holds a phone can crash the leader, come near, look around, and put off a message. Method: fingers only.
+/// Crashes the leader, zooms, scrolls and delays a message, using only touch.
 #[test]
 fn fingers_are_enough() {
     let served = Served::new(&["2A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
-    stage.stands_still();
+    stage.disable_autoplay();
     stage.visit.tap(".server.leader");
     stage.visit.wait_for("!acts.hidden");
     stage.visit.tap("#acts button");
@@ -21,7 +21,7 @@ fn fingers_are_enough() {
     let [x, y] = [0, 1].map(|at| place[at].as_f64().expect("a number"));
     let scale = |stage: &mut Stage| stage.visit.ask("view.scale").as_f64().expect("a number");
     let far = scale(&mut stage);
-    // Until a message is long enough to be taken hold of.
+    // Zoom in until an arrow is long enough to be dragged.
     for _ in 0..4 {
         stage.visit.touch(&[[(x - 15.0, y), (x - 60.0, y)], [(x + 15.0, y), (x + 60.0, y)]]);
     }
@@ -32,7 +32,7 @@ fn fingers_are_enough() {
     );
 
     let left = stage.visit.ask("view.left").as_f64().expect("a number");
-    // Where no arrow ends.
+    // Touch a point that is not the end of an arrow.
     stage.visit.touch(&[[(x, y - 50.0), (x - 50.0, y - 50.0)]]);
     let moved = stage.visit.ask("view.left").as_f64().expect("a number") - left;
     assert!(
@@ -41,5 +41,5 @@ fn fingers_are_enough() {
         moved * near
     );
     drag_arrival(&mut stage, |visit, from, to| visit.touch(&[[from, to]]));
-    stage.is_well();
+    stage.assert_no_errors();
 }

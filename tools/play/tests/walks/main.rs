@@ -1,7 +1,9 @@
-//! The stage as people use it, in a real browser. Where none is installed, the tests say so on stderr and show nothing.
+//! Tests the page of `lab play` in a real browser. If no browser is installed, the tests print a
+//! note and pass.
 //!
-//! Method: `lab play` serves the page, a browser opens it, and a mouse clicks on what is seen there. Nothing waits for a time: only for what the page shows.
-//! What needs a solution with a bug in it is in `make check-zoo`, and source files are edited in a blank handout, by `make check-handout`.
+//! The tests click on what is visible, and wait only for conditions, never for a fixed time. `make
+//! check-zoo` has the tests that need a buggy solution, and `make check-handout` those that edit
+//! source files.
 
 mod file;
 mod fingers;
@@ -15,7 +17,8 @@ use std::{
 use serde_json::Value;
 use test_support::{Served, Stage, Visit, figure_8, on_each};
 
-/// Goal: a script may read the address and close the pipe, and the page is served all the same. Method: nothing is written after that line, so nothing can fail.
+/// A script may read the address and close the pipe. The server keeps running, because it prints
+/// nothing more.
 #[test]
 fn the_address_is_all_that_is_printed() {
     let mut command = Command::new(test_support::lab());
@@ -42,7 +45,7 @@ fn the_address_is_all_that_is_printed() {
     assert_eq!(rest, "");
 }
 
-/// Goal: a user who has read nothing gets with two clicks from `make play-2A` to a dead leader and another one that leads; and back with one.
+/// Two clicks crash the leader and show a new one, and one more click undoes that.
 #[test]
 fn two_clicks_to_another_leader() {
     let served = Served::new(&["2A"]);
@@ -60,14 +63,13 @@ fn two_clicks_to_another_leader() {
         .wait_for(&format!("{leader} === '{first}' && !document.querySelector('#lines li')"));
 }
 
-/// Goal: in every part, a person can lose a message, crash a leader and see another one, go back, and take another branch from there. Method: one page after
-/// the other, in one browser.
+/// In every part, a user can drop a message, crash the leader, undo that, and try another branch.
 #[test]
 fn lab_2_can_be_steered() {
     on_each(&["2A", "2B", "2C", "2D"], steer);
 }
 
-/// Goal and method: as for Lab 2.
+/// The same steps as for Lab 2.
 #[test]
 fn labs_3_and_4_can_be_steered() {
     on_each(&["3A", "3B", "4A", "4B"], steer);
@@ -80,7 +82,7 @@ fn steer(stage: &mut Stage, part: &str) {
         "",
         "{part}: all that the first schedule lists comes about"
     );
-    // Where several meet, the last one lies on top.
+    // Where dots overlap, the last one is on top.
     let last = ".message:last-child";
     let name = stage.visit.ask(&format!("document.querySelector('{last}').dataset.message"));
     let name = name.as_str().expect("it has a name").to_owned();
@@ -112,7 +114,7 @@ fn steer(stage: &mut Stage, part: &str) {
     );
 }
 
-/// Goal: clients of each lab are answered, and the stage shows it. Method: the end of the first schedule.
+/// At the end of each lab's default schedule, the stage shows that the clients got their answers.
 #[test]
 fn clients_are_answered() {
     on_each(&["2B", "3A"], |stage, part| {
@@ -126,8 +128,8 @@ fn clients_are_answered() {
     });
 }
 
-/// Goal: a failed run of the debugging page is on the stage as its report says, and shows its cause: no majority can meet. Method: the search for `partition`;
-/// of the two events that it finds, the second one cuts the last links.
+/// The failed run from the debugging guide shows its cause on the stage: no majority is connected.
+/// The second event that a search for `partition` finds cuts the last links.
 #[test]
 fn a_failed_run_shows_its_cause() {
     let served = Served::new(&["TestFixtureNoMajority3A", "--seed=1"]);
@@ -143,7 +145,7 @@ fn a_failed_run_shows_its_cause() {
         stage.visit.ask("document.querySelectorAll('.link:not(.cut)[data-link]').length"),
         2
     );
-    // In Lab 4B: shards that never arrive, because the group that has them has lost its majority.
+    // In Lab 4B, shards never arrive because their old group has lost its majority.
     let served = Served::new(&["TestFixtureStuckShard4B", "--seed=1"]);
     stage.go(&served.address);
     assert_eq!(stage.text("#outcome"), "✕ get('0') has no answer after 3 s");
@@ -156,12 +158,12 @@ fn a_failed_run_shows_its_cause() {
     );
 }
 
-/// Goal: who asks for something can write it, and a key means its letter there. Method: the field for commands, and Enter.
+/// Keys that are typed into the request field are text, not shortcuts, and Enter sends the request.
 #[test]
 fn a_command_can_be_written() {
     let served = Served::new(&["3A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
-    stage.stands_still();
+    stage.disable_autoplay();
     stage.visit.ask("element('call').select()");
     stage.visit.write("append x 12");
     stage.visit.press("Enter");
@@ -171,13 +173,13 @@ fn a_command_can_be_written() {
     assert!(stage.holds("operations.length === 4 && operations.every((one) => one.to !== null)"));
 }
 
-/// Goal: a fault that breaks something is looked for from the moment on that is shown, and becomes a branch like any other. Method: a counter that one lost
-/// answer deceives; the answer to its first call has arrived already.
+/// The search starts at the time that is shown, and its result becomes a branch. One lost reply
+/// makes the counter count twice, and the first reply has already arrived.
 #[test]
 fn a_fault_is_found_from_here() {
     let served = Served::new(&["TestWorldCounter", "--seed=1"]);
     let Some(mut stage) = Stage::open(&served) else { return };
-    stage.stands_still();
+    stage.disable_autoplay();
     stage.visit.ask("goToMoment(plain[messages.back[0]])");
     stage.visit.click("#find");
     stage.visit.wait_for("tries.length === 2 && !finding");
@@ -189,10 +191,11 @@ fn a_fault_is_found_from_here() {
         stage.holds("tries[1].parent === 0 && finder.disabled"),
         "what is broken need not be searched"
     );
-    stage.is_well();
+    stage.assert_no_errors();
 }
 
-/// Goal: in every lab, a search that finds nothing says how much it has tried. Method: our own solutions, from shortly before the end on.
+/// A search that finds nothing reports how much it has tried. It starts shortly before the end of a
+/// run of the reference solution.
 #[test]
 fn a_search_says_what_it_has_tried() {
     on_each(&["2A", "2C", "3A", "4A", "4B"], |stage, part| {
@@ -205,17 +208,17 @@ fn a_search_says_what_it_has_tried() {
             "{part}: {printed}"
         );
         assert!(stage.holds("tries.length === 1"), "{part}");
-        stage.is_well();
+        stage.assert_no_errors();
     });
 }
 
-/// Goal: nobody searches on for a reader who has seen enough, or has gone. Method: a click, the page loaded again, and Ctrl-C, each while a search stands still.
+/// A running search is killed when the user stops it, reloads the page, or presses Ctrl-C.
 #[cfg(target_os = "linux")]
 #[test]
-fn a_search_ends_with_who_wants_it() {
+fn an_abandoned_search_is_killed() {
     let served = Served::new(&["4B"]);
     let Some(mut stage) = Stage::open(&served) else { return };
-    stage.stands_still();
+    stage.disable_autoplay();
     stage.visit.click("#find");
     let processes = served.hold_search();
     stage.visit.click("#find");
@@ -233,13 +236,14 @@ fn a_search_ends_with_who_wants_it() {
     test_support::all_end(&processes);
 }
 
-/// Goal: a message can be put off by its arrow, and two branches can be compared. Method: the mouse takes the end of an arrow to the right.
+/// Dragging the end of an arrow to the right delays the message, and the two branches can be
+/// compared.
 #[test]
 fn an_arrival_is_dragged_and_branches_are_compared() {
     let served = Served::new(&["2A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
-    stage.stands_still();
-    // Until a message is long enough to be taken hold of.
+    stage.disable_autoplay();
+    // Zoom in until an arrow is long enough to be dragged.
     (0..12).for_each(|_| stage.visit.press("+"));
     drag_arrival(&mut stage, Visit::drag);
     stage.visit.click("#tries li:first-child button[title^=From]");
@@ -250,7 +254,7 @@ fn an_arrival_is_dragged_and_branches_are_compared() {
     );
 }
 
-/// Takes the end of an arrow 60 pixels to the right: that is a line of the schedule.
+/// Drags the end of an arrow 60 pixels to the right, which must add a line to the schedule.
 fn drag_arrival(stage: &mut Stage, drag: impl Fn(&mut Visit, (f64, f64), (f64, f64))) {
     let arrow = "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > HOLD && one.x1 < view.width - 100)";
     stage.visit.wait_for(&format!("!waiting && {arrow}"));
@@ -263,7 +267,8 @@ fn drag_arrival(stage: &mut Stage, drag: impl Fn(&mut Visit, (f64, f64), (f64, f
     assert!(stage.holds("!answer.never.length"));
 }
 
-/// Goal: Figure 8 of the paper can be played from nothing by clicks, and our own leader commits no entry of an older term by counting.
+/// Figure 8 can be played with clicks alone, and the reference does not commit an entry of an older
+/// term by counting replicas.
 #[test]
 fn figure_8_is_played_by_clicks() {
     let served = Served::new(&["2A"]);
@@ -271,12 +276,13 @@ fn figure_8_is_played_by_clicks() {
     assert_eq!(figure_8(&mut stage), "✓ no invariant is broken");
 }
 
-/// Goal: who has no mouse can do the same. Method: Tab to the leader, Enter, arrows, Enter; `u` takes it back.
+/// The keyboard is enough: Tab to the leader, Enter, arrow keys and Enter crash it, and `u` undoes
+/// that.
 #[test]
 fn a_keyboard_is_enough() {
     let served = Served::new(&["2A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
-    stage.stands_still();
+    stage.disable_autoplay();
     let is_leader = "document.activeElement.matches('.server.leader')";
     for _ in 0..100 {
         if stage.holds(is_leader) {

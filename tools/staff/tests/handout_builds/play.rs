@@ -21,7 +21,7 @@ pub(super) fn check(workspace: &Workspace) {
     command.args(["play-2A", "ARGS=--no-browser"]);
     let served = Served::by(command);
     let Some(mut stage) = Stage::open(&served) else { return };
-    stage.stands_still();
+    stage.disable_autoplay();
     assert_eq!(
         stage.text("#outcome"),
         "✓ no invariant is broken",
@@ -88,5 +88,5 @@ fn save_as_test(stage: &mut Stage) -> String {
     stage.visit.press("Enter");
     stage.visit.wait_for("element('kept').textContent");
     let printed = stage.text("#kept");
-    printed.strip_prefix("Saved. It runs by: ").unwrap_or_else(|| panic!("{printed}")).to_owned()
+    printed.strip_prefix("Saved. To run it: ").unwrap_or_else(|| panic!("{printed}")).to_owned()
 }

@@ -110,8 +110,7 @@ impl Decision {
                 ..Decision::new(about.trim(), Verb::Calls, Duration::ZERO)
             });
         }
-        let (about, what) =
-            line.rsplit_once(": ").ok_or(DecisionError::NoSubject)?;
+        let (about, what) = line.rsplit_once(": ").ok_or(DecisionError::NoSubject)?;
         let (about, what) = (about.trim(), what.trim().to_ascii_lowercase());
         if about.is_empty() {
             return Err(DecisionError::NoSubject);
@@ -148,7 +147,9 @@ impl fmt::Display for DecisionError {
                 let all: Vec<String> = SPELLINGS.iter().map(|(verb, _)| example(*verb)).collect();
                 write!(f, "unknown action `{verb}`; the actions are {}", all.join(", "))
             }
-            Self::InvalidTime(text) => write!(f, "`{text}` is not a duration such as 40 ms or 1.5 s"),
+            Self::InvalidTime(text) => {
+                write!(f, "`{text}` is not a duration such as 40 ms or 1.5 s")
+            }
         }
     }
 }
@@ -195,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn every_verb_round_trips() {
         for (verb, _) in SPELLINGS {
             let time = if verb.has_time() { Duration::from_micros(40_003) } else { Duration::ZERO };
             let text = if verb == Verb::Calls { "put x a: b" } else { "" }.to_owned();
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn some_name_a_moment_of_the_clock() {
+    fn a_subject_may_name_a_time() {
         let moment = |about: &str| {
             Decision::new(about, Verb::Down, Duration::ZERO)
                 .moment()

@@ -98,7 +98,10 @@ impl Schedule {
                 }
                 line => {
                     schedule.add(
-                        Decision::read(line).map_err(|error| ParseError { line: index + 1, why: error.to_string() })?,
+                        Decision::read(line).map_err(|error| ParseError {
+                            line: index + 1,
+                            why: error.to_string(),
+                        })?,
                     );
                 }
             }
@@ -175,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_test_does_can_be_left_out() {
+    fn the_tests_own_faults_can_be_turned_off() {
         let schedule = Schedule::new(Vec::new()).with_only_listed_faults(true);
         assert_eq!(schedule.to_string(), "accidents: as listed\n");
         let by_hand = Schedule::read("Accidents: as listed\nServers: 3").expect("it is right");
