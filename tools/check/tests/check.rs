@@ -41,7 +41,7 @@ fn a_linearizable_history_is_reported() {
     contains(&printed, &["linearizable: 5 operations on 2 keys"]);
 }
 
-/// A put that returned `ErrMaybe` may have taken effect, but one that returned `ErrVersion` has not.
+/// A put may have taken effect after `ErrMaybe`, but not after `ErrVersion`.
 #[test]
 fn versioned_puts_are_checked() {
     let history = |second_put: &str, read: &str| {

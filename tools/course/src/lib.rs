@@ -1,4 +1,4 @@
-//! The table of the course's labs: their parts, crates, programs and pages, and what each builds on.
+//! The table of the course's labs: their parts, crates, programs, pages and prerequisites.
 //!
 //! The Makefile, the build driver, the test runner, handouts and grading all read this table. To
 //! add a lab, write its solution and its suite, and add a row to [`LABS`]. A row whose folders are

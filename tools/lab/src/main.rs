@@ -8,7 +8,7 @@
 //! | `cli` | parses the command line |
 //! | `plan` | plans the runs and checks that they are possible |
 //! | `workers` | executes runs in parallel and handles Ctrl-C |
-//! | `session`, `attempt` | executes one job, with repetitions if needed (`determinism`, `replay`) |
+//! | `session`, `attempt` | executes one job, and repeats it if needed (`determinism`, `replay`) |
 //! | `beyond` | runs the quick extra tests after a part |
 //! | `warnings` | collects the warnings and skipped checks of runs that passed |
 //! | `report` | defines the types that carry results |

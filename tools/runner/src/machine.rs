@@ -216,8 +216,8 @@ pub fn lack_of(error: &io::Error) -> Option<String> {
     Lack::shown_by(&text).map(|lack| lack.explained(&text))
 }
 
-/// Like `lack_of`, for the text of a run's failure. `before_test_started` means that none of the code
-/// under test had run yet.
+/// Like `lack_of`, for the text of a run's failure. `before_test_started` means that none of the
+/// code under test had run yet.
 pub(crate) fn lack_in(text: &str, before_test_started: bool) -> Option<String> {
     let lack = Lack::shown_by(text)?;
     let is_line = |line: &&str| Lack::shown_by(line).is_some();

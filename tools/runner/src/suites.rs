@@ -38,13 +38,18 @@ pub fn of_pattern(pattern: &str) -> Vec<&'static str> {
     if is_my_test(pattern) {
         return vec![MY_TESTS];
     }
-    crates_of(labs::of_pattern(&workspace::find().unwrap_or_default(), pattern))
+    crates_of(labs::of_pattern(&workspace_root(), pattern))
 }
 
 /// Returns the crates with the tests of the current workspace, in the course's order.
 pub fn all_crates() -> impl Iterator<Item = &'static str> {
-    let root = workspace::find().unwrap_or_default();
+    let root = workspace_root();
     crates_of(course::all().filter(|lab| lab.is_in(&root))).into_iter()
+}
+
+/// Returns the current workspace, or else the one that this program was built from.
+fn workspace_root() -> PathBuf {
+    workspace::find().unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."))
 }
 
 /// Returns the suites of these labs. A suite that the editions share is listed once.

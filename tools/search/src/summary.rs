@@ -10,8 +10,8 @@ use trace::{Event, Messages, Sentence, Trace, Weight, What, history, paper_name,
 
 /// The maximum number of lines in a summary.
 const LINES_MAX: usize = 25;
-/// In a run with shards, the maximum number of lines about the affected key. `FAULT_LINES_MAX` limits the
-/// lines about faults.
+/// In a run with shards, the maximum number of lines about the affected key. `FAULT_LINES_MAX`
+/// limits the lines about faults.
 const KEY_LINES_MAX: usize = 10;
 const FAULT_LINES_MAX: usize = 6;
 /// Events within about a millisecond count as simultaneous.

@@ -76,7 +76,7 @@ fn leads_back(folder: &Path, link: &Path) -> bool {
 /// Maps the paths of files in a copy to the paths of their originals.
 pub type Origins = BTreeMap<PathBuf, PathBuf>;
 
-/// Lists the [`sources`] at any depth below `from`, under the names that they would have below `to`.
+/// Lists the [`sources`] at any depth below `from`, under the names they would have below `to`.
 /// Build folders are left out, and so is every name for which `skip` returns true.
 ///
 /// # Errors

@@ -96,7 +96,7 @@ const RUN_VARIABLES: Variables = &[
         "ISOLATE=1",
         "give every server and clerk its own process (Linux; Raft, and Labs 3 and 4 of 2022)",
     ),
-    ("DISK=1", "save to simulated disks (Labs 2 to 4 of 2022; not in handouts)"),
+    ("DISK=1", "save to simulated disks (Raft, and Labs 3 and 4 of 2022; not in handouts)"),
     ("RAFT=folder", "test this crate instead of raft/; every other lab has such a variable too"),
     ("RAFT=NAME", "use tests/solutions/NAME-raft; `stand-in` runs Lab 3 or 4A without a Raft"),
 ];

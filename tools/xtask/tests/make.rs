@@ -146,6 +146,7 @@ fn the_commands_of_2026_work_as_on_the_course_pages() {
     workspace.write("tests/suites/shardkv1-suite/README.md", "");
     workspace.write("src/bin/shardkv1-suite.rs", "fn main() {}");
     workspace.expect(0, "make shardkv", ": test|--|shardkv1\n");
+    workspace.expect(2, "make shardkv DISK=1", "DISK=1 works only with");
     workspace.expect(2, "make shardkv KVRAFT=mine", "use SHARDKV1=folder");
     workspace.expect(0, "make help", "or, for Spring 2026: raft1 shardkv1\n");
 }

@@ -59,6 +59,10 @@ pub(super) fn needs_own_suite(request: &Request) -> bool {
 /// Builds what the tests of a part need, and returns `lab test` with all its options.
 fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
     check_replacements(request, part)?;
+    let lacks_disks = |lab: &Lab| lab.simulated && lab.server_programs.is_empty();
+    if request.is_on("DISK") && labs_of(part).any(lacks_disks) {
+        return Err(Failure::usage("DISK=1 works only with raft1 and with Labs 2 to 4 of 2022"));
+    }
     let options = test_options(request)?;
     let mut command = if request.is_on("ISOLATE") {
         isolated_test_command(request, part, more)?
