@@ -45,7 +45,8 @@ impl KvClerk for Clerk {
     }
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
-        let mut request = Request::new(Command::Put { key: key.into(), value: value.into(), version });
+        let mut request =
+            Request::new(Command::Put { key: key.into(), value: value.into(), version });
         match self.submit(&mut request).await {
             Output::Put(result) if request.has_unanswered_attempt() => after_retry(result),
             Output::Put(result) => result,

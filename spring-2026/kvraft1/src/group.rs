@@ -57,7 +57,10 @@ pub struct GroupClerk<S: StateMachine> {
 impl<S: StateMachine<Command: RequestName>> GroupClerk<S> {
     /// Creates a client from one endpoint per server.
     pub fn new(servers: &[End]) -> Self {
-        GroupClerk { servers: servers.iter().map(|end| end.client().attended()).collect(), leader: 0 }
+        GroupClerk {
+            servers: servers.iter().map(|end| end.client().attended()).collect(),
+            leader: 0,
+        }
     }
 
     /// Returns the index of the server that last executed a request.

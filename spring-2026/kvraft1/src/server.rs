@@ -47,7 +47,9 @@ impl StateMachine for Database {
     fn apply(&mut self, command: Command) -> Output {
         match command {
             Command::Get { key } => Output::Get(self.store.get(&key)),
-            Command::Put { key, value, version } => Output::Put(self.store.put(key, value, version)),
+            Command::Put { key, value, version } => {
+                Output::Put(self.store.put(key, value, version))
+            }
         }
     }
 

@@ -46,7 +46,13 @@ impl KvService for KvServer {
         self.store().get(&key)
     }
 
-    async fn put(self, _: Context, key: String, value: String, version: Version) -> Result<(), Error> {
+    async fn put(
+        self,
+        _: Context,
+        key: String,
+        value: String,
+        version: Version,
+    ) -> Result<(), Error> {
         self.store().put(key, value, version)
     }
 }

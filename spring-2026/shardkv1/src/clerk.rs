@@ -59,7 +59,8 @@ impl KvClerk for Clerk {
     /// An unanswered attempt at the shard's previous group counts too, because its effect has moved
     /// with the shard.
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
-        let mut request = Request::new(Command::Put { key: key.into(), value: value.into(), version });
+        let mut request =
+            Request::new(Command::Put { key: key.into(), value: value.into(), version });
         match self.submit(key, &mut request).await {
             Output::Put(result) if request.has_unanswered_attempt() => after_retry(result),
             Output::Put(result) => result,

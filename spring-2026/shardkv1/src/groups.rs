@@ -26,7 +26,11 @@ impl Groups {
 
     /// Returns the client of the group to which `config` assigns a shard, or `None` if it assigns
     /// the shard to no group.
-    pub(crate) fn owner(&mut self, config: &ShardConfig, shard: usize) -> Option<&mut GroupClerk<Shards>> {
+    pub(crate) fn owner(
+        &mut self,
+        config: &ShardConfig,
+        shard: usize,
+    ) -> Option<&mut GroupClerk<Shards>> {
         let gid = config.shards[shard];
         let names = config.groups.get(&gid)?;
         Some(self.clerks.entry(gid).or_insert_with(|| {

@@ -70,10 +70,12 @@ impl StateMachine for Shards {
                 Some(store) => Output::Get(store.get(&key)),
                 None => Output::WrongGroup,
             },
-            Command::Put { key, value, version } => match self.shards[key_to_shard(&key)].served() {
-                Some(store) => Output::Put(store.put(key, value, version)),
-                None => Output::WrongGroup,
-            },
+            Command::Put { key, value, version } => {
+                match self.shards[key_to_shard(&key)].served() {
+                    Some(store) => Output::Put(store.put(key, value, version)),
+                    None => Output::WrongGroup,
+                }
+            }
             Command::Freeze { shard, num } => {
                 self.shards[shard].freeze(num).map_or(Output::Done, Output::Frozen)
             }

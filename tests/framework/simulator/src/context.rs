@@ -254,6 +254,11 @@ impl Sim {
         self.shared.own_works.load(Ordering::Acquire) > 0
     }
 
+    /// Returns the part of the course that the test belongs to, such as `2A`.
+    pub fn part(&self) -> &str {
+        &self.shared.spec.part
+    }
+
     /// Returns the test's title from its row in `CASES`.
     pub fn title(&self) -> &'static str {
         self.shared.title

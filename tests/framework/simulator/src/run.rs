@@ -130,7 +130,8 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
         );
     }
     install_panic_hook(&sim);
-    let usual_limit = if case.about.part == "1" { LAB_1_TIME_LIMIT } else { TIME_LIMIT };
+    let usual_limit =
+        if matches!(case.about.part, "1" | "mr") { LAB_1_TIME_LIMIT } else { TIME_LIMIT };
     let limit = sim.shared.spec.seconds_max.map_or(usual_limit, Duration::from_secs_f64);
     // The body stays alive during the report, which asks it what it was doing.
     let mut body = tasks::watched(AssertUnwindSafe((case.start)(sim.clone())).catch_unwind());

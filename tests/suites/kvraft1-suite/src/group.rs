@@ -38,7 +38,11 @@ impl<S: Server> Group<S> {
     }
 
     /// Creates and starts group 0, the only group of a test in Lab 4.
-    pub(crate) fn start_only(tester: &Tester, size: usize, maxraftstate: Option<usize>) -> Arc<Self> {
+    pub(crate) fn start_only(
+        tester: &Tester,
+        size: usize,
+        maxraftstate: Option<usize>,
+    ) -> Arc<Self> {
         let group = Group::new(tester, 0, size, maxraftstate);
         let weak = Arc::downgrade(&group);
         let report = move || weak.upgrade().map_or_else(Vec::new, |group| group.cluster.status());

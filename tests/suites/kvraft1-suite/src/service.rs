@@ -100,7 +100,8 @@ impl Service {
     /// Creates a client that can reach all servers.
     pub(crate) fn client(&self) -> Client<Clerk> {
         Client::new(&self.tester, |endpoints| {
-            let ends: Vec<End> = self.group.names().iter().map(|name| endpoints.end(name)).collect();
+            let ends: Vec<End> =
+                self.group.names().iter().map(|name| endpoints.end(name)).collect();
             Clerk::new(&ends)
         })
     }
@@ -108,7 +109,9 @@ impl Service {
     /// Creates a client that can reach only these servers.
     pub(crate) fn client_of(&self, servers: &[usize]) -> Client<Clerk> {
         let client = self.client();
-        client.endpoints.connect_only(servers.iter().map(|&i| self.group.cluster.name(i)).collect());
+        client
+            .endpoints
+            .connect_only(servers.iter().map(|&i| self.group.cluster.name(i)).collect());
         client
     }
 
@@ -190,7 +193,9 @@ pub(crate) async fn generic(sim: Sim, setup: Setup) {
             let size = group.snapshot_size();
             sim.check(
                 size == 0,
-                format_args!("snapshot too large ({size}), should not be used when maxraftstate = -1"),
+                format_args!(
+                    "snapshot too large ({size}), should not be used when maxraftstate = -1"
+                ),
             );
         }
     }

@@ -98,7 +98,8 @@ async fn snapshot_unreliable_recover_concurrent_partition_4c(sim: Sim) {
 }
 
 async fn snapshot_unreliable_recover_concurrent_partition_linearizable_4c(sim: Sim) {
-    generic(sim, Setup::new(15, 7).unreliable().restarts().partitions().random_keys().snapshots()).await;
+    generic(sim, Setup::new(15, 7).unreliable().restarts().partitions().random_keys().snapshots())
+        .await;
 }
 
 async fn speed_4b(sim: Sim) {

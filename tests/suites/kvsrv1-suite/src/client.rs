@@ -74,7 +74,12 @@ impl<C: KvClerk> Client<C> {
         result
     }
 
-    async fn recorded_put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
+    async fn recorded_put(
+        &mut self,
+        key: &str,
+        value: &str,
+        version: Version,
+    ) -> Result<(), Error> {
         let start = self.tester.history().stamp();
         let result = self.put(key, value, version).await;
         self.record(start, put_input(key, value, version), put_output(result));

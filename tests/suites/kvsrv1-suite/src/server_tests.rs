@@ -114,7 +114,10 @@ async fn unreliable_net(sim: Sim) {
             if result != Err(Error::Maybe) {
                 sim.check(
                     attempt == 0 || result == Err(Error::Version),
-                    format_args!("Put shouldn't have happen more than once {}", result_name(&result)),
+                    format_args!(
+                        "Put shouldn't have happen more than once {}",
+                        result_name(&result)
+                    ),
                 );
                 break;
             }

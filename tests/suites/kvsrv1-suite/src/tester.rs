@@ -1,9 +1,12 @@
 //! The state that all parts of one test share.
 
-use std::{pin::Pin, sync::{
-    Arc,
-    atomic::{AtomicU64, AtomicUsize, Ordering},
-}};
+use std::{
+    pin::Pin,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, AtomicUsize, Ordering},
+    },
+};
 
 use clients::{Baseline, Log};
 use kvsrv1::{Clerk, KvServer};

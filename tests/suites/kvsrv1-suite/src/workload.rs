@@ -93,7 +93,9 @@ impl<C: KvClerk> Client<C> {
                     let is_overwritten = *version != written.version + 1;
                     self.tester.sim().check(
                         is_overwritten || read == written,
-                        format_args!("Wrong value {read:?}\nthis version was written as {written:?}"),
+                        format_args!(
+                            "Wrong value {read:?}\nthis version was written as {written:?}"
+                        ),
                     );
                     return PutCounts { ok: 1, maybe: 0 };
                 }

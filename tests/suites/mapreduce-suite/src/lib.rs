@@ -28,6 +28,7 @@ mod process;
 mod rig;
 #[cfg(feature = "inside")]
 mod shapes;
+mod spring_2026;
 mod started;
 #[cfg(feature = "inside")]
 mod texts;
@@ -57,7 +58,7 @@ const INSIDE: [&[Case]; 0] = [];
 
 /// Returns all tests of Lab 1, in the order of the course's script.
 pub fn cases() -> Vec<Case> {
-    let official = [official::CASES, official_crash::CASES].concat();
+    let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
     let real = official.into_iter().chain(INSIDE.concat()).map(Case::on_real_clock);
     // These apply to any design, and are quick enough to follow every run of the official tests.
     let after_green = elsewhere::CASES

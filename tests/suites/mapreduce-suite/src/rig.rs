@@ -61,7 +61,9 @@ impl Rig {
         let books = books(root.path());
         fs::create_dir(root.path().join("mr-tmp")).expect("it is empty");
         fs::create_dir(root.path().join("logs")).expect("it is empty");
-        sim.begin(&format!("*** Starting {name} test."));
+        if prints_script_lines(sim) {
+            sim.begin(&format!("*** Starting {name} test."));
+        }
         let started = Started::default();
         let (reported, clock) = (started.clone(), sim.clone());
         sim.report_servers_by(move || reported.report(&clock));
@@ -295,7 +297,10 @@ impl Rig {
         if !holds {
             let causes = self.started.broken_rule().into_iter().chain(self.started.complaints());
             let causes: String = causes.map(|cause| format!("--- {cause}\n")).collect();
-            self.sim.fail(format!("{causes}{message}\n--- {} test: FAIL", self.name));
+            if prints_script_lines(&self.sim) {
+                self.sim.fail(format!("{causes}{message}\n--- {} test: FAIL", self.name));
+            }
+            self.sim.fail(format!("{causes}{message}"));
         }
     }
 
@@ -356,6 +361,11 @@ impl Rig {
     }
 }
 
+/// Returns whether the test prints the lines of the course's script, which 2026 no longer has.
+fn prints_script_lines(sim: &Sim) -> bool {
+    sim.part() != super::spring_2026::PART
+}
+
 /// Returns whether this is the name of a job's output file.
 pub(super) fn is_result(name: &str) -> bool {
     let number = name.strip_prefix("mr-out-").and_then(|number| number.parse::<u32>().ok());
@@ -367,7 +377,7 @@ pub(super) fn words(arguments: &[&str]) -> Vec<String> {
 }
 
 /// Describes the first difference between two sorted lists of lines.
-fn first_difference(merged: &[String], correct: &[String]) -> String {
+pub(super) fn first_difference(merged: &[String], correct: &[String]) -> String {
     let at = merged.iter().zip(correct).take_while(|(a, b)| a == b).count();
     let (found, wanted) = (merged.get(at), correct.get(at));
     let what = match (found, wanted) {

@@ -5,4 +5,7 @@ runner::official! {
     env!("CARGO_BIN_EXE_mapreduce-suite");
     part_1 "1":
         wc indexer map_parallelism reduce_parallelism job_count early_exit crash;
+    mr "mr":
+        TestWc TestIndexer TestMapParallel TestReduceParallel TestJobCount TestEarlyExit
+        TestCrashWorker;
 }

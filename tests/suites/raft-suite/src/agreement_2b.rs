@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Goal: commands are committed at the exact indices 1, 2, 3, and not before they are submitted.
-async fn basic_agree_2b(sim: Sim) {
+pub(crate) async fn basic_agree_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     for index in 1..=3 {
         let (count, _) = cfg.n_committed(index);
@@ -36,7 +36,7 @@ async fn basic_agree_2b(sim: Sim) {
 
 /// Goal: each command goes to each peer just once.
 /// Method: count the bytes of ten commands of 5000 characters.
-async fn rpc_bytes_2b(sim: Sim) {
+pub(crate) async fn rpc_bytes_2b(sim: Sim) {
     const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
@@ -62,7 +62,7 @@ async fn rpc_bytes_2b(sim: Sim) {
 }
 
 /// Goal: two servers go on without the third, which catches up when it returns.
-async fn fail_agree_2b(sim: Sim) {
+pub(crate) async fn fail_agree_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(101, servers, false).await;
@@ -84,7 +84,7 @@ async fn fail_agree_2b(sim: Sim) {
 }
 
 /// Goal: nothing is committed while three of five servers are disconnected.
-async fn fail_no_agree_2b(sim: Sim) {
+pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(10, servers, false).await;
@@ -122,7 +122,7 @@ async fn fail_no_agree_2b(sim: Sim) {
 
 /// Goal: commands submitted at the same time all get through.
 /// Method: five tasks on one leader; up to five attempts in case the term changes meanwhile.
-async fn concurrent_starts_2b(sim: Sim) {
+pub(crate) async fn concurrent_starts_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let mut success = false;
     for attempt in 0..5 {
@@ -175,7 +175,7 @@ async fn concurrent_attempt(cfg: &Config) -> Option<()> {
 }
 
 /// Goal: an old leader discards its uncommitted entries when it reconnects.
-async fn rejoin_2b(sim: Sim) {
+pub(crate) async fn rejoin_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(101, servers, true).await;
@@ -200,7 +200,7 @@ async fn rejoin_2b(sim: Sim) {
 
 /// Goal: a leader overwrites long conflicting logs within the time allowed for one agreement.
 /// Method: two partitions in turn collect fifty entries that never commit.
-async fn backup_2b(sim: Sim) {
+pub(crate) async fn backup_2b(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(cfg.big(), servers, true).await;
@@ -247,7 +247,7 @@ async fn commit_fifty(cfg: &Config, expected: usize) {
 
 /// Goal: the group uses no more RPCs than it needs to elect a leader, to agree on twelve entries,
 /// and to stay idle for a second.
-async fn count_2b(sim: Sim) {
+pub(crate) async fn count_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.check_one_leader().await;

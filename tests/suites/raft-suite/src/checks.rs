@@ -3,7 +3,9 @@
 //!
 //! Each check reports its caller's file and line if it fails, and records what it is waiting for.
 
-use std::{collections::BTreeMap, future::Future, panic::Location, time::Duration};
+use std::{
+    collections::BTreeMap, future::Future, panic::Location, sync::atomic::Ordering, time::Duration,
+};
 
 use bytes::Bytes;
 use protocol::FailureKind;
@@ -236,6 +238,7 @@ async fn one(config: Config, command: Value, expected: usize, retry: bool, at: P
         while submitted.elapsed() < Duration::from_secs(2) {
             let (count, value) = config.n_committed_at(index, at);
             if count > 0 && count >= expected && value.as_ref() == Some(&command) {
+                config.shared.agreements.fetch_add(1, Ordering::Relaxed);
                 return index;
             }
             config.sleep_ms(20).await;

@@ -3,7 +3,7 @@
 use std::{
     sync::{
         Arc, MutexGuard,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -38,6 +38,10 @@ pub(super) struct Shared {
     rng: Lock<SmallRng>,
     /// How the service behind each server takes snapshots, if it does.
     pub(super) pace: Option<Paces>,
+    /// Whether the network was reliable when the test started.
+    is_reliable: bool,
+    /// The number of successful calls of [`Config::one`].
+    pub(super) agreements: AtomicU64,
     finished: AtomicBool,
     baseline: Lock<Baseline>,
 }
@@ -99,6 +103,8 @@ impl Config {
             logs: Lock::new(Logs::new(servers)),
             rng: Lock::new(sim.rng(rng)),
             pace,
+            is_reliable: reliable,
+            agreements: AtomicU64::new(0),
             finished: AtomicBool::new(false),
             baseline: Lock::default(),
         });
@@ -219,6 +225,17 @@ impl Config {
         self.connect(i);
     }
 
+    /// Crashes all servers, and then restarts them.
+    pub(super) fn crash_and_restart_all(&self) {
+        (0..self.servers()).for_each(|i| self.crash(i));
+        (0..self.servers()).for_each(|i| self.restart(i));
+    }
+
+    /// Returns whether the test belongs to Spring 2026, whose output has another format.
+    pub(super) fn is_spring_2026(&self) -> bool {
+        self.sim().part() == super::spring_2026::PART
+    }
+
     /// Locks and returns the record of what every server has delivered.
     pub fn logs(&self) -> MutexGuard<'_, Logs> {
         self.shared.logs.lock()
@@ -292,14 +309,19 @@ impl Config {
 
     /// Announces the test and records the counters.
     pub fn begin(&self, title: &str) {
+        let title = match (self.is_spring_2026(), self.shared.is_reliable) {
+            (false, _) => title.to_owned(),
+            (true, true) => format!("{title} (reliable network)..."),
+            (true, false) => format!("{title} (unreliable network)..."),
+        };
         *self.shared.baseline.lock() = Baseline {
-            title: title.into(),
+            title: title.clone(),
             at: self.sim().now(),
             rpcs: self.net().total_count(),
             bytes: self.net().total_bytes(),
             max_index: self.logs().max_index(),
         };
-        self.sim().begin(title);
+        self.sim().begin(&title);
     }
 
     /// Kills all servers without reporting anything. Use it for a test's second group.
@@ -326,13 +348,17 @@ impl Config {
         let servers = self.servers();
         let rpcs = self.net().total_count() - base.rpcs;
         let bytes = self.net().total_bytes() - base.bytes;
-        let operations = self.logs().max_index() - base.max_index;
+        let (operations, figures) = if self.is_spring_2026() {
+            let ops = self.shared.agreements.load(Ordering::Relaxed);
+            (ops, format!("time {seconds:4.1}s #peers {servers} #RPCs {rpcs:5} #Ops {ops:4}"))
+        } else {
+            let entries = self.logs().max_index() - base.max_index;
+            (entries, format!("{seconds:4.1}  {servers} {rpcs:4} {bytes:7} {entries:4}"))
+        };
         Section {
             title: base.title.clone(),
             warning: warning.into(),
-            line: format!(
-                "  ... Passed --  {seconds:4.1}  {servers} {rpcs:4} {bytes:7} {operations:4}"
-            ),
+            line: format!("  ... Passed --  {figures}"),
             seconds,
             servers,
             rpcs,

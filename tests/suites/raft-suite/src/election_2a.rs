@@ -12,7 +12,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: a leader is elected and keeps its role as long as nothing fails.
 /// Method: the test checks twice, two election timeouts apart.
-async fn initial_election_2a(sim: Sim) {
+pub(crate) async fn initial_election_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     // Is a leader elected?
     cfg.check_one_leader().await;
@@ -31,7 +31,7 @@ async fn initial_election_2a(sim: Sim) {
 
 /// Goal: a disconnected leader is replaced, and no leader is elected without a quorum.
 /// Method: the test disconnects and reconnects leaders.
-async fn re_election_2a(sim: Sim) {
+pub(crate) async fn re_election_2a(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let leader1 = cfg.check_one_leader().await;
     // If the leader disconnects, a new one should be elected.
@@ -56,7 +56,7 @@ async fn re_election_2a(sim: Sim) {
 
 /// Goal: elections succeed while up to three of seven servers come and go.
 /// Method: each of nine rounds disconnects three random servers, which may coincide.
-async fn many_elections_2a(sim: Sim) {
+pub(crate) async fn many_elections_2a(sim: Sim) {
     let servers = 7;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.check_one_leader().await;

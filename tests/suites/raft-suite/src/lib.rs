@@ -1,4 +1,5 @@
 //! Lab 2: the harness, the 25 official tests (one file per part), extra tests, and scenarios.
+//! Lab 3 of Spring 2026 is the same lab, and its 28 tests are in `spring_2026.rs`.
 //!
 //! To write your own test, use these types. The page *A test of your own* has an example.
 //!
@@ -33,6 +34,7 @@ mod scenarios;
 mod scenarios_election;
 mod snapshot_2d;
 mod snapshot_stage;
+mod spring_2026;
 mod start;
 mod threaded;
 mod waits;
@@ -53,6 +55,7 @@ pub fn cases() -> Vec<Case> {
         agreement_2b::CASES,
         persistence_2c::CASES,
         snapshot_2d::CASES,
+        spring_2026::CASES,
         threaded::CASES,
         &extra::cases(),
         scenarios_election::CASES,

@@ -84,7 +84,7 @@ async fn persist2_2c(sim: Sim) {
 
 /// Goal: a leader persists its own appends.
 /// Method: it crashes together with a follower, and returns with the server that lacks an entry.
-async fn persist3_2c(sim: Sim) {
+pub(crate) async fn persist3_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     cfg.one(101, 3, true).await;
     let leader = cfg.check_one_leader().await;
@@ -111,7 +111,7 @@ async fn figure8_pause(cfg: &Config) {
 /// Goal: the scenarios of the paper's Figure 8 are handled safely. Each iteration lets the leader,
 /// if there is one, append an entry and then crashes it. The crash usually comes so soon that the
 /// entry may not be committed, and sometimes so late that it probably is.
-async fn figure8_2c(sim: Sim) {
+pub(crate) async fn figure8_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(cfg.big(), 1, true).await;
@@ -145,7 +145,7 @@ async fn figure8_2c(sim: Sim) {
 }
 
 /// Goal: agreement on a lossy network, with up to five commands at once.
-async fn unreliable_agree_2c(sim: Sim) {
+pub(crate) async fn unreliable_agree_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, false, false).begun();
     let mut tasks = Vec::new();
@@ -170,7 +170,7 @@ async fn unreliable_agree_2c(sim: Sim) {
 /// Goal: after Figure 8 on a network that also loses, delays and reorders messages, all five
 /// servers agree within a single call of `one`.
 /// Method: leaders are disconnected rather than crashed, so that logs diverge widely.
-async fn figure8_unreliable_2c(sim: Sim) {
+pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, false, false).begun();
     let small = || cfg.random(9999);
@@ -207,11 +207,11 @@ async fn figure8_unreliable_2c(sim: Sim) {
     cfg.end("");
 }
 
-async fn reliable_churn_2c(sim: Sim) {
+pub(crate) async fn reliable_churn_2c(sim: Sim) {
     churn(sim, true).await;
 }
 
-async fn unreliable_churn_2c(sim: Sim) {
+pub(crate) async fn unreliable_churn_2c(sim: Sim) {
     churn(sim, false).await;
 }
 

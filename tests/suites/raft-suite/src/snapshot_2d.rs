@@ -26,23 +26,23 @@ enum Away {
     Crashed,
 }
 
-async fn snapshot_basic_2d(sim: Sim) {
+pub(crate) async fn snapshot_basic_2d(sim: Sim) {
     snapshots(sim, Away::Never, true).await;
 }
 
-async fn snapshot_install_2d(sim: Sim) {
+pub(crate) async fn snapshot_install_2d(sim: Sim) {
     snapshots(sim, Away::Disconnected, true).await;
 }
 
-async fn snapshot_install_unreliable_2d(sim: Sim) {
+pub(crate) async fn snapshot_install_unreliable_2d(sim: Sim) {
     snapshots(sim, Away::Disconnected, false).await;
 }
 
-async fn snapshot_install_crash_2d(sim: Sim) {
+pub(crate) async fn snapshot_install_crash_2d(sim: Sim) {
     snapshots(sim, Away::Crashed, true).await;
 }
 
-async fn snapshot_install_un_crash_2d(sim: Sim) {
+pub(crate) async fn snapshot_install_un_crash_2d(sim: Sim) {
     snapshots(sim, Away::Crashed, false).await;
 }
 
@@ -68,7 +68,8 @@ async fn snapshots(sim: Sim, away: Away, reliable: bool) {
         let expected = if away == Away::Never { servers } else { servers - 1 };
         cfg.one(cfg.big(), expected, true).await;
         let size = cfg.log_size();
-        sim.check(size < MAX_LOG_SIZE, format!("log size too large: {size} bytes"));
+        let subject = if cfg.is_spring_2026() { "Raft" } else { "log" };
+        sim.check(size < MAX_LOG_SIZE, format!("{subject} size too large: {size} bytes"));
         if bring_back(&cfg, victim, away).await {
             leader1 = cfg.check_one_leader().await;
         }
@@ -101,8 +102,12 @@ async fn bring_back(cfg: &Config, victim: usize, away: Away) -> bool {
 /// Goal: all servers restart from their snapshot and the rest of their log.
 /// Method: all three servers crash, five times. Indices must keep increasing.
 async fn snapshot_all_crash_2d(sim: Sim) {
+    all_crash(sim, true).await;
+}
+
+pub(crate) async fn all_crash(sim: Sim, reliable: bool) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, true).begun();
+    let cfg = Config::make(&sim, servers, reliable, true).begun();
     let command = || -> Value { cfg.big() };
     cfg.one(command(), servers, true).await;
     for _ in 0..5 {
@@ -110,11 +115,7 @@ async fn snapshot_all_crash_2d(sim: Sim) {
             cfg.one(command(), servers, true).await;
         }
         let index1 = cfg.one(command(), servers, true).await;
-        (0..servers).for_each(|i| cfg.crash(i));
-        for i in 0..servers {
-            cfg.start_server(i);
-            cfg.connect(i);
-        }
+        cfg.crash_and_restart_all();
         let index2 = cfg.one(command(), servers, true).await;
         sim.check(index2 > index1, format!("index decreased from {index1} to {index2}"));
     }

@@ -14,4 +14,12 @@ runner::official! {
     part_2D "2D":
         TestSnapshotBasic2D TestSnapshotInstall2D TestSnapshotInstallUnreliable2D TestSnapshotInstallCrash2D
         TestSnapshotInstallUnCrash2D TestSnapshotAllCrash2D;
+    raft1 "raft1":
+        TestInitialElection3A TestReElection3A TestManyElections3A TestBasicAgree3B TestRPCBytes3B
+        TestFollowerFailure3B TestLeaderFailure3B TestFailAgree3B TestFailNoAgree3B
+        TestConcurrentStarts3B TestRejoin3B TestBackup3B TestCount3B TestPersist13C TestPersist23C
+        TestPersist33C TestFigure83C TestUnreliableAgree3C TestFigure8Unreliable3C
+        TestReliableChurn3C TestUnreliableChurn3C TestSnapshotBasic3D TestSnapshotInstall3D
+        TestSnapshotInstallUnreliable3D TestSnapshotInstallCrash3D TestSnapshotInstallUnCrash3D
+        TestSnapshotAllCrash3D TestSnapshotInit3D;
 }

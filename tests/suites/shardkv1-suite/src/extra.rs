@@ -115,7 +115,10 @@ async fn late_controller_requests_5c(sim: Sim) {
         send_again(&harness, requests).await;
         // This client may still have the previous configuration, and then asks the old group first.
         let reads = timeout(10 * SECOND, check_round(&mut reader, round)).await;
-        sim.check(reads.is_ok(), "a shard is no longer served after old requests have arrived again");
+        sim.check(
+            reads.is_ok(),
+            "a shard is no longer served after old requests have arrived again",
+        );
         let (num, expected) = (controller.query().await.num, round + 1);
         sim.check(num == expected, format_args!("wrong num {num} expected {expected}"));
     }

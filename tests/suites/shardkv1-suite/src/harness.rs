@@ -153,7 +153,10 @@ impl Harness {
     }
 
     /// Creates a controller whose `MakeEnd` is built by `connect`.
-    pub(crate) fn controller_with(&self, connect: impl FnOnce(&Endpoints) -> MakeEnd) -> Controller {
+    pub(crate) fn controller_with(
+        &self,
+        connect: impl FnOnce(&Endpoints) -> MakeEnd,
+    ) -> Controller {
         let endpoints = self.tester.endpoints("controller");
         let inner = ShardCtrler::new(connect(&endpoints));
         Controller { inner, endpoints, harness: self.clone() }

@@ -96,7 +96,9 @@ async fn delete_basic_5a(sim: Sim) {
     let sum = one + two;
     sim.check(
         is_small([one, two]),
-        format_args!("TestDeleteBasic5A: gid1 {one} + gid2 {two} = {sum} use too much space {before}"),
+        format_args!(
+            "TestDeleteBasic5A: gid1 {one} + gid2 {two} = {sum} use too much space {before}"
+        ),
     );
     harness.tester.end();
 }

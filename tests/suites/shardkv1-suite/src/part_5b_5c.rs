@@ -63,7 +63,8 @@ async fn recover_ctrler_5b(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
     let mut data = harness.fill().await;
     for _ in 0..5 {
-        replace_controller(&harness, &mut controller, OldController::StaysAway, Some(&mut data)).await;
+        replace_controller(&harness, &mut controller, OldController::StaysAway, Some(&mut data))
+            .await;
     }
     harness.tester.end();
 }
@@ -148,7 +149,8 @@ async fn recovery_without_clients(sim: Sim, setup: Setup, rounds: usize) {
     let (harness, mut controller) = Harness::start(&sim, setup).await;
     let mut data = harness.fill().await;
     for _ in 0..rounds {
-        replace_controller(&harness, &mut controller, OldController::Returns, Some(&mut data)).await;
+        replace_controller(&harness, &mut controller, OldController::Returns, Some(&mut data))
+            .await;
     }
     harness.tester.end();
 }
@@ -242,7 +244,11 @@ async fn replace_controller(
 }
 
 /// Lets new groups join and leave until a join fails, and announces each change.
-async fn keep_changing(harness: Harness, mut controller: Controller, change: watch::Sender<Change>) {
+async fn keep_changing(
+    harness: Harness,
+    mut controller: Controller,
+    change: watch::Sender<Change>,
+) {
     loop {
         let gid = harness.new_gid();
         change.send_replace(Change { gid, is_join: true });

@@ -15,7 +15,7 @@ const SNAPSHOT_INTERVAL: u64 = 10;
 
 /// Goal: a leader commits with one follower, and commits nothing without any.
 /// Method: the followers are disconnected one after the other.
-async fn follower_failure_2b(sim: Sim) {
+pub(crate) async fn follower_failure_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(101, servers, false).await;
@@ -38,7 +38,7 @@ async fn follower_failure_2b(sim: Sim) {
 
 /// Goal: two servers continue without their leader, and a single server commits nothing.
 /// Method: two successive leaders are disconnected.
-async fn leader_failure_2b(sim: Sim) {
+pub(crate) async fn leader_failure_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.one(101, servers, false).await;

@@ -3,7 +3,7 @@
 
 mod busy_service;
 mod late_snapshots;
-mod later_years;
+pub(crate) mod later_years;
 mod preempted;
 mod quiet_leader;
 mod random_faults;

@@ -14,7 +14,11 @@ pub trait KvService {
     async fn get(key: String) -> Result<Result<(String, Version), Error>, NotLeader>;
 
     /// Answers as in Lab 2, or with `NotLeader`.
-    async fn put(key: String, value: String, version: Version) -> Result<Result<(), Error>, NotLeader>;
+    async fn put(
+        key: String,
+        value: String,
+        version: Version,
+    ) -> Result<Result<(), Error>, NotLeader>;
 }
 
 /// An RPC client for one server, created with `Stub::from(end.client())`.
@@ -60,12 +64,22 @@ impl KvServer {
 }
 
 impl KvService for KvServer {
-    async fn get(self, _: Context, key: String) -> Result<Result<(String, Version), Error>, NotLeader> {
+    async fn get(
+        self,
+        _: Context,
+        key: String,
+    ) -> Result<Result<(String, Version), Error>, NotLeader> {
         let _ = key;
         todo!("KvServer::get")
     }
 
-    async fn put(self, _: Context, key: String, value: String, version: Version) -> Result<Result<(), Error>, NotLeader> {
+    async fn put(
+        self,
+        _: Context,
+        key: String,
+        value: String,
+        version: Version,
+    ) -> Result<Result<(), Error>, NotLeader> {
         let _ = (key, value, version);
         todo!("KvServer::put")
     }

@@ -48,7 +48,13 @@ impl KvService for KvServer {
         todo!("KvServer::get")
     }
 
-    async fn put(self, _: Context, key: String, value: String, version: Version) -> Result<(), Error> {
+    async fn put(
+        self,
+        _: Context,
+        key: String,
+        value: String,
+        version: Version,
+    ) -> Result<(), Error> {
         let _ = (key, value, version);
         todo!("KvServer::put")
     }

@@ -115,7 +115,8 @@ mod tests {
         let mut config = ShardConfig::default();
         let mut history = vec![config.shards];
         for step in 1..=17 {
-            let next = if step <= 9 { config.join(step, Vec::new()) } else { config.leave(step - 8) };
+            let next =
+                if step <= 9 { config.join(step, Vec::new()) } else { config.leave(step - 8) };
             config = next.expect("each group joins once and leaves once");
             assert_eq!(config.num, step);
             history.push(config.shards);

@@ -1,0 +1,131 @@
+//! Lab 1 of Spring 2026. The task is the same as in 2022, but the tests start all workers at once,
+//! wait only for the coordinator, and print nothing of their own.
+
+use std::time::Duration;
+
+use futures::future::{join3, select_all};
+use regex_lite::Regex;
+use simulator::{Case, Sim, cases};
+
+use super::{
+    process::Process,
+    rig::{Rig, first_difference},
+};
+
+/// The part under which these tests are registered.
+pub(super) const PART: &str = "mr";
+
+pub(super) const CASES: &[Case] = cases! {
+    "mr" Official "TestWc" mr_wc "";
+    "mr" Official "TestIndexer" mr_indexer "";
+    "mr" Official "TestMapParallel" mr_map_parallel "";
+    "mr" Official "TestReduceParallel" mr_reduce_parallel "";
+    "mr" Official "TestJobCount" mr_job_count "";
+    "mr" Official "TestEarlyExit" mr_early_exit "";
+    "mr" Official "TestCrashWorker" mr_crash_worker "";
+};
+
+async fn mr_wc(sim: Sim) {
+    let rig = Rig::new(&sim, "wc");
+    let correct = rig.sequential("wc").await;
+    check_output(&rig, &run(&rig, "wc", 3).await, &correct);
+}
+
+async fn mr_indexer(sim: Sim) {
+    let rig = Rig::new(&sim, "indexer");
+    let correct = rig.sequential("indexer").await;
+    check_output(&rig, &run(&rig, "indexer", 2).await, &correct);
+}
+
+async fn mr_map_parallel(sim: Sim) {
+    let rig = Rig::new(&sim, "map parallelism");
+    let output = run(&rig, "mtiming", 2).await.join("\n");
+    let workers = output.matches("times-").count();
+    rig.check(workers == 2, &format!("saw {workers} worker(s) instead of 2"));
+    rig.check(output.contains("parallel"), "map workers did not run in parallel");
+}
+
+async fn mr_reduce_parallel(sim: Sim) {
+    let rig = Rig::new(&sim, "reduce parallelism");
+    let output = run(&rig, "rtiming", 2).await.join("\n");
+    let parallel = Regex::new("[a-z] 2").expect("the expression is valid");
+    rig.check(parallel.find_iter(&output).count() >= 2, "too few parallel reduces");
+}
+
+async fn mr_job_count(sim: Sim) {
+    let rig = Rig::new(&sim, "job count");
+    let output = run(&rig, "jobcount", 4).await.join("\n");
+    let expected = format!("a {}", rig.files.len());
+    rig.check(
+        output.matches(&expected).count() == 1,
+        &format!("map jobs ran incorrect number of times\nexpected `{expected}`, got `{output}`"),
+    );
+}
+
+/// The output must be complete as soon as any process has exited.
+async fn mr_early_exit(sim: Sim) {
+    let rig = Rig::new(&sim, "early exit");
+    let mut processes = vec![rig.coordinator_ahead(4).await];
+    processes.extend((0..4).map(|_| rig.worker("early_exit")));
+    select_all(processes.iter_mut().map(|process| Box::pin(process.exit()))).await;
+    let first = output(&rig);
+    wait_for_success(&rig, &mut processes[0]).await;
+    for worker in &mut processes[1..] {
+        worker.exit().await;
+    }
+    let last = output(&rig);
+    let difference = first_difference(&first, &last);
+    rig.check(
+        first == last,
+        &format!("reduce output changed after a process exited\n{difference}"),
+    );
+}
+
+async fn mr_crash_worker(sim: Sim) {
+    let rig = Rig::new(&sim, "crash");
+    let correct = rig.sequential("nocrash").await;
+    let mut coordinator = rig.coordinator_ahead(0).await;
+    let keep_replacing = async || loop {
+        rig.worker("crash").exit().await;
+        // Workers that find the job done exit at once, and must not be restarted in a busy loop.
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    };
+    tokio::select! {
+        () = wait_for_success(&rig, &mut coordinator) => {}
+        _ = join3(keep_replacing(), keep_replacing(), keep_replacing()) => {}
+    }
+    check_output(&rig, &output(&rig), &correct);
+}
+
+/// Runs a job, and returns its output as it is when the coordinator has exited.
+async fn run(rig: &Rig, app: &str, workers: usize) -> Vec<String> {
+    let mut coordinator = rig.coordinator_ahead(workers).await;
+    let _workers: Vec<Process> = (0..workers).map(|_| rig.worker(app)).collect();
+    wait_for_success(rig, &mut coordinator).await;
+    output(rig)
+}
+
+async fn wait_for_success(rig: &Rig, coordinator: &mut Process) {
+    let status = coordinator.exit().await;
+    rig.check(status.success(), &format!("mrcoordinator: {status}\n{}", coordinator.output()));
+}
+
+/// Returns the sorted lines of `mr-out-0` to `mr-out-9`, including empty ones.
+#[track_caller]
+fn output(rig: &Rig) -> Vec<String> {
+    let read = |number| std::fs::read(rig.folder().join(format!("mr-out-{number}"))).ok();
+    let files: Vec<Vec<u8>> = (0..10).filter_map(read).collect();
+    rig.check(!files.is_empty(), "reduce created no mr-out-X output files!");
+    let mut lines = Vec::new();
+    for file in &files {
+        lines.extend(String::from_utf8_lossy(file).lines().map(str::to_owned));
+    }
+    lines.sort_unstable();
+    lines
+}
+
+#[track_caller]
+fn check_output(rig: &Rig, output: &[String], correct: &[String]) {
+    let difference = first_difference(output, correct);
+    rig.check(output == correct, &format!("incorrect combined reduce output\n{difference}"));
+}
