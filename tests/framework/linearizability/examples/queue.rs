@@ -113,7 +113,8 @@ fn the_model_distinguishes_a_queue_from_another_store() {
     let verdict = |history: &[_]| check(&Queue, history, &Budget::default()).verdict;
     let mut history = record(VecDeque::pop_front);
     assert_eq!((history.len(), verdict(&history)), (40, Verdict::Ok));
-    let invented = Operation { client: 3, input: Request::Pop, output: Some(99), call: 100, ret: 101 };
+    let invented =
+        Operation { client: 3, input: Request::Pop, output: Some(99), call: 100, ret: 101 };
     history.push(invented);
     assert_eq!(verdict(&history), Verdict::Illegal);
 }

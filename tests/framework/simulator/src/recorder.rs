@@ -32,7 +32,17 @@ use crate::{
 };
 
 /// The crates whose events belong to a run.
-const TARGETS: [&str; 6] = ["labrpc", "raft", "kvraft", "shardctrler", "shardkv", "tests"];
+const TARGETS: [&str; 9] = [
+    "labrpc",
+    "raft",
+    "kvraft",
+    "shardctrler",
+    "shardkv",
+    "kvsrv1",
+    "kvraft1",
+    "shardkv1",
+    "tests",
+];
 /// The crate whose very numerous events the checks do not need.
 const UNCHECKED: &str = "labrpc";
 /// The only event of that crate that is always needed, because it ends the run.
